@@ -19,7 +19,8 @@ TIMEOUT_S = 30
 @pytest.fixture(scope="module")
 def browser() -> Iterator[webdriver.Chrome]:
     """One for all tests of a module. Without Chromium the test is skipped; where the environment has CI it fails."""
-    program, driver = shutil.which("chromium"), shutil.which("chromedriver")
+    program = shutil.which("chromium")
+    driver = shutil.which("chromedriver")
     if program is None or driver is None:
         assert "CI" not in os.environ, "chromium and chromedriver are needed"
         pytest.skip("chromium and chromedriver are not installed")

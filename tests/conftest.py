@@ -67,8 +67,11 @@ def pytester(pytester, monkeypatch):
 @pytest.fixture(autouse=True)
 def _logging_as_it_was() -> Iterator[None]:
     """The commands of this project configure the log of the whole process, and some tests run them in their own."""
-    root, own = logging.getLogger(), logging.getLogger("mockcontroller")
-    handlers, level, own_level = list(root.handlers), root.level, own.level
+    root = logging.getLogger()
+    own = logging.getLogger("mockcontroller")
+    handlers = list(root.handlers)
+    level = root.level
+    own_level = own.level
     yield
     root.handlers[:] = handlers
     root.setLevel(level)

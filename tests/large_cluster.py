@@ -30,7 +30,8 @@ def generate_records(partitions, brokers):
             features=[BrokerFeature(name="metadata.version", min_supported_version=7, max_supported_version=33)],
         ), 3  # fmt: skip
     for number in range(partitions // 10):
-        name, topic_id = f"topic-{number}", uuid.UUID(int=source.getrandbits(128))
+        name = f"topic-{number}"
+        topic_id = uuid.UUID(int=source.getrandbits(128))
         yield messages.TopicRecord(name=name, topic_id=topic_id), 0
         for index in range(10):
             replicas = source.sample(range(1, brokers + 1), 3)

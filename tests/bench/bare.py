@@ -13,12 +13,14 @@ async def _serve(stream: trio.SocketStream) -> None:
     held = b""
     async for data in stream:
         held += data
-        start, answers = 0, 0
+        start = 0
+        answers = 0
         while len(held) - start >= 4:
             end = start + 4 + int.from_bytes(held[start : start + 4], "big")
             if end > len(held):
                 break
-            start, answers = end, answers + 1
+            start = end
+            answers = answers + 1
         held = held[start:]
         await stream.send_all(ANSWER * answers)
 

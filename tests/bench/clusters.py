@@ -24,7 +24,8 @@ def rows() -> Iterator[Row]:
         assert serving.stdout is not None
         url = json.loads(serving.stdout.readline())["control"]
         _make(url)
-        before, begin = _memory_mb(serving.pid), time.perf_counter()
+        before = _memory_mb(serving.pid)
+        begin = time.perf_counter()
         for _ in range(CLUSTERS):
             _make(url)
         each_ms = (time.perf_counter() - begin) * 1000 / CLUSTERS

@@ -39,7 +39,9 @@ def rows(rounds: int) -> Iterator[Row]:
 
 
 def _own(case: Case) -> peers.Pair:
-    which, version, message = type(case.message), case.version, case.message
+    which = type(case.message)
+    version = case.version
+    message = case.message
     if case.letter == "a":
         request = kafkaproto.decode_request(case.frame)
         encode = partial(kafkaproto.encode_request, correlation_id=request.correlation_id, client_id=request.client_id)

@@ -10,7 +10,9 @@ from pathlib import Path
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
 
-SIZES, BROKERS, ROUNDS = (20_000, 200_000), 100, 3
+SIZES = (20_000, 200_000)
+BROKERS = 100
+ROUNDS = 3
 _COMMAND = """\
 import json, resource, sys
 from mockcontroller.command.kafka_upgrade import main

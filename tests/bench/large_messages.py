@@ -19,7 +19,8 @@ from tests.bench.traffic import produce
 PART = "large-messages"
 FULL_COUNT = 10**6
 MEMORY_LIMIT_MB = 300
-_LIMIT, _TENTH = "the limit", "a tenth of the size"
+_LIMIT = "the limit"
+_TENTH = "a tenth of the size"
 _TAGS_PER_TOPIC = 100
 
 

@@ -39,7 +39,9 @@ from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 
-NODE_ID, LEVEL, NOW_MS = 3000, 25, 1_790_000_000_000
+NODE_ID = 3000
+LEVEL = 25
+NOW_MS = 1_790_000_000_000
 PARTITIONS_EACH = 10
 DIRECTORY_ID = uuid.UUID(int=9 << 64 | 9, version=4)
 
@@ -66,7 +68,8 @@ def history(count: int, source: random.Random) -> Iterator[tuple[Message, int]]:
                 ), 2  # fmt: skip
             done += 1 + PARTITIONS_EACH
             continue
-        topic_id, kind = source.choice(topics), source.random()
+        topic_id = source.choice(topics)
+        kind = source.random()
         if kind < 0.7:
             yield (
                 PartitionChangeRecord(

@@ -64,7 +64,8 @@ def _generate_records(partitions, broker_ids, gone):
             log_dirs=(_directory(broker_id),),
         )
         yield broker.record(_LEVEL), 3
-    source, number = random.Random(1), 0
+    source = random.Random(1)
+    number = 0
     while partitions:
         count = min(source.choice(_PARTITION_COUNTS), partitions)
         yield from _generate_topic(source, number, count, broker_ids, gone)
@@ -73,7 +74,8 @@ def _generate_records(partitions, broker_ids, gone):
 
 
 def _generate_topic(source, number, count, broker_ids, gone):
-    name, topic_id = f"{TOPIC_PREFIX}{number}", uuid.UUID(int=source.getrandbits(128))
+    name = f"{TOPIC_PREFIX}{number}"
+    topic_id = uuid.UUID(int=source.getrandbits(128))
     yield messages.TopicRecord(name=name, topic_id=topic_id), 0
     yield _set_config(ConfigResourceType.TOPIC, name, "retention.ms", 3_600_000 * source.randint(1, 168))
     if number % 50 == 1:

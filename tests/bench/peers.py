@@ -99,7 +99,8 @@ def _kio_request(case: Case) -> Pair:
     serial = importlib.import_module("kio.serial")
     header = importlib.import_module("kio.schema.request_header.v2.header").RequestHeader
     body = importlib.import_module("kio.schema.unregister_broker.v0.request").UnregisterBrokerRequest
-    read_header, read_body = serial.entity_reader(header), serial.entity_reader(body)
+    read_header = serial.entity_reader(header)
+    read_body = serial.entity_reader(body)
     data = case.data[:1] + b"\x40" + case.data[2:]  # key 64, whose body has the same layout
 
     def read() -> object:

@@ -18,8 +18,11 @@ from tests.bench.rows import Row
 from tests.bench.targets import Target
 
 PART = "planner"
-PARTITIONS, BROKERS, GONE_BROKER = 200_000, 100, 100
-LOADING, LISTED_TOPICS = "loading", "100 topics"
+PARTITIONS = 200_000
+BROKERS = 100
+GONE_BROKER = 100
+LOADING = "loading"
+LISTED_TOPICS = "100 topics"
 TARGETS = (
     Target("a plan against loading the metadata", PART, LOADING, ("plan",), max, 2, None, most=True, part=PART),
     Target(
@@ -38,7 +41,8 @@ def rows():
 
 def measure(directory, gone):
     """The best of some alternating rounds."""
-    loading_ms, planning_ms = [], []
+    loading_ms = []
+    planning_ms = []
     for _ in range(_ROUNDS):
         loading_ms.append(_time(partial(load_metadata, directory)))
         planning_ms.append(_time(partial(make_plan, directory, gone, "json")))

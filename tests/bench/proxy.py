@@ -22,9 +22,11 @@ TARGETS = (
         "100 MB through the proxy against directly", PART, DIRECT, ("records",), max, 1.5, None, most=True, part=PART
     ),
 )
-RECORD_COUNT, RECORD_BYTES = 100_000, 1000
+RECORD_COUNT = 100_000
+RECORD_BYTES = 1000
 _TOPIC = "records"
-_WARM_UP_ROUNDS, _ROUNDS = 4, 9
+_WARM_UP_ROUNDS = 4
+_ROUNDS = 9
 _TIMEOUT_S = 120
 
 

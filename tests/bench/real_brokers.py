@@ -22,7 +22,9 @@ from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 
-PART, VERSION, COMBINED = "real-brokers", "4.4.0", "a combined node without an archive"
+PART = "real-brokers"
+VERSION = "4.4.0"
+COMBINED = "a combined node without an archive"
 TARGETS = (
     Target(f"--real-brokers 1 against {COMBINED}", PART, COMBINED, ("start",), max, 0.5, None, most=True, part=PART),
 )

@@ -32,7 +32,8 @@ NAMES = (f"new-{number}" for number in itertools.count())
 
 class Server:
     def __init__(self, process):
-        self.pid, self.ready = process.pid, json.loads(process.stdout.readline())
+        self.pid = process.pid
+        self.ready = json.loads(process.stdout.readline())
         self.start_ms = self.cpu_ms()
 
     def cpu_ms(self):
@@ -59,7 +60,8 @@ class Server:
 
     def measure_wait(self, job):
         """The most CPU time that the server spends during one request of another client."""
-        waits, done = [], threading.Event()
+        waits = []
+        done = threading.Event()
 
         def probe():
             with self.connect("bootstrap_controller") as client:

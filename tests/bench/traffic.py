@@ -47,11 +47,14 @@ def mixed():
 
 def write_capture(file, size, exchanges, connections=8):
     """Repeat the exchanges until ``size`` bytes of payload are written. Returns their number."""
-    writer, written, opened = CaptureWriter(file), 0, {}
+    writer = CaptureWriter(file)
+    written = 0
+    opened = {}
     for number, (request, response, version) in zip(count(), cycle(exchanges)):
         if written >= size:
             break
-        index, time = number % connections, number / 1000
+        index = number % connections
+        time = number / 1000
         if index not in opened:
             client = Address(f"127.0.1.{index // 40_000}", 20_000 + index % 40_000)
             opened[index] = writer.connection(client, Address("127.0.0.1", 9092), time)

@@ -143,7 +143,8 @@ CLIENTS: Sequence[Client] = (
 def install(folder: Path) -> Mapping[str, str]:
     """Install and build what the clients need, in that folder. Returns their environment."""
     folder.mkdir(parents=True, exist_ok=True)
-    python, node = folder / "python", folder / "node"
+    python = folder / "python"
+    node = folder / "node"
     pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     if not python.exists():
         subprocess.run([*pip, "--target", str(python), *PACKAGES], check=True)

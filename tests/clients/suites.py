@@ -49,7 +49,8 @@ class KafkaPython:
     TESTS = tuple(f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer"))
 
     def __init__(self):
-        self.source, self.python = BUILD / f"kafka_python-{self.VERSION}", BUILD / "venv/bin/python"
+        self.source = BUILD / f"kafka_python-{self.VERSION}"
+        self.python = BUILD / "venv/bin/python"
         stub = self.source / "test/service.py"
         if stub.exists():
             return
@@ -151,7 +152,8 @@ def start_kafka():
 
 def find_passing(suite, start, label):
     """The tests that pass. Some depend on timing and leave state behind, so failures are retried on a new cluster."""
-    results, tests = {}, suite.TESTS
+    results = {}
+    tests = suite.TESTS
     for attempt in range(1, 4):
         with start() as server:
             results |= suite.run(server, tests, BUILD / f"{label}-{attempt}.log")

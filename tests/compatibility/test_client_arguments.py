@@ -186,7 +186,8 @@ async def test_final_codes_are_not_read_without_an_error(admin, final):
 
 
 async def test_a_patch_of_a_connections_request_sees_the_request(admin, monkeypatch):
-    request, sent = Connection.request, []
+    request = Connection.request
+    sent = []
 
     async def record(self, message, answer, deadline=float("inf")):
         sent.append(message)

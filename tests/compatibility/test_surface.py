@@ -59,7 +59,10 @@ def test_constants_kept_for_compatibility_have_their_released_values():
     from mockcontroller.handlers.data_plane import EMPTY
     from mockcontroller.handlers.update_raft_voter import FIRST_RELEASE
 
-    assert (NOBODY, BATCH_SIZE, EMPTY, FIRST_RELEASE) == (-1, 1000, (16, 66, 35), "4.0")
+    assert NOBODY == -1
+    assert BATCH_SIZE == 1000
+    assert EMPTY == (16, 66, 35)
+    assert FIRST_RELEASE == "4.0"
     assert NEW_TOPIC_CONFIGS.keys() == {"4.4"}
     assert NEW_TOPIC_CONFIGS["4.4"] == {
         "errors.deadletterqueue.group.enable",
@@ -101,7 +104,8 @@ def test_each_alias_is_the_object_that_it_stands_for(aliases):
 )
 def test_old_names_work_in_a_fresh_interpreter(arguments):
     result = subprocess.run([sys.executable, "-Werror", *arguments], capture_output=True, text=True, check=False)
-    assert (result.returncode, result.stderr) == (0, "")
+    assert result.returncode == 0
+    assert result.stderr == ""
 
 
 def test_decode_request_takes_its_frame_by_keyword():

@@ -18,7 +18,8 @@ from tests.interop.java_programs import run_java
 from tests.seeding import SEED
 
 REFUSED = "error"
-SAME, REFUSED_BY_BOTH = "the same", "refused by both"
+SAME = "the same"
+REFUSED_BY_BOTH = "refused by both"
 _DIFFERENT = "different"
 _AT_ONCE = 20_000
 """Questions to one Java process: they and the answers are held in memory."""

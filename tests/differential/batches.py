@@ -23,7 +23,8 @@ from .asking import REFUSED, Known, Question, comparable
 
 NOW_MS = 1_790_000_000_000
 CODECS = list(Compression)
-_CHECKSUMMED_AT, _LAST_DELTA_AT = 21, 23
+_CHECKSUMMED_AT = 21
+_LAST_DELTA_AT = 23
 
 
 def spelled(records: Iterable[Record]) -> str:
@@ -42,7 +43,8 @@ def random_records(source: random.Random) -> list[Record]:
     records = []
     offset = 100
     for _ in range(source.randrange(1, 5)):
-        key_size, value_size = source.choice([None, 0, 8, 70]), source.choice([None, 0, 30, 63, 64, 500])
+        key_size = source.choice([None, 0, 8, 70])
+        value_size = source.choice([None, 0, 30, 63, 64, 500])
         spread = source.choice([1, 60, 9000, 2**41])
         for _ in range(source.choice([1, 2, 30, 200])):
             headers = [Header(source.choice(["", "é", "trace"]), source.choice([None, b"", b"x" * 70]))]

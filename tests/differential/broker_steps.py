@@ -39,7 +39,8 @@ from .steps import MAKERS, NODE_ID, Maker, Step, View
 from .steps import random_step as step_of
 
 _TIMEOUTS_MS = (30_000, 30_000, 30_000, 0, -1)
-_WITH_IDS, _CREATION_IS_ASKED = 12, 4
+_WITH_IDS = 12
+_CREATION_IS_ASKED = 4
 
 
 def random_step(source: random.Random) -> Step:

@@ -84,7 +84,8 @@ def metadata_quorum(random):
 
 def configs(random):
     kinds = random.choice([*([kind] for kind in ENTITIES), ["user"], ["user", "client"], ["client", "user"]])
-    alter, short = random.random() < 0.65, random.random() < 0.5
+    alter = random.random() < 0.65
+    short = random.random() < 0.5
     at_controller = alter and random.random() < 0.15
     options = [
         _bootstrap(random, ["controller" if at_controller else "broker"]),

@@ -30,7 +30,11 @@ from kafkaproto.messages.base import Message
 if TYPE_CHECKING:
     from .steps import View
 
-TOPIC, BROKER, LOGGER, METRICS, GROUP = 2, 4, 8, 16, 32
+TOPIC = 2
+BROKER = 4
+LOGGER = 8
+METRICS = 16
+GROUP = 32
 FIRST_WITH_IDS = 6
 
 TOPICS = ("t0", "t1", "t2", "t3", "a.b", "a_b", "__x")

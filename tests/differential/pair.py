@@ -45,8 +45,10 @@ PAUSE_S = 0.005
 ANSWER_TIMEOUT_S = 30.0
 SESSIONS_S = 24 * 3600
 """Sessions of brokers outlast a run: on two clocks they would not end between the same two requests."""
-_UPDATE_FEATURES, _API_VERSIONS = 57, 18
-_UNSUPPORTED_VERSION, _NOT_CONTROLLER = 35, 41
+_UPDATE_FEATURES = 57
+_API_VERSIONS = 18
+_UNSUPPORTED_VERSION = 35
+_NOT_CONTROLLER = 41
 _BEFORE_THE_FIRST = NO_EPOCH = -1
 
 
@@ -66,7 +68,9 @@ class Side:
     """One of the two: its connection, and what it was seen to have."""
 
     def __init__(self, name: str, host: str, port: int, *other_ports: int) -> None:
-        self.name, self.host, self.port = name, host, port
+        self.name = name
+        self.host = host
+        self.port = port
         self._ports = port, *other_ports
         self.view = View(CLUSTER_ID)
         self.features_epoch = _BEFORE_THE_FIRST
@@ -184,14 +188,18 @@ class Pair:
     differing: Sequence[Differing] = DIFFERING
 
     def __init__(self, scenario: Scenario, real: RealController, mock: MockController, tally: Tally) -> None:
-        self.scenario, self.node, self.tally, self.mock_node = scenario, real, tally, mock
+        self.scenario = scenario
+        self.node = real
+        self.tally = tally
+        self.mock_node = mock
         self.sides = self.real, self.mock = self.connect()
         self.note_the_epoch()
         self.history: list[str] = []
 
     def connect(self) -> tuple[Side, Side]:
         """The real one and the mock, at the listeners that are compared."""
-        real, mock = self.node, self.mock_node
+        real = self.node
+        mock = self.mock_node
         return Side("real", real.host, real.port), Side("mock", mock.host, mock.port)
 
     def note_the_epoch(self) -> None:

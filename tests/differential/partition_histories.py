@@ -93,7 +93,10 @@ class History:
     """Random steps at both controllers."""
 
     def __init__(self, both: Pair, real: RealController, mock: MockController, source: random.Random) -> None:
-        self._both, self._folder, self._mock, self._random = both, real.data_folder / METADATA_PARTITION, mock, source
+        self._both = both
+        self._folder = real.data_folder / METADATA_PARTITION
+        self._mock = mock
+        self._random = source
         self._brokers = {one: Broker(one) for one in BROKERS}
         self._read = [0, 0]
         self._beaten = 0.0
@@ -119,7 +122,8 @@ class History:
 
     def compare_placement(self):
         """Take broker 2 through every state. Returns the highest replication factor that each state allows."""
-        first, second = self._brokers[1], self._brokers[2]
+        first = self._brokers[1]
+        second = self._brokers[2]
         leader = creating.CreatableReplicaAssignment(partition_index=0, broker_ids=[2])
         led = creating.CreatableTopic(name="led", num_partitions=-1, replication_factor=-1, assignments=[leader])
 
@@ -290,14 +294,16 @@ class History:
         for _ in range(3):
             if self._beat(broker.broker_id, want_shut_down=True)["shouldShutDown"]:
                 break
-        broker.runs, broker.stopped_cleanly = False, True
+        broker.runs = False
+        broker.stopped_cleanly = True
         self._wait_for_the_end_of(broker)
 
     def _kill(self) -> None:
         running = self._running()
         if running:
             broker = self._brokers[self._random.choice(running)]
-            broker.runs, broker.stopped_cleanly = False, False
+            broker.runs = False
+            broker.stopped_cleanly = False
             self._wait_for_the_end_of(broker)
 
     def _start(self, broker: Broker | None = None) -> None:
@@ -308,7 +314,8 @@ class History:
         broker_id = broker.broker_id
         broker.lives += 1
         broker.directories = [some_uuid(1000 + 10 * broker_id + one) for one in range(1 + broker_id % 2)]
-        clean, lives = broker.stopped_cleanly, broker.lives
+        clean = broker.stopped_cleanly
+        lives = broker.lives
 
         def make(view: View) -> Message:
             return BrokerRegistrationRequest(

@@ -49,7 +49,9 @@ def _once(repaired: Callable[[Any, Any], None], complaint: str) -> Callable[[Que
     def allowed(question: Question, theirs: str) -> bool:
         if question.words[0] != "write" or complaint not in question.ours:
             return False
-        name, version, value = NAMES[question.words[1]], int(question.words[2]), json.loads(question.words[3])
+        name = NAMES[question.words[1]]
+        version = int(question.words[2])
+        value = json.loads(question.words[3])
         while (fault := _fault(name, version, value)) is not None and complaint in fault.reason:
             *path, last = (int(part) if part.isdigit() else part for part in re.findall(r"[^.\[\]]+", fault.path))
             container = functools.reduce(operator.getitem, path, value)

@@ -168,7 +168,8 @@ def record(subject: str, data: bytes) -> Question:
 
     def ours() -> str:
         found = prefixes.decode_metadata_record(BUNDLED, data)
-        message, version = found.message, found.version
+        message = found.message
+        version = found.version
         again = _or_unwritable(lambda: prefixes.encode_metadata_record(BUNDLED, message, version))
         return f"{class_name(message.NAME)} {version} {again} {_shown(message, version)}"
 

@@ -184,10 +184,12 @@ def _api_versions(source: random.Random, version: int) -> Message | Callable[[Vi
     request = ApiVersionsRequest()
     if version >= 3:
         name, software = (source.choice(_SOFTWARE[:3] if source.random() < 0.7 else _SOFTWARE) for _ in range(2))
-        request.client_software_name, request.client_software_version = name, software
+        request.client_software_name = name
+        request.client_software_version = software
     if version < 5 or source.random() < 0.4:
         return request
-    node_id, kind = source.choice([NODE_ID, NODE_ID, -1, 5, -2]), source.choice(["own", "own", "null", "", "other"])
+    node_id = source.choice([NODE_ID, NODE_ID, -1, 5, -2])
+    kind = source.choice(["own", "own", "null", "", "other"])
 
     def make(view: View) -> Message:
         request.node_id = node_id
@@ -284,11 +286,9 @@ def _full_ranges() -> list[tuple[str, int, int]]:
 
 
 def _broker_heartbeat(source: random.Random, version: int) -> Callable[[View], Message]:
-    broker_id, off, ahead = (
-        _broker_id(source),
-        source.choice([0] * 8 + [1, -1]),
-        source.choice([-1, 0, None, None, None]),
-    )
+    broker_id = _broker_id(source)
+    off = source.choice([0] * 8 + [1, -1])
+    ahead = source.choice([-1, 0, None, None, None])
     request = BrokerHeartbeatRequest(broker_id=broker_id, want_fence=source.random() < 0.3)
     shut_down = source.random() < 0.15
     directories = [some_uuid(1000 + broker_id % 100), some_uuid(1000), some_uuid(1005), NO_DIRECTORY]
@@ -336,10 +336,8 @@ def _voter(source: random.Random, view: View, kind: str) -> uuid.UUID:
 
 
 def _add_raft_voter(source: random.Random, version: int) -> Callable[[View], Message]:
-    cluster, directory = (
-        source.choice(["own", "own", "null", "null", "other", ""]),
-        source.choice(["own", "none", "x", "x"]),
-    )
+    cluster = source.choice(["own", "own", "null", "null", "other", ""])
+    directory = source.choice(["own", "none", "x", "x"])
     request = AddRaftVoterRequest(
         timeout_ms=source.choice([100, 50, 300, 0, -1]),
         voter_id=_controller_id(source),
@@ -359,7 +357,8 @@ def _add_raft_voter(source: random.Random, version: int) -> Callable[[View], Mes
 
 
 def _remove_raft_voter(source: random.Random, _version: int) -> Callable[[View], Message]:
-    cluster, directory = source.choice(["own", "null", "null", "other", ""]), source.choice(["own", "own", "none", "x"])
+    cluster = source.choice(["own", "null", "null", "other", ""])
+    directory = source.choice(["own", "own", "none", "x"])
     voter_id = source.choice([NODE_ID, _controller_id(source)])
 
     def make(view: View) -> Message:

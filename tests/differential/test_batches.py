@@ -50,11 +50,17 @@ def test_each_compression_that_kafka_writes_is_read(kafka_tools: GetKafkaTools) 
         assert not answer.startswith("error"), answer
         data = bytes.fromhex(answer)
         batch = decode_batch(data)
-        transactional, appended, horizon = "t" in flags, "a" in flags, 5 if "h" in flags else None
+        transactional = "t" in flags
+        appended = "a" in flags
+        horizon = 5 if "h" in flags else None
         assert batch.compression is codec
-        assert (batch.is_transactional, batch.has_log_append_time) == (transactional, appended)
+        assert batch.is_transactional == transactional
+        assert batch.has_log_append_time == appended
         assert batch.delete_horizon_ms == horizon
-        assert (batch.leader_epoch, batch.producer_id, batch.producer_epoch, batch.base_sequence) == (9, 7, 3, 11)
+        assert batch.leader_epoch == 9
+        assert batch.producer_id == 7
+        assert batch.producer_epoch == 3
+        assert batch.base_sequence == 11
         if appended:
             for record in records:
                 record.timestamp = 77

@@ -65,7 +65,9 @@ class Side:
     """One implementation of the tools, with its cluster and files."""
 
     def __init__(self, run, node, admin):
-        self.run, self.node, self.admin = run, node, admin
+        self.run = run
+        self.node = node
+        self.admin = admin
         self.dir = node.folder / "files"
         self.dir.mkdir()
         base = (
@@ -139,7 +141,8 @@ def test_command_lines_mean_the_same(kafka_tools):
     format_ = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
     lines += [[*format_, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
     lines += generate(random.Random(SEED), LINES)
-    counts, differences = Counter(), []
+    counts = Counter()
+    differences = []
     with (
         resident_tools(kafka_tools("4.4.0")) as run_java,
         RealCombined("4.4.0", 1, **options) as first,
@@ -150,9 +153,11 @@ def test_command_lines_mean_the_same(kafka_tools):
         for node in (first, second):
             for topic in ("--topic=t", "--topic=-t"):
                 assert run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)[0] == 0
-        java, python = Side(run_java, first, first_admin), Side(run_ours, second, second_admin)
+        java = Side(run_java, first, first_admin)
+        python = Side(run_ours, second, second_admin)
         for line in lines:
-            theirs, ours = java.outcome(line), python.outcome(line)
+            theirs = java.outcome(line)
+            ours = python.outcome(line)
             counts["rejected" if theirs["code"] else "changed" if theirs["log"] or theirs["disk"] else "read"] += 1
             if key := next((key for key in theirs if theirs[key] != ours[key]), None):
                 differences.append(

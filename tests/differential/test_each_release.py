@@ -91,7 +91,8 @@ def _steps(release, source):
 @pytest.mark.parametrize("release", RELEASES if ROUNDS > 1 else RELEASES[:2])
 def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, caplog):
     caplog.set_level(logging.CRITICAL, "mockcontroller")
-    facts, tally = release_facts(release), Tally()
+    facts = release_facts(release)
+    tally = Tally()
     kafka_tools(facts.full)
     scenarios = Scenario("3.7", "static", facts.full), Scenario(release, "dynamic", facts.full)
     for number in range(ROUNDS):

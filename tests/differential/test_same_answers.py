@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.interop.real_kafka import wait_until
 from tests.property.random_messages import ROUNDS
@@ -91,7 +92,8 @@ def _check_that_it_hangs(both: Pair, avoided: Avoided, answers: Sequence[Answer]
     for step in before:
         assert both.real.ask(step) == both.mock.ask(step)
     assert both.mock.ask(last) != CLOSED
-    before_s, both.real.answer_timeout_s = both.real.answer_timeout_s, NO_ANSWER_S
+    before_s = both.real.answer_timeout_s
+    both.real.answer_timeout_s = NO_ANSWER_S
     both.real.close()
     with pytest.raises(TimeoutError):
         both.real.ask(last)
@@ -122,7 +124,7 @@ def test_what_is_avoided_stops_a_real_controller(kafka_tools: GetKafkaTools, tmp
                     both.node.restart()
             elif not avoided.alike:
                 assert isinstance(real, dict)
-                assert real["errorCode"] == -1
+                assert real["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
             else:
                 assert both.real.plain(avoided.example, real) == both.mock.plain(avoided.example, mock)
             if avoided.effect is Effect.RESIGNS:

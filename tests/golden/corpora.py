@@ -57,7 +57,8 @@ def _structs(message: Message, spec: StructSpec, struct: Struct, pointer: str) -
         element = field.type.element if isinstance(field.type, ArrayType) else field.type
         if not isinstance(element, StructType):
             continue
-        below, held = f"{pointer}/{field.json_name}", getattr(struct, field.attribute)
+        below = f"{pointer}/{field.json_name}"
+        held = getattr(struct, field.attribute)
         inner = message.schema().struct(element.name)
         if isinstance(held, Struct):
             yield from _structs(message, inner, held, below)

@@ -185,7 +185,8 @@ async def test_sessions_of_client_programs(second: bool, autojump_clock: trio.te
             expected = next((it for it in answers if [it["conn"], it["correlation_id"]] == one), None)
             if row["direction"] != "request" or expected is None:
                 continue
-            key, version = row["api_key"], row["api_version"]
+            key = row["api_key"]
+            version = row["api_version"]
             recorded = kafkaproto.to_json(
                 kafkaproto.decode_response(bytes.fromhex(expected["hex"]), key, version).body, version
             )

@@ -41,20 +41,23 @@ def directory(tmp_path):
 
 def test_the_record_has_the_size_of_the_forks():
     marked = mark_as_the_fork(register(9990, "3.7"))
-    assert (len(marked.features), len(SchemaSet.bundled().encode(marked.record(), 0))) == (17, 536)
+    assert len(marked.features) == 17
+    assert len(SchemaSet.bundled().encode(marked.record(), 0)) == 536
 
 
 def test_dump_log_shows_the_marker(directory):
     (segment,) = directory.glob("*/*.log")
     code, out, _ = in_process.run(dump_log.main, segment)
-    assert (code, out.count("}} __decommissioned_controller: 1-1")) == (0, 1)
+    assert code == 0
+    assert out.count("}} __decommissioned_controller: 1-1") == 1
 
 
 @pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
 def test_the_planner_takes_the_controller_for_decommissioned(directory, behaviour):
     line = f"explain-upgrade --from {directory} --behaviour {behaviour} --release-version 4.2 --format json"
     code, out, _ = run_line(line)
-    assert (code, {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}[9990]) == (0, "decommissioned")
+    assert code == 0
+    assert {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}[9990] == "decommissioned"
 
 
 def test_a_mock_upgrades_past_the_controller_and_accepts_a_repeat(directory):

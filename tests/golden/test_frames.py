@@ -34,7 +34,8 @@ def test_the_corpus_is_whole() -> None:
 
 
 def request_header(row: Row) -> None:
-    key, version = row["api_key"], row["version"]
+    key = row["api_key"]
+    version = row["version"]
     header = RequestHeader(
         request_api_key=key,
         request_api_version=version,
@@ -52,12 +53,16 @@ def request_header(row: Row) -> None:
     )
     assert frame == with_length(data + kafkaproto.encode(request(), version))
     decoded = kafkaproto.decode_request(frame)
-    assert (decoded.header, decoded.header_version, decoded.trailing) == (header, row["header_version"], 0)
+    assert decoded.header == header
+    assert decoded.header_version == row["header_version"]
+    assert decoded.trailing == 0
     assert decoded.body == request()
 
 
 def response_header(row: Row) -> None:
-    key, version, data = row["api_key"], row["version"], bytes.fromhex(row["hex"])
+    key = row["api_key"]
+    version = row["version"]
+    data = bytes.fromhex(row["hex"])
     header = ResponseHeader(correlation_id=row["correlation_id"])
     assert BUNDLED.response_header_version(key, version) == row["header_version"]
     assert kafkaproto.decode(ResponseHeader, row["header_version"], data) == header
@@ -67,7 +72,9 @@ def response_header(row: Row) -> None:
     frame = kafkaproto.encode_response(response(), version, correlation_id=row["correlation_id"])
     assert frame == with_length(data + kafkaproto.encode(response(), version))
     decoded = kafkaproto.decode_response(frame, key, version)
-    assert (decoded.header, decoded.header_version, decoded.trailing) == (header, row["header_version"], 0)
+    assert decoded.header == header
+    assert decoded.header_version == row["header_version"]
+    assert decoded.trailing == 0
     assert decoded.body == response()
 
 
@@ -85,7 +92,8 @@ def removed_api(row: Row) -> None:
         BUNDLED.request_header_version(row["api_key"], 0)
     with pytest.raises(kafkaproto.DecodeError) as caught:
         kafkaproto.decode_request(with_length(row["api_key"].to_bytes(2, "big") + bytes(8)))
-    assert (caught.value.path, caught.value.offset) == ("header.request_api_version", 6)
+    assert caught.value.path == "header.request_api_version"
+    assert caught.value.offset == 6
 
 
 def metadata_record(row: Row) -> None:
@@ -121,7 +129,9 @@ def control_record_key(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     kind = prefixes.ControlRecordType[row["name"]]
     key = prefixes.decode_control_record_key(data)
-    assert (key.type, key.kind, key.version) == (row["type"], kind, 0)
+    assert key.type == row["type"]
+    assert key.kind == kind
+    assert key.version == 0
     assert prefixes.encode_control_record_key(prefixes.ControlRecordKey(kind)) == data
 
 

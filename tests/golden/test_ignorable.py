@@ -8,7 +8,8 @@ import kafkaproto
 
 from .corpora import Row, report, rows, show
 
-DROPPED, REFUSED = "dropped", "refused"
+DROPPED = "dropped"
+REFUSED = "refused"
 
 
 def test_fields_that_a_version_lacks() -> None:

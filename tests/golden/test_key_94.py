@@ -56,10 +56,12 @@ def check_encoding(schemas, message_type, key, encoding):
     decoded = decode_frame(schemas, message_type, frame)
     assert decoded.trailing == 0
     if message_type == "metadata-record":
-        assert (decoded.message, decoded.version) == (message, version)
+        assert decoded.message == message
+        assert decoded.version == version
         assert encode_metadata_record(schemas, message, version) == frame
         return
-    assert (decoded.body, decoded.header_version) == (message, encoding["headerVersion"])
+    assert decoded.body == message
+    assert decoded.header_version == encoding["headerVersion"]
     assert format_value(schemas, decoded.header, decoded.header_version) == encoding["header"]
     assert with_length(schemas.encode(decoded.header, decoded.header_version) + body) == frame
     # The functions for whole frames have no argument for a header's tags.

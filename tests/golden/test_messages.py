@@ -46,7 +46,9 @@ def test_rows_of(name: str) -> None:
 
 def differences(row: Row) -> list[str]:
     """What of the row is not as Kafka has it; nothing where all is."""
-    name, version, data = row["schema"], row["version"], bytes.fromhex(row["hex"])
+    name = row["schema"]
+    version = row["version"]
+    data = bytes.fromhex(row["hex"])
     tags = row.get("unknown_tags", {})
     try:
         message = kafkaproto.decode(name, version, data)

@@ -22,7 +22,9 @@ def test_every_mutant_is_judged_as_kafka_does() -> None:
 
 
 def outcome(row: Row) -> str:
-    name, version, data = row["schema"], row["version"], bytes.fromhex(row["hex"])
+    name = row["schema"]
+    version = row["version"]
+    data = bytes.fromhex(row["hex"])
     try:
         message, consumed = kafkaproto.decode_prefix(name, version, data)
     except kafkaproto.DecodeError as error:

@@ -84,7 +84,8 @@ class Replay:
         return Side(list(enumerate(self._peer.records)))
 
     async def run(self) -> None:
-        start, first = trio.current_time(), self._rows[0]["t"]
+        start = trio.current_time()
+        first = self._rows[0]["t"]
         for row in self._rows:
             await trio.sleep_until(start + row["t"] - first)
             frame = bytes.fromhex(row["request"])

@@ -33,7 +33,8 @@ def plan_with_file(clusters, path, text, prefix=""):
 def test_a_lower_target_gets_a_command_only_with_downgrade(clusters):
     source = f"--from {clusters / 'cluster-3.9'} --release-version 3.8"
     code, report = ask(f"explain-upgrade {source} --plan")
-    assert (code, {step["command"] for step in report["plan"] + report["steps"]}) == (1, {None})
+    assert code == 1
+    assert {step["command"] for step in report["plan"] + report["steps"]} == {None}
     assert "a downgrade, which Kafka allows" in report["blockers"][0]
     _, report = ask(f"kafka-upgrade plan {source} --downgrade")
     assert report["plan"][-1]["command"].endswith(" downgrade --feature metadata.version=20")
@@ -41,7 +42,8 @@ def test_a_lower_target_gets_a_command_only_with_downgrade(clusters):
 
 def test_older_binaries_need_a_snapshot_from_after_the_downgrade(clusters, tmp_path):
     code, report = ask(f"explain-upgrade --from {clusters / 'downgraded'} --release-version 3.7")
-    assert (code, "Kafka 3.7 cannot start until each node has its own snapshot" in report["warnings"][0]) == (0, True)
+    assert code == 0
+    assert "Kafka 3.7 cannot start until each node has its own snapshot" in report["warnings"][0]
     with running(from_=clusters / "downgraded", data_dir=tmp_path, release="3.9") as mock:
         mock.snapshot()
     assert ask(f"explain-upgrade --from {tmp_path} --release-version 3.7")[1]["warnings"] == []
@@ -50,13 +52,15 @@ def test_older_binaries_need_a_snapshot_from_after_the_downgrade(clusters, tmp_p
 @pytest.mark.parametrize("command", ["explain-upgrade --plan", "kafka-upgrade plan"])
 def test_a_record_that_kafka_cannot_replay_blocks_and_ends_the_plan(clusters, command):
     code, report = ask(f"{command} --from {clusters / 'wrong-epoch'} --release-version 4.4")
-    assert (code, [step["done"] for step in report["plan"]]) == (1, [False])
+    assert code == 1
+    assert [step["done"] for step in report["plan"]] == [False]
     assert "offset 282: it changes broker 1 with epoch 44" in report["obstacles"][0]["reason"]
 
 
 def test_an_empty_cluster_id_is_read_and_not_pinned(clusters):
     _, report = ask(f"kafka-upgrade plan --from {clusters / 'empty-id'} --release-version 4.4")
-    assert (report["clusterId"], "--expect-cluster-id" in json.dumps(report["plan"])) == ("", False)
+    assert report["clusterId"] == ""
+    assert "--expect-cluster-id" not in json.dumps(report["plan"])
 
 
 def test_a_complete_file_makes_the_report_complete(clusters, tmp_path):
@@ -129,7 +133,8 @@ def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_pat
     source = f"--from {clusters / 'cluster-3.7'} --server-properties {file}"
     assert ask(f"explain-upgrade {source} --release-version 3.7")[0] == 0
     code, report = ask(f"explain-upgrade {source} --release-version 4.4 --plan")
-    assert (code, report["obstacles"][0]["config"]["name"]) == (1, "controller.quorum.voters")
+    assert code == 1
+    assert report["obstacles"][0]["config"]["name"] == "controller.quorum.voters"
     assert [step["done"] for step in report["plan"]] == [False]
 
 
@@ -143,7 +148,8 @@ def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_pat
 )
 def test_a_setting_that_is_joined_to_another_line_is_not_shown(clusters, tmp_path, lines):
     report = plan_with_file(clusters, tmp_path / "server.properties", NODE + lines)
-    assert (report["complete"], "canary" in json.dumps(report)) == (False, False)
+    assert report["complete"] is False
+    assert "canary" not in json.dumps(report)
 
 
 def test_a_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
@@ -152,4 +158,6 @@ def test_a_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
     program = "import sys; from mockcontroller.command.kafka_upgrade import main; sys.exit(main())"
     command = [sys.executable, "-c", program, "check", "--from", clusters / "cluster-3.9", "--server-properties", file]
     done = subprocess.run(command, env=os.environ | {"PYTHONIOENCODING": "ascii"}, capture_output=True, check=False)
-    assert (done.returncode, done.stderr, rb"compression.type=\xe9" in done.stdout) == (1, b"", True)
+    assert done.returncode == 1
+    assert done.stderr == b""
+    assert rb"compression.type=\xe9" in done.stdout

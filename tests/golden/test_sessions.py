@@ -125,7 +125,8 @@ class _Peers:
     """One memory stream to the server for each recorded connection, opened when it is first used."""
 
     def __init__(self, controller: Controller, nursery: trio.Nursery) -> None:
-        self._controller, self._nursery = controller, nursery
+        self._controller = controller
+        self._nursery = nursery
         self._server = Server(controller)
         self._first_voters = {one.voter_id for one in controller.state.live_voters()}
         self._streams: dict[object, trio.abc.Stream] = {}
@@ -238,7 +239,8 @@ async def _state_of(stream: trio.abc.Stream) -> str:
 
 
 def _shown(frame: bytes, request: dict[str, Any], left_out: set[str]) -> dict[str, Any]:
-    key, version = request["api_key"], request["api_version"]
+    key = request["api_key"]
+    version = request["api_version"]
     if key == 18 and int.from_bytes(frame[8:10], "big") == _UNSUPPORTED_VERSION:
         version = 0
     response = kafkaproto.decode_response(frame, key, version)

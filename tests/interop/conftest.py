@@ -71,7 +71,8 @@ def real_cluster(
     Each also has the listeners of `secured`.
     """
     kafka_tools(NEWEST)
-    folder, properties = tmp_path_factory.mktemp("cluster"), secured.server_properties(certificates)
+    folder = tmp_path_factory.mktemp("cluster")
+    properties = secured.server_properties(certificates)
     with (
         RealController(
             NEWEST, folder=folder / "controller", listeners=secured.LISTENERS, properties=properties

@@ -8,7 +8,8 @@ import uuid
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-CONTROLLER_ENDPOINT, BROKER_ENDPOINT = 2, 1
+CONTROLLER_ENDPOINT = 2
+BROKER_ENDPOINT = 1
 CLUSTER_AUTHORIZATION_FAILED = 31
 UNSUPPORTED_VERSION = 35
 
@@ -112,7 +113,9 @@ def describe_cluster(host: str, port: int, endpoint_type: int = CONTROLLER_ENDPO
     active_id = answer.integer(4)
     nodes = {}
     for _ in range(answer.uvarint() - 1):
-        node_id, name, node_port = answer.integer(4), answer.compact_string(), answer.integer(4)
+        node_id = answer.integer(4)
+        name = answer.compact_string()
+        node_port = answer.integer(4)
         answer.compact_string()
         answer.take(1)
         nodes[node_id] = (name or "", node_port)

@@ -30,7 +30,8 @@ LISTENERS: Mapping[str, str] = {
 }
 """Each with its security protocol. The certificate of the first two and of LOGIN is good for 127.0.0.1."""
 
-ALICE, CAROL = "alice-d3c1", "pässwört½-77aa"
+ALICE = "alice-d3c1"
+CAROL = "pässwört½-77aa"
 """Passwords: that of alice is for PLAIN, and carol has one for SCRAM."""
 
 _MODULES = {"plain": "plain.Plain", "scram-sha-256": "scram.Scram", "scram-sha-512": "scram.Scram",
@@ -70,7 +71,8 @@ def password(mechanism: str, user: str, secret: str) -> dict[str, str]:
 
 async def add_carol(admin: AdminClient) -> None:
     """Let the cluster know carol's password."""
-    salt, rounds = b"salt of carol", 4096
+    salt = b"salt of carol"
+    rounds = 4096
     for mechanism, hash_name in ((1, "sha256"), (2, "sha512")):
         salted = hashlib.pbkdf2_hmac(hash_name, CAROL.encode(), salt, rounds)
         change = ScramCredentialUpsertion(

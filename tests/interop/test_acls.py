@@ -29,7 +29,9 @@ def test_decisions_are_those_of_kafkas_own_class(version: str, kafka_tools: GetK
     seed = 20260
     print(f"seed {seed}")
     source = random.Random(seed)
-    lines, ours, asked = [], [], []
+    lines = []
+    ours = []
+    asked = []
     for _ in range(300):
         # Each once: Kafka's own class refuses equal ones.
         acls = sorted({random_acl(source) for _ in range(source.choice([0, 1, 3, 10, 60]))})

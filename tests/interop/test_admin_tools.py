@@ -91,7 +91,9 @@ def run_line(java, server, line, directory):
         if tool in PROGRAMS:
             program = [*PROGRAMS[tool], "-b", server, *arguments]
             done = subprocess.run(program, capture_output=True, text=True, timeout=60, check=False)
-            code, out, err = done.returncode, done.stdout, done.stderr
+            code = done.returncode
+            out = done.stdout
+            err = done.stderr
         else:
             code, out, err = java(CLASSES.get(tool, tool), "--bootstrap-server", server, *arguments)
         output = out + err

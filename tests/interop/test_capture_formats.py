@@ -34,7 +34,8 @@ def compare_requests(directory, packets, link=RAW):
 
 
 def test_tunnels(tmp_path):
-    packets, expected = [], {}
+    packets = []
+    expected = {}
     cases = product(TUNNELS.values(), [NODES, NODES_6], [(CLIENT, SERVER), (CLIENT_6, SERVER_6)])
     for port, ((wrap, _, protocols), outer, (client, server)) in zip(count(40000), cases):
         inner = builders.connection(FRAMES, client._replace(port=port), server, numbers=(0, 0))

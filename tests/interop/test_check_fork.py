@@ -9,7 +9,8 @@ from .real_kafka import RealController, Voter, free_port, random_uuid, start_vot
 
 
 def check_fork(controller):
-    address, cluster_id = controller.bootstrap, controller.cluster_id
+    address = controller.bootstrap
+    cluster_id = controller.cluster_id
     return run(main, "check-fork", f"--bootstrap-controller={address}", f"--disposable-cluster-id={cluster_id}")
 
 
@@ -24,7 +25,8 @@ def test_stock_kafka_4_4_passes_every_check_that_needs_no_authorizer(kafka_tools
     ]
     with ExitStack() as stack:
         code, stdout, stderr = check_fork(start_voters(controllers, stack))
-    assert (code, stderr) == (0, "")
+    assert code == 0
+    assert stderr == ""
     assert "upgrade is unblocked: share.version=1 is finalized" in stdout
     assert "was accepted, as in Kafka 4.4" in stdout
     assert stdout.endswith("11 passed, 0 failed, 1 not checked\n")

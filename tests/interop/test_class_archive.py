@@ -63,13 +63,16 @@ def log_class_loading(command, log):
 
 
 def assert_prints_only_a_uuid(done):
-    assert (done.returncode, done.stderr, len(done.stdout)) == (0, "", len("zbYBjy6jQsecZuWVTQWD4g\n")), done
+    assert done.returncode == 0, done
+    assert done.stderr == "", done
+    assert len(done.stdout) == len("zbYBjy6jQsecZuWVTQWD4g\n"), done
 
 
 @pytest.mark.parametrize("version", ["3.7.2", *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
 def test_a_tool_loads_its_classes_from_the_archive(kafka_tools, tmp_path, version):
     tools = copy_release(kafka_tools(version), tmp_path / "cache")
-    config, log = tmp_path / "empty.properties", tmp_path / "classes.log"
+    config = tmp_path / "empty.properties"
+    log = tmp_path / "classes.log"
     config.touch()
     env = java_environment()
     command = tools.command(main_class("kafka-storage", version), "info", "--config", str(config), env=env)
@@ -122,7 +125,8 @@ def test_an_archive_that_the_jvm_rejects_only_costs_time(tools):
     """A jar changes, or the archive is removed, after the command line was built."""
     env = java_environment()
     command = tools.command(main_class("kafka-storage", NEWEST), "random-uuid", env=env)
-    path, jar = tools.class_archive.find(), tools.distribution.jars[0]
+    path = tools.class_archive.find()
+    jar = tools.distribution.jars[0]
     assert f"-XX:SharedArchiveFile={path}" in command
     status = jar.stat()
     os.utime(jar, (1, 1))

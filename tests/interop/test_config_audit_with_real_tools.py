@@ -127,7 +127,8 @@ def start() -> Iterator[Start]:
             words = [word for one in overrides for word in ("--override", one)]
             process = processes.enter_context(started("-C", mock.bootstrap, "--id", str(broker_id), *words))
             ready = process.ready()
-            assert (ready["state"], ready["registration_version"]) == ("unfenced", 6)
+            assert ready["state"] == "unfenced"
+            assert ready["registration_version"] == 6
             return process
 
         yield make

@@ -10,7 +10,8 @@ from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from .real_kafka import RealController
 
 SELF = "3000"
-METRICS, GROUP = 16, 32
+METRICS = 16
+GROUP = 32
 
 COMMANDS: Sequence[tuple[str, ...]] = (
     ("--alter", "--group", "g", "--add-config", "consumer.heartbeat.interval.ms=6000"),
@@ -38,12 +39,14 @@ def test_the_same_at_a_real_controller(
     real_controller: RealController, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """S1: the same lines and codes; what is refused is refused with the same kind of error."""
-    tools, mock = kafka_tools("4.4.0"), make_mock_controller(behaviour="vanilla")
+    tools = kafka_tools("4.4.0")
+    mock = make_mock_controller(behaviour="vanilla")
     for command in (*COMMANDS, *REFUSED):
         real, found = (
             tools.configs("--bootstrap-controller", one.bootstrap, *command) for one in (real_controller, mock)
         )
-        assert (found.returncode, found.stdout) == (real.returncode, real.stdout), found.stderr
+        assert found.returncode == real.returncode, found.stderr
+        assert found.stdout == real.stdout, found.stderr
         assert found.returncode == (command in REFUSED)
         kinds = [one.stderr.splitlines()[1].split(": ")[:2] if one.stderr else [] for one in (found, real)]
         assert kinds[0] == kinds[1]

@@ -20,7 +20,8 @@ from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster
 
-BROKER, CONTROLLER = "1", "3000"
+BROKER = "1"
+CONTROLLER = "3000"
 
 
 class Done(NamedTuple):
@@ -34,7 +35,8 @@ Ours = Callable[..., Done]
 
 def ours(*arguments: str) -> Done:
     """Our tool, in this process."""
-    out, err = io.StringIO(), io.StringIO()
+    out = io.StringIO()
+    err = io.StringIO()
     code: object
     with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
         try:
@@ -51,8 +53,10 @@ def tools(kafka_tools: GetKafkaTools) -> KafkaTools:
 
 def both(tools: KafkaTools, *arguments: str) -> str:
     """What both print, which has to be the same."""
-    real, mine = tools.configs(*arguments), ours(*arguments)
-    assert (mine.returncode, mine.stdout) == (real.returncode, real.stdout), real.stderr + mine.stderr
+    real = tools.configs(*arguments)
+    mine = ours(*arguments)
+    assert mine.returncode == real.returncode, real.stderr + mine.stderr
+    assert mine.stdout == real.stdout, real.stderr + mine.stderr
     assert mine.returncode == 0
     return mine.stdout
 
@@ -79,7 +83,9 @@ def test_a_topic(real_cluster: RealCluster, tools: KafkaTools) -> None:
     assert "doesn't exist" in both(tools, *where, "--describe", "--topic", "not-there")
     for change in ("retention.ms=abc", "no.such=1"):
         refused = ours(*where, "--alter", *topic, "--add-config", change)
-        assert (refused.returncode, refused.stdout, refused.stderr.count("\n")) == (1, "", 1)
+        assert refused.returncode == 1
+        assert refused.stdout == ""
+        assert refused.stderr.count("\n") == 1
         assert tools.configs(*where, "--alter", *topic, "--add-config", change).returncode == 1
 
 
@@ -94,7 +100,8 @@ def test_groups(real_cluster: RealCluster, tools: KafkaTools) -> None:
     assert group[-1] in both(tools, *where, "--describe", "--entity-type", "groups")
     assert "doesn't exist" in both(tools, *where, "--describe", "--group", "not-there")
     refused = ours(*where, "--alter", *group, "--add-config", "consumer.heartbeat.interval.ms=1")
-    assert (refused.returncode, refused.stderr.count("\n")) == (1, 1)
+    assert refused.returncode == 1
+    assert refused.stderr.count("\n") == 1
     assert ours(*where, "--alter", *group, "--delete-config", "share.isolation.level").returncode == 0
 
 
@@ -132,7 +139,8 @@ def test_loggers(real_cluster: RealCluster, tools: KafkaTools, at: str) -> None:
 def test_a_broker(real_cluster: RealCluster, tools: KafkaTools) -> None:
     """What is set for one and for all of them."""
     where = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    one, every = ("--entity-type", "brokers", "--entity-name", BROKER), ("--entity-type", "brokers", "--entity-default")
+    one = ("--entity-type", "brokers", "--entity-name", BROKER)
+    every = ("--entity-type", "brokers", "--entity-default")
     assert ours(*where, "--alter", *one, "--add-config", "log.cleaner.threads=2").returncode == 0
     assert ours(*where, "--alter", *every, "--add-config", "background.threads=11").returncode == 0
     assert "DYNAMIC_BROKER_CONFIG:log.cleaner.threads=2" in both(tools, *where, "--describe", *one)
@@ -155,5 +163,7 @@ def test_what_controllers_can_not_tell(real_cluster: RealCluster, tools: KafkaTo
         for asked in (entity, entity[:2]):
             assert tools.configs(*where, "--describe", *asked).returncode == 1
             refused = ours(*where, "--describe", *asked)
-            assert (refused.returncode, refused.stdout, refused.stderr.count("\n")) == (1, "", 1)
+            assert refused.returncode == 1
+            assert refused.stdout == ""
+            assert refused.stderr.count("\n") == 1
         assert ours(*where, "--alter", *entity, "--delete-config", change.partition("=")[0]).returncode == 0

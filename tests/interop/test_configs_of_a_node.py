@@ -14,13 +14,17 @@ from kafkaproto.messages import DescribeConfigsRequest, IncrementalAlterConfigsR
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
 
 from .kafka_frames import exchange
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-TOPIC, BROKER, METRICS, GROUP = 2, 4, 16, 32
+TOPIC = 2
+BROKER = 4
+METRICS = 16
+GROUP = 32
 SELF = "3000"
 OF_THE_HARNESS = {
     "log.dirs": "where the data are; the mock has them in memory",
@@ -74,7 +78,7 @@ def entries(node: RealController | MockController, kind: int, name: str, *, syno
     asked = DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=None)
     answer = asking(node)(DescribeConfigsRequest(resources=[asked], include_synonyms=synonyms), 4)
     (result,) = answer["results"]
-    assert result["errorCode"] == 0
+    assert result["errorCode"] == ErrorCode.NONE
     own = re.compile(rf":{node.port}\b")
     shown = {one["name"]: _without(one, own) for one in result["configs"]}
     return {name: one for name, one in shown.items() if name not in OF_THE_HARNESS}
@@ -107,7 +111,12 @@ def test_each_config(
         ]
     )
     for node in (real, mock):
-        assert [one["errorCode"] for one in asking(node)(request, 1)["responses"]] == [0, 0, 0, 0]
+        assert [one["errorCode"] for one in asking(node)(request, 1)["responses"]] == [
+            ErrorCode.NONE,
+            ErrorCode.NONE,
+            ErrorCode.NONE,
+            ErrorCode.NONE,
+        ]
     # A real node tells what it has published, a moment after the answer.
     wait_until(lambda: "bar" in entries(real, BROKER, SELF, synonyms=False), "the changes are published")
     _check(real, mock, list(CHANGES))

@@ -196,4 +196,5 @@ def test_metadata_version_is_audited(
     done = change()
     assert done.returncode == 0, done.stdout + done.stderr
     (finalized,) = [one for one in mock.records[-1:] if isinstance(one, FeatureLevelRecord)]
-    assert (finalized.name, finalized.feature_level) == ("metadata.version", target_level)
+    assert finalized.name == "metadata.version"
+    assert finalized.feature_level == target_level

@@ -18,6 +18,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.broker_registration_request import Feature, Listener
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
@@ -69,7 +70,7 @@ def told(where: tuple[str, int]) -> list[tuple[int, bool, bool]]:
     )
     registered = ask(where, registration, 4)
     assert isinstance(registered, BrokerRegistrationResponse)
-    assert registered.error_code == 0
+    assert registered.error_code == ErrorCode.NONE
     found = []
     for one in BEATS:
         request = BrokerHeartbeatRequest(

@@ -27,7 +27,8 @@ from tests.unit.storage.samples import fingerprints
 from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, stale_registration, wait_until
 
-MARKED, STALE = 9990, 9991
+MARKED = 9990
+STALE = 9991
 
 Quorum = Literal["dynamic", "static"]
 BOTH_WAYS: list[tuple[str, Quorum]] = [
@@ -82,7 +83,8 @@ def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path:
         files = [str(path) for path in [*snapshots(folder), *log_segments(folder)]]
         done = kafka_tools(version).dump_log("--cluster-metadata-decoder", "--files", ",".join(files))
         # 4.4's tool says of each segment but the first that its offsets don't follow -1.
-        assert (done.returncode, [one for one in done.stderr.splitlines() if not _first_of_segment(one)]) == (0, [])
+        assert done.returncode == 0
+        assert [one for one in done.stderr.splitlines() if not _first_of_segment(one)] == []
         assert "isvalid: false" not in done.stdout
         assert "Error" not in done.stdout
         if folder == folders[0]:
@@ -98,7 +100,8 @@ def test_a_directory_that_was_only_formatted(
     """Ids, voters and metadata.version are what the real storage tool was told, wherever that release notes it."""
     controller = make_unstarted_controller(version, 3000, quorum, metadata_version="4.1")
     with running(data_dir=controller.data_folder, quorum=quorum) as mock:
-        assert (mock.cluster_id, mock.node_id) == (CLUSTER_ID, 3000)
+        assert mock.cluster_id == CLUSTER_ID
+        assert mock.node_id == 3000
     image = image_of(controller.data_folder)
     assert image.features.metadata_version == 27
     assert image.quorum.kraft_version == int(quorum == "dynamic")
@@ -166,13 +169,16 @@ def test_a_rehearsal_of_a_real_cluster(
     stale_registration(controller, STALE)
     if quorum == "static":
         with running(from_=controller.data_folder.parent, release="4.4") as mock:
-            assert (mock.cluster_id, mock.node_id) == (CLUSTER_ID, 3000)
+            assert mock.cluster_id == CLUSTER_ID
+            assert mock.node_id == 3000
             assert set(mock.registrations) == {3000, MARKED, STALE}
     controller.stop()
-    before, image = fingerprints(controller.data_folder), image_of(controller.data_folder)
+    before = fingerprints(controller.data_folder)
+    image = image_of(controller.data_folder)
     copy = tmp_path / "copy"
     with running(from_=controller.data_folder, data_dir=copy, release=release(version)) as mock:
-        assert (mock.cluster_id, mock.node_id) == (CLUSTER_ID, 3000)
+        assert mock.cluster_id == CLUSTER_ID
+        assert mock.node_id == 3000
         if version == NEWEST:
             # At metadata.version 33 the patched controller deletes.
             retire(kafka_tools, mock, STALE)
@@ -229,14 +235,19 @@ def test_a_rehearsal_of_a_cluster_with_all_kinds_of_records(
     end = image_of(controller.data_folder).end_offset
     wait_until(lambda: load(MetadataDirectory.find(controller.data_folder)).end_offset > end + 2, "no-ops came")
     controller.stop()
-    before, image = fingerprints(controller.data_folder), image_of(controller.data_folder)
+    before = fingerprints(controller.data_folder)
+    image = image_of(controller.data_folder)
     assert len(snapshots(partition)) > 1
-    assert (len(image.brokers), len(image.topics), len(image.acls), len(image.quotas)) == (1, 1, 1, 1)
+    assert len(image.brokers) == 1
+    assert len(image.topics) == 1
+    assert len(image.acls) == 1
+    assert len(image.quotas) == 1
     assert len(image.credentials) == 1
     with running(from_=controller.data_folder, data_dir=tmp_path / "copy") as mock:
         retire(kafka_tools, mock, STALE)
         done = tools.cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
-        assert (done.returncode, str(STALE) in done.stdout) == (0, False)
+        assert done.returncode == 0
+        assert str(STALE) not in done.stdout
     assert fingerprints(controller.data_folder) == before
     shutil.rmtree(controller.data_folder)
     (tmp_path / "copy").rename(controller.data_folder)

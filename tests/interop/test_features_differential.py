@@ -18,6 +18,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.broker_registration_request import Feature as BrokerFeature
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import MakeMockController
 
@@ -46,7 +47,7 @@ def test_f1_the_same_requests_get_the_same_answers(
                 known = epochs.get(request.broker_id, (-1, -1))
                 bodies = [_with_epoch(request, epoch) for epoch in known]
             answers = [one.ask(body, version) for one, body in zip((at_real, at_mock), bodies, strict=True)]
-            if isinstance(request, BrokerRegistrationRequest) and answers[0]["errorCode"] == 0:
+            if isinstance(request, BrokerRegistrationRequest) and answers[0]["errorCode"] == ErrorCode.NONE:
                 epochs[request.broker_id] = (answers[0]["brokerEpoch"], answers[1]["brokerEpoch"])
             shown = [_plain(one) for one in answers]
             assert shown[0] == shown[1], (number, request, answers)

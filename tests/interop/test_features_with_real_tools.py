@@ -14,6 +14,7 @@ from kafkaproto.messages import (
     UpdateFeaturesRequest,
 )
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed
@@ -102,7 +103,10 @@ def test_d13_the_marker_is_in_no_output_and_can_not_be_finalized(
     for level in (0, 1):
         update = FeatureUpdateKey(feature=DECOMMISSION_MARKER, max_version_level=level, upgrade_type=1)
         with client(mock.host, mock.port) as one:
-            assert one.ask(UpdateFeaturesRequest(feature_updates=[update]), 2)["errorCode"] == 95
+            assert (
+                one.ask(UpdateFeaturesRequest(feature_updates=[update]), 2)["errorCode"]
+                == ErrorCode.INVALID_UPDATE_VERSION
+            )
     listed = kafka_tools("4.4.0").cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
     assert str(STALE) in listed.stdout
     assert DECOMMISSION_MARKER not in listed.stdout
@@ -204,8 +208,10 @@ def test_a_static_quorum_becomes_dynamic(
 def compare(tools: GetKafkaTools, where: MockController | RealController | None, *arguments: str) -> None:
     """The same stdout and exit code, something on stderr or nothing.  What Kafka's says in each line ours says once."""
     common = [] if where is None else ["--bootstrap-controller", where.bootstrap]
-    here, there = ours("kafka_features", *common, *arguments), tools("4.4.0").features(*common, *arguments)
-    assert (here.returncode, here.stdout) == (there.returncode, once(there.stdout))
+    here = ours("kafka_features", *common, *arguments)
+    there = tools("4.4.0").features(*common, *arguments)
+    assert here.returncode == there.returncode
+    assert here.stdout == once(there.stdout)
     assert bool(here.stderr) == bool(there.stderr)
 
 

@@ -99,7 +99,8 @@ def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(docu
         name = name_vector(document, vector)
         assert not result.startswith("error"), name
         remaining, written, value = parse_read_result(result)
-        assert (remaining, written) == (0, vector["body"]), name
+        assert remaining == 0, name
+        assert written == vector["body"], name
         assert is_same_value(vector["value"], value), name
 
 
@@ -109,7 +110,9 @@ def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(doc
     for (document, vector), (frame_result, header_result) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
         header_version, _, remaining, body = frame_result.split(" ", 3)
-        assert (header_version, remaining, body) == (str(vector["headerVersion"]), "0", vector["body"]), name
+        assert header_version == str(vector["headerVersion"]), name
+        assert remaining == "0", name
+        assert body == vector["body"], name
         # The header is read on its own, since RequestHeader.parse replaces a null client id.
         _, header, header_value = parse_read_result(header_result)
         assert header + body == vector["frame"][LENGTH_DIGITS:], name

@@ -28,7 +28,8 @@ REQUEST_ERROR = "UNKNOWN_SERVER_ERROR"
 ERRORS = (REQUEST_ERROR, "TOPIC_AUTHORIZATION_FAILED")
 """One error for each level at which a response can carry it."""
 
-APIS, VERSIONS = 77, 282
+APIS = 77
+VERSIONS = 282
 """How many a broker of Kafka 4.4.0 advertises in its default configuration, without the exceptions."""
 
 EXCEPTIONS = {
@@ -153,7 +154,8 @@ def summarize(findings: Iterable[tuple[ApiKey, int, str]]) -> set[str]:
 
 
 def format_versions(versions: set[int]) -> str:
-    lowest, highest = min(versions), max(versions)
+    lowest = min(versions)
+    highest = max(versions)
     is_range = lowest < highest and len(versions) == highest - lowest + 1
     return f"v{lowest}-{highest}" if is_range else "v" + ",".join(map(str, sorted(versions)))
 
@@ -186,7 +188,8 @@ def test_kafka_finds_the_injected_error_in_every_version(survey, tools):
     mismatches = [(sent.key, sent.version, f"{sent.error}: {found}") for sent, found in results if found != sent.error]
     assert summarize(mismatches) == set()
     tested = {(sent.key, sent.version) for sent in survey.exchanges}
-    assert (len({key for key, _ in tested}), len(tested)) == (APIS, VERSIONS)
+    assert len({key for key, _ in tested}) == APIS
+    assert len(tested) == VERSIONS
 
 
 def test_the_response_is_like_kafkas_own(survey, tools):

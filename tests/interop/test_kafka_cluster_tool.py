@@ -71,13 +71,15 @@ def unregister(bootstrap: str, controller_id: int, option: str = "-C") -> tuple[
 def listed(bootstrap: str) -> list[int]:
     """Ids of the controllers that ``list-endpoints`` shows."""
     done = ours("list-endpoints", "--bootstrap-controller", bootstrap)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     return [int(line.split()[0]) for line in done.stdout.splitlines()[1:]]
 
 
 def same_as_kafkas(tools: GetKafkaTools, *arguments: str, rows_in_order: bool = True) -> None:
     """Ours and 4.4.0's own print the same and end alike."""
-    here, there = ours(*arguments), tools("4.4.0").cluster(*arguments)
+    here = ours(*arguments)
+    there = tools("4.4.0").cluster(*arguments)
     assert here.returncode == there.returncode
     if rows_in_order:
         assert here.stdout == there.stdout
@@ -94,16 +96,20 @@ def test_upstreams_commands_against_a_vanilla_mock() -> None:
     """The life of one stale registration, with the exit codes of 4.4.0's tool."""
     with mock("--behaviour", "vanilla", "--register", "9990=4.0") as bootstrap:
         done = ours("cluster-id", "--bootstrap-controller", bootstrap)
-        assert (done.returncode, done.stdout, done.stderr) == (0, f"Cluster ID: {CLUSTER_ID}\n", "")
+        assert done.returncode == 0
+        assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+        assert done.stderr == ""
         assert listed(bootstrap) == [3000, 9990]
         assert unregister(bootstrap, 9990) == (0, "Controller 9990 is no longer registered.\n", "")
         assert listed(bootstrap) == [3000]
         for controller_id in (9990, 1, -1):
             code, out, err = unregister(bootstrap, controller_id)
-            assert (code, out) == (1, "")
+            assert code == 1
+            assert out == ""
             assert "CONTROLLER_ID_NOT_REGISTERED (136)" in err
         code, out, err = unregister(bootstrap, 3000)
-        assert (code, out) == (1, "")
+        assert code == 1
+        assert out == ""
         assert "INVALID_REQUEST (42)" in err
 
 
@@ -115,7 +121,8 @@ def test_what_a_mock_does_not_support() -> None:
     ):
         with mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
             code, out, err = unregister(bootstrap, 9990)
-            assert (code, err) == (0, "")
+            assert code == 0
+            assert err == ""
             assert out.startswith("The target cluster does not support unregistering controllers: ")
             assert reason in out
             code, line = retire(bootstrap, 9990)
@@ -133,9 +140,11 @@ def test_decommissioning_on_a_patched_mock(release: str) -> None:
         assert listed(bootstrap) == [3000, 9990]
         assert retire(bootstrap, 9990)[0] == 0
         code, line = retire(bootstrap, 3000)
-        assert (code, "INVALID_REQUEST (42)" in line) == (1, True)
+        assert code == 1
+        assert "INVALID_REQUEST (42)" in line
         code, line = retire(bootstrap, 77)
-        assert (code, "CONTROLLER_ID_NOT_REGISTERED (136)" in line) == (1, True)
+        assert code == 1
+        assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
 
 
 def test_voters_are_refused_by_a_patched_mock() -> None:
@@ -143,12 +152,14 @@ def test_voters_are_refused_by_a_patched_mock() -> None:
     common = ("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0", "--register", "9991=4.0")
     with mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
         code, line = retire(bootstrap, 9990)
-        assert (code, "INVALID_REQUEST (42)" in line) == (1, True)
+        assert code == 1
+        assert "INVALID_REQUEST (42)" in line
         assert "controller.quorum.voters" in line
         done = ours("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
         warning, line = done.stderr.splitlines()
         assert "warning: node 9991 is a voter" in warning
-        assert (done.returncode, "INVALID_REQUEST (42)" in line) == (1, True)
+        assert done.returncode == 1
+        assert "INVALID_REQUEST (42)" in line
         assert "kafka-metadata-quorum" in line
 
 
@@ -156,7 +167,8 @@ def test_below_metadata_version_15() -> None:
     """D8: DescribeCluster is refused already there, as by real controllers."""
     with mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
         code, line = retire(bootstrap, 9990)
-        assert (code, "UNSUPPORTED_VERSION (35)" in line) == (1, True)
+        assert code == 1
+        assert "UNSUPPORTED_VERSION (35)" in line
 
 
 @pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
@@ -198,9 +210,11 @@ def test_a_real_controller_deletes_what_is_decommissioned(real_controller: RealC
     assert retire(real_controller.bootstrap, controller_id)[0] == 0
     assert controller_id not in real_controller.registered()
     code, line = retire(real_controller.bootstrap, controller_id)
-    assert (code, "CONTROLLER_ID_NOT_REGISTERED (136)" in line) == (1, True)
+    assert code == 1
+    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
     code, line = retire(real_controller.bootstrap, real_controller.node_id)
-    assert (code, "INVALID_REQUEST (42)" in line) == (1, True)
+    assert code == 1
+    assert "INVALID_REQUEST (42)" in line
 
 
 @pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
@@ -209,10 +223,12 @@ def test_a_real_broker_passes_it_on(real_cluster: RealCluster, controller_id: in
     stale_registration(controller, controller_id)
     arguments = (command, "--bootstrap-server", broker.bootstrap, "--id", str(controller_id))
     done = ours(*arguments)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     assert controller_id not in controller.registered()
     again = ours(*arguments)
-    assert (again.returncode, again.stdout) == (1, "")
+    assert again.returncode == 1
+    assert again.stdout == ""
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in again.stderr
 
 
@@ -221,9 +237,12 @@ def test_brokers_are_unregistered(make_real_controller: Callable[..., RealContro
     with RealBroker(controller, 7) as broker:
         broker.stop()
     done = ours("unregister", "-C", controller.bootstrap, "--id", "7")
-    assert (done.returncode, done.stdout, done.stderr) == (0, "Broker 7 is no longer registered.\n", "")
+    assert done.returncode == 0
+    assert done.stdout == "Broker 7 is no longer registered.\n"
+    assert done.stderr == ""
     again = ours("unregister", "-C", controller.bootstrap, "--id", "7")
-    assert (again.returncode, again.stdout) == (1, "")
+    assert again.returncode == 1
+    assert again.stdout == ""
     assert "BROKER_ID_NOT_REGISTERED (102)" in again.stderr
 
 
@@ -236,7 +255,9 @@ def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQ
 
 def test_a_bootstrap_address_that_is_down_is_passed_over(static_quorum: RealQuorum) -> None:
     done = ours("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
-    assert (done.returncode, done.stdout, done.stderr) == (0, f"Cluster ID: {CLUSTER_ID}\n", "")
+    assert done.returncode == 0
+    assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+    assert done.stderr == ""
 
 
 def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
@@ -244,7 +265,8 @@ def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: Get
     same_as_kafkas(kafka_tools, "cluster-id", "-C", broker.bootstrap)
     same_as_kafkas(kafka_tools, "cluster-id", "-b", controller.bootstrap)
     code, line = retire(broker.bootstrap, 77)
-    assert (code, "MISMATCHED_ENDPOINT_TYPE (114)" in line) == (1, True)
+    assert code == 1
+    assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
 
 
 @pytest.mark.parametrize(
@@ -267,6 +289,9 @@ def test_real_controllers_that_can_not(
     code, out, err = unregister(controller.bootstrap, 9990)
     theirs = kafka_tools("4.4.0").cluster("unregister-controller", "-C", controller.bootstrap, "--id", "9990")
     assert (code, err) == (theirs.returncode, "") == (0, "")
-    assert (out.count("\n"), theirs.stdout.count("\n")) == (1, 1)
+    assert out.count("\n") == 1
+    assert theirs.stdout.count("\n") == 1
     code, line = retire(controller.bootstrap, 9990)
-    assert (code, "UNSUPPORTED_VERSION (35)" in line, reason in line) == (1, True, True)
+    assert code == 1
+    assert "UNSUPPORTED_VERSION (35)" in line
+    assert reason in line

@@ -155,7 +155,8 @@ def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(ask_about_fi
 def test_an_excerpt_is_not_checked(ask, clusters, tmp_path):
     (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
     rejections, report = ask(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
-    assert (rejections, any("without the rest of the file" in text for text in report["notChecked"])) == ([], True)
+    assert rejections == []
+    assert any("without the rest of the file" in text for text in report["notChecked"]) is True
 
 
 def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
@@ -179,7 +180,8 @@ def test_a_running_cluster_is_replayed_from_its_snapshot(home, tmp_path):
         options = {"release_version": "4.4", "kafka_home": home, "on_notice": notices.append}
         facts = inspect_cluster(bootstrap_controllers=mock.bootstrap, **options)
     report = render_json(check_cluster(facts, Goal(release_version="4.4")))
-    assert (report["outcome"], facts.verdicts.log) == ("passed", ())
+    assert report["outcome"] == "passed"
+    assert facts.verdicts.log == ()
     assert "--kafka-home" not in " ".join(report["assumptions"])
     assert " 0 metadata records" not in notices[0]
 
@@ -188,11 +190,9 @@ def test_the_binaries_must_be_those_of_the_target(home, clusters):
     code, out, err = run_line(
         f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.2 --kafka-home {home}"
     )
-    assert (code, out, err) == (
-        2,
-        "",
-        f"kafka-upgrade: --kafka-home {home}: this is Kafka 4.4, but the target is 4.2\n",
-    )
+    assert code == 2
+    assert out == ""
+    assert err == f"kafka-upgrade: --kafka-home {home}: this is Kafka 4.4, but the target is 4.2\n"
 
 
 def test_incomplete_jars_are_named(home, clusters, tmp_path):
@@ -200,4 +200,6 @@ def test_incomplete_jars_are_named(home, clusters, tmp_path):
     code, _, err = run_line(
         f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.4 --kafka-home {tmp_path}"
     )
-    assert (code, "the jars are incomplete" in err, err.count("\n")) == (2, True, 1)
+    assert code == 2
+    assert "the jars are incomplete" in err
+    assert err.count("\n") == 1

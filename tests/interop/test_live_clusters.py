@@ -52,7 +52,8 @@ def test_the_verdict_of_a_running_cluster(
 
     before = real.complaints()
     code, live = explain(capsys, target, *at)
-    assert (code, {one["nodeId"] for one in live["obstacles"]}) == (1, {STALE})
+    assert code == 1
+    assert {one["nodeId"] for one in live["obstacles"]} == {STALE}
     assert {one["role"] for one in live["obstacles"]} == {"stale registration"}
 
     def copied() -> bool:
@@ -71,7 +72,8 @@ def test_the_verdict_of_a_running_cluster(
     assert quorum.observers == ()
     assert real.complaints() == before
     refused = kafka_tools(any_release).features(*at, "upgrade", "--release-version", target)
-    assert (refused.returncode, str(STALE) in refused.stdout) == (1, True)
+    assert refused.returncode == 1
+    assert str(STALE) in refused.stdout
 
     register(real, STALE, registered_features(target))
     code, plan = explain(capsys, target, *at, "--plan")
@@ -102,5 +104,6 @@ def test_without_the_right(make_real_controller: MakeController, capsys: Capture
     with pytest.raises(SystemExit, match="2"):
         main(["explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4"])
     out, err = capsys.readouterr()
-    assert ("the check is incomplete" in out, err.count("\n")) == (True, 1)
+    assert "the check is incomplete" in out
+    assert err.count("\n") == 1
     assert "needs the permission CLUSTER_ACTION on the cluster" in err

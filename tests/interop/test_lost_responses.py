@@ -11,7 +11,8 @@ async def test_the_state_decides(real_controller, controller_id, monkeypatch):
     stale_registration(real_controller, controller_id)
     with RealBroker(real_controller, 41) as broker:
         broker.kill()
-    request, sent = Connection.request, []
+    request = Connection.request
+    sent = []
 
     async def lose_every_first_response(self, message, *arguments):
         response = await request(self, message, *arguments)

@@ -26,7 +26,10 @@ from .feature_requests import OF_4_4, Ranges, register
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
 NEWEST = "4.4.0"
-OPEN, BY_4_0, PLAIN, TAGGED = 9990, 9991, 9992, 9993
+OPEN = 9990
+BY_4_0 = 9991
+PLAIN = 9992
+TAGGED = 9993
 """Marked by a patched 4.2 under A+G; by a patched 4.0 under A+G; under A; not at all, with an unknown tag."""
 
 OLD: Ranges = {"metadata.version": (7, 20)}
@@ -126,7 +129,9 @@ def test_marked_registrations_under_an_unpatched_controller(
     assert passes, text
     if version != "4.0.2":
         passes, text = upgrade("share.version=1")
-        assert (passes, str(BY_4_0) in text, str(OPEN) in text) == (False, True, False)
+        assert passes is False
+        assert str(BY_4_0) in text
+        assert str(OPEN) not in text
     if version == NEWEST:
         passes, text = upgrade("metadata.version=33")
         assert passes, text
@@ -149,7 +154,8 @@ def test_marked_registrations_under_an_unpatched_controller(
     controller.restart()
     assert controller.registered().keys() == {3000, *written, TAGGED}
     passes, text = upgrade("group.version=1")
-    assert (passes, str(PLAIN) in text) == (False, True), "under A it counts, mark or not"
+    assert passes is False, "under A it counts, mark or not"
+    assert str(PLAIN) in text, "under A it counts, mark or not"
     known = len(snapshots(folder / METADATA_PARTITION))
     wait_until(lambda: len(snapshots(folder / METADATA_PARTITION)) > known, "it has written another snapshot")
     kept = in_snapshot(snapshots(folder / METADATA_PARTITION)[-1])

@@ -94,7 +94,8 @@ def test_it_registers_as_a_real_broker_of_each_release(
         started("-C", controller.bootstrap, "--id", "2", "--release", release) as process,
     ):
         ready = process.ready()
-        assert (ready["state"], ready["registration_version"]) == ("unfenced", 4)
+        assert ready["state"] == "unfenced"
+        assert ready["registration_version"] == 4
         wait_until(lambda: len(fates(controller, 2)) == 2, "its records are on the disk")
         assert registration(controller, 2) == registration(controller, 1)
         assert process.end() == (0, "")
@@ -118,7 +119,8 @@ def test_cordoned_directories_are_told_as_by_a_real_broker(
     real_controller: RealController, controller_id: int, tmp_path: Path, text: str, expected: list[str]
 ) -> None:
     """KIP-1066."""
-    theirs, own = tmp_path / "theirs", tmp_path / "ours"
+    theirs = tmp_path / "theirs"
+    own = tmp_path / "ours"
     real = RealBroker(
         real_controller, controller_id, folder=theirs,
         properties={"log.dirs": f"{theirs}/a,{theirs}/b", "cordoned.log.dirs": text.replace("DIR", str(theirs))},
@@ -154,7 +156,9 @@ def test_a_real_controller_starts_again(make_real_controller: Callable[..., Real
         assert "stopped: controlled shutdown completed" in process.log()
     wait_until(lambda: fates(controller, 5)[-1] == "fenced", "it is fenced in the log")
     epochs = {one.message.broker_epoch for one in records(controller) if isinstance(one.message, RegisterBrokerRecord)}
-    assert (fates(controller, 5)[0], fates(controller, 5).count("registered"), epochs) == ("registered", 1, {epoch})
+    assert fates(controller, 5)[0] == "registered"
+    assert fates(controller, 5).count("registered") == 1
+    assert epochs == {epoch}
 
 
 def test_another_process_under_its_id(real_controller: RealController, controller_id: int) -> None:
@@ -237,6 +241,7 @@ def test_config_alone_never_registers_at_a_real_controller_on_loopback(kafka_too
     with RealController("4.4.0", 3000, "dynamic", folder=tmp_path / "node") as real:
         (tmp_path / "server.properties").write_text(f"node.id=5\ncontroller.quorum.voters=3000@{real.host}:{real.port}")
         code, out, error = run("--config", str(tmp_path / "server.properties"))
-        assert (code, out) == (1, "")
+        assert code == 1
+        assert out == ""
         assert "does not identify itself as mock-controller" in error
         assert "RegisterBrokerRecord" not in real.log()

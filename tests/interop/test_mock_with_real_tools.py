@@ -24,7 +24,8 @@ class Tool:
     """`kafka-cluster` of one release, pointed at one mock."""
 
     def __init__(self, tools: KafkaTools, mock: MockController) -> None:
-        self._tools, self._mock = tools, mock
+        self._tools = tools
+        self._mock = mock
 
     def __call__(self, command: str, *arguments: str) -> Completed:
         return self._tools.cluster(command, "--bootstrap-controller", self._mock.bootstrap, *arguments)
@@ -48,7 +49,8 @@ def test_vanilla_44_as_real_4_4(make_mock_controller: MakeMockController, kafka_
     assert tool.listed() == [SELF, STALE]
 
     done = tool.unregister(STALE)
-    assert (done.returncode, done.stdout.strip()) == (0, f"Controller {STALE} is no longer registered.")
+    assert done.returncode == 0
+    assert done.stdout.strip() == f"Controller {STALE} is no longer registered."
     assert tool.listed() == [SELF]
     assert isinstance(mock.records[-1], UnregisterControllerRecord)
 

@@ -41,7 +41,8 @@ def printable_message(source, name, version):
     message = BUNDLED.from_json(name, version, json.loads(re.sub(r"\\(u....|.)|\x7f", "x", json.dumps(form))))
     for _, struct in structs(message):
         if type(struct).__name__ == "MemberMetadata":
-            message.protocol_type, struct.assignment = "consumer", b""
+            message.protocol_type = "consumer"
+            struct.assignment = b""
             struct.subscription = encode_versioned(
                 BUNDLED, printable_message(source, "ConsumerProtocolSubscription", 3), 3
             )
@@ -50,12 +51,11 @@ def printable_message(source, name, version):
 
 @pytest.mark.parametrize(("option", "topic"), dump_log._TOPIC_DECODERS.items())
 def test_every_coordinator_record(kafka_tools, tmp_path, capsys, option, topic):
-    source, records = random.Random(SEED), [Record(key=b"\x7f\0")]
+    source = random.Random(SEED)
+    records = [Record(key=b"\x7f\0")]
     for schema in (schema for number in range(100) for schema in coordinator_keys(BUNDLED, topic, number)):
-        key, name = (
-            encode_coordinator_key(BUNDLED, printable_message(source, schema.name, 0)),
-            f"{schema.name[:-3]}Value",
-        )
+        key = encode_coordinator_key(BUNDLED, printable_message(source, schema.name, 0))
+        name = f"{schema.name[:-3]}Value"
         records.append(Record(key=key))
         for version in [*BUNDLED.schema(name).valid_versions] * 3:
             value = printable_message(source, name, version)

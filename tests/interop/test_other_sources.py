@@ -56,7 +56,8 @@ def test_every_definition_of_a_release_loads(release: str) -> None:
         data = schemas.encode(message, version)
         assert schemas.decode(schema.name, version, data) == message
         view = schemas.explain(schema.name, version, data)
-        assert (view.fault, view.rest) == (None, b"")
+        assert view.fault is None
+        assert view.rest == b""
 
 
 def wire(layout: Layout) -> list[object]:
@@ -70,7 +71,8 @@ def wire(layout: Layout) -> list[object]:
 @pytest.mark.parametrize("release", DEFINITIONS)
 def test_requests_and_responses_lie_as_in_the_bundled_set(release: str) -> None:
     """One set serves all releases: what both have is the same, but for one unstable response of 4.0."""
-    schemas, bundled = SchemaSet.from_path(folder_of(release)), SchemaSet.bundled()
+    schemas = SchemaSet.from_path(folder_of(release))
+    bundled = SchemaSet.bundled()
     kinds = (MessageKind.REQUEST, MessageKind.RESPONSE)
     differ = set()
     for schema in (schemas.schema(name) for name in schemas.names):
@@ -125,7 +127,8 @@ def test_the_command_takes_one_jar(capsys: pytest.CaptureFixture[str]) -> None:
 def test_a_wrong_definition_in_a_jar_is_named_with_file_line_field_and_rule(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    jar, member = tmp_path / "kafka-clients-4.4.1.jar", "common/message/UnregisterControllerRequest.json"
+    jar = tmp_path / "kafka-clients-4.4.1.jar"
+    member = "common/message/UnregisterControllerRequest.json"
     with zipfile.ZipFile(folder_of("4.4.0") / "kafka-clients-4.4.0.jar") as source:
         text = source.read(member).decode()
     broken = text.replace('"int32"', '"int31"')

@@ -82,7 +82,9 @@ def test_commit_applies_to_the_forwarded_request(mock):
     fault = mock.fault("CreateTopics commit=fail")
     create_topic(connect(mock), "retried")
     fault.remove()
-    assert (fault.hits, len(list_requests(mock, "CreateTopics")), len(list_requests(mock, "Envelope"))) == (1, 1, 2)
+    assert fault.hits == 1
+    assert len(list_requests(mock, "CreateTopics")) == 1
+    assert len(list_requests(mock, "Envelope")) == 2
 
 
 def test_a_fetch_fault_holds_consumers_but_not_the_metadata_replication(mock):
@@ -194,8 +196,11 @@ def test_each_broker_has_its_own_proxy_and_replicates_without_it(make_mock_clust
     errors = []
     for partition in (0, 1):
         producer.produce("orders", b"a", partition=partition, on_delivery=lambda error, _: errors.append(error))
-    assert (producer.flush(TIMEOUT_S), errors) == (0, [None, None])
-    assert (fetches.hits, second_broker.hits, cluster.active_id) == (0, 1, 3001)
+    assert producer.flush(TIMEOUT_S) == 0
+    assert errors == [None, None]
+    assert fetches.hits == 0
+    assert second_broker.hits == 1
+    assert cluster.active_id == 3001
     assert {request.node_id for request in list_requests(cluster, "Produce")} == {1, 2}
     assert not list_requests(cluster.nodes[3000], "Produce")
 
@@ -221,6 +226,8 @@ def test_the_control_port_shows_proxied_requests_without_passwords(kafka_tools):
         }  # fmt: skip
         assert produce(settings, "orders", [b"a"]) == ["INVALID_RECORD"]
         (request,) = port.ask("GET", f"{path}/requests?api=Produce").body
-        assert (request["node"], request["principal"], request["errors"]) == (1, "User:alice", {"INVALID_RECORD": 87})
+        assert request["node"] == 1
+        assert request["principal"] == "User:alice"
+        assert request["errors"] == {"INVALID_RECORD": 87}
         logins = port.ask("GET", f"{path}/requests?api=SaslAuthenticate").body
         assert {login["body"]["authBytes"] for login in logins} == {"[hidden]"}

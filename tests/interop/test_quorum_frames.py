@@ -29,7 +29,8 @@ from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 
 from .real_kafka import CLUSTER_ID, RealController, RealQuorum
 
-OTHER, NOBODY = uuid.UUID(int=77), uuid.UUID(int=0)
+OTHER = uuid.UUID(int=77)
+NOBODY = uuid.UUID(int=0)
 METADATA = "__cluster_metadata"
 
 

@@ -64,10 +64,12 @@ def test_describe(version: str, make_mock_cluster: MakeMockCluster, kafka_tools:
         real = kafka_tools(version).metadata_quorum(*at, *command)
         assert real.returncode == 0, real.stderr
         mine = ours(*at, *command)
-        assert (mine.returncode, mine.stderr) == (0, "")
+        assert mine.returncode == 0
+        assert mine.stderr == ""
         assert _same(mine.stdout) == _same(real.stdout)
         if "--replication" in command:
-            assert (real.stdout.count("Follower"), real.stdout.count("Observer")) == (2, 1)
+            assert real.stdout.count("Follower") == 2
+            assert real.stdout.count("Observer") == 1
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
@@ -76,7 +78,8 @@ def test_remove_and_add(
 ) -> None:
     """81 and 80 by real tools; 80 dials the node of the same mock."""
     cluster = make_mock_cluster(nodes=THREE)
-    tools, at = kafka_tools(version), ("--bootstrap-controller", cluster.bootstrap)
+    tools = kafka_tools(version)
+    at = ("--bootstrap-controller", cluster.bootstrap)
     directory = _directory(cluster, 3002)
     done = tools.metadata_quorum(*at, "remove-controller", "-i", "3002", "-d", directory)
     assert done.returncode == 0, done.stderr
@@ -91,10 +94,12 @@ def test_remove_and_add(
     assert added.returncode == 0, added.stderr
     assert _voters(cluster) == [3000, 3001, 3002]
     twice = tools.metadata_quorum(*at, "--command-config", str(config), "add-controller")
-    assert (twice.returncode, "DuplicateVoterException" in twice.stderr) == (1, True)
+    assert twice.returncode == 1
+    assert "DuplicateVoterException" in twice.stderr
     nobody = _files(tmp_path, 3009, "127.0.0.1:1", random_uuid())
     late = tools.metadata_quorum(*at, "--command-config", str(nobody), "add-controller")
-    assert (late.returncode, "TimeoutException" in late.stderr) == (1, True)
+    assert late.returncode == 1
+    assert "TimeoutException" in late.stderr
 
 
 def _files(folder: Path, node_id: int, address: str, directory: str) -> Path:
@@ -139,7 +144,8 @@ def test_the_first_or_the_second_step_fails(make_mock_cluster: MakeMockCluster, 
     for run in (tools.metadata_quorum, ours):
         remove = ("remove-controller", "-i", "3001", "-d", random_uuid(), "--unregister")
         done = run("--bootstrap-controller", static.bootstrap, *remove)
-        assert (done.returncode, done.stdout) == (1, "")
+        assert done.returncode == 1
+        assert done.stdout == ""
         assert pointer.search(done.stderr)
     assert 94 not in {one.api_key for one in static.nodes[3000].received}
 
@@ -183,7 +189,8 @@ def test_tools_follow_a_follower_to_the_active_one(
         assert {line.split()[0] for line in listed.stdout.splitlines()[1:] if line.strip()} >= {"3000", "3001", "3002"}
         if version == "4.4.0":
             done = tools.cluster("unregister-controller", *at, "--id", str(controller_id))
-            assert (done.returncode, done.stdout.strip()) == (0, f"Controller {controller_id} is no longer registered.")
+            assert done.returncode == 0
+            assert done.stdout.strip() == f"Controller {controller_id} is no longer registered."
             assert 94 in {one.api_key for one in cluster.nodes[active].received}
             assert 94 not in {one.api_key for one in cluster.nodes[follower].received}
             assert controller_id not in cluster.registrations
@@ -196,13 +203,15 @@ def test_a_mixed_quorum(make_mock_cluster: MakeMockCluster, kafka_tools: GetKafk
     at = ("--bootstrap-controller", cluster.bootstrap)
     unregister = ("unregister-controller", *at, "--id", "9990")
     lacking = tools.cluster(*unregister)
-    assert (lacking.returncode, "not support" in lacking.stdout) == (0, True)
+    assert lacking.returncode == 0
+    assert "not support" in lacking.stdout
     cluster.elect(3001)
     assert tools.cluster(*unregister).returncode == 0
     assert "__decommissioned_controller" in str(cluster.registrations[9990])
     cluster.elect(3002)
     below = tools.cluster(*unregister)
-    assert (below.returncode, "not support" in below.stdout) == (0, True), "35 below 4.4-IV2"
+    assert below.returncode == 0, "35 below 4.4-IV2"
+    assert "not support" in below.stdout, "35 below 4.4-IV2"
     assert "__decommissioned_controller" in str(cluster.registrations[9990])
 
 
@@ -244,13 +253,17 @@ def test_ours_on_real_controllers(
         what = f"controller 3002 with directory id {directory} and endpoints: CONTROLLER://{observer.bootstrap}\n"
         add = (*at, "--command-config", config, "add-controller")
         dry = ours(*add, "--dry-run")
-        assert (dry.returncode, dry.stdout) == (0, tools.metadata_quorum(*add, "--dry-run").stdout)
+        assert dry.returncode == 0
+        assert dry.stdout == tools.metadata_quorum(*add, "--dry-run").stdout
         added = ours(*add)
-        assert (added.returncode, added.stdout, added.stderr) == (0, f"Added {what}", "")
+        assert added.returncode == 0
+        assert added.stdout == f"Added {what}"
+        assert added.stderr == ""
         assert "DUPLICATE_VOTER (126)" in ours(*add).stderr
 
         for command in (("describe", "--status"), ("describe", "--replication")):
-            mine, real = ours(*at, *command), tools.metadata_quorum(*at, *command)
+            mine = ours(*at, *command)
+            real = tools.metadata_quorum(*at, *command)
             assert mine.returncode == 0, mine.stderr
             # Offsets go on meanwhile: a real leader writes twice a second.
             assert [re.sub(r"\d+", "n", one) for one in _same(mine.stdout)] == [
@@ -261,13 +274,15 @@ def test_ours_on_real_controllers(
         remove = (*at, "remove-controller", "-i", "3002", "-d", directory, "--unregister")
         assert ours(*remove, "--dry-run").stdout == tools.metadata_quorum(*remove, "--dry-run").stdout
         done = ours(*remove)
-        assert (done.returncode, done.stderr) == (0, "")
+        assert done.returncode == 0
+        assert done.stderr == ""
         assert done.stdout == (
             f"Removed KRaft controller 3002 with directory id {directory}\nUnregistered KRaft controller 3002\n"
         )
         wait_until(lambda: 3002 not in active.registered(), "3002 is not registered any more")
         again = ours(*remove)
-        assert (again.returncode, again.stdout) == (1, "")
+        assert again.returncode == 1
+        assert again.stdout == ""
         assert "VOTER_NOT_FOUND (127)" in again.stderr
         assert "kafka-cluster unregister-controller --id 3002" in again.stderr
 
@@ -276,7 +291,8 @@ def test_ours_on_a_real_static_quorum(static_quorum: RealQuorum) -> None:
     """U4: 35 for the first step, the second is not sent, and all stay registered."""
     at = ("--bootstrap-controller", static_quorum.bootstrap)
     done = ours(*at, "remove-controller", "-i", "3001", "-d", random_uuid(), "--unregister")
-    assert (done.returncode, done.stdout) == (1, "")
+    assert done.returncode == 1
+    assert done.stdout == ""
     assert "UNSUPPORTED_VERSION (35)" in done.stderr
     assert "kafka-cluster unregister-controller --id 3001" in done.stderr
     assert set(static_quorum.active().registered()) == {3000, 3001, 3002}
@@ -290,8 +306,10 @@ def test_adding_a_real_controller_to_the_mock(
     real = make_real_controller("4.4.0", 3001)
     config = str(real.folder / "server.properties")
     done = ours("--bootstrap-controller", mock.bootstrap, "--command-config", config, "add-controller")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     record = mock.records[-1]
     assert isinstance(record, VotersRecord)
     feature = record.voters[-1].kraft_version_feature
-    assert (feature.min_supported_version, feature.max_supported_version) == (0, 1)
+    assert feature.min_supported_version == 0
+    assert feature.max_supported_version == 1

@@ -9,6 +9,7 @@ from kafkaproto.client import ClientConfig, Connection
 from kafkaproto.client.connect import open_connection, open_stream
 from kafkaproto.config.static import read_properties
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning
 from mockcontroller.node import broker_probe
 from tests.unit.docs.console import ROOT, Session
@@ -109,7 +110,7 @@ async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
             return coordinator
 
         for key_type, topic in enumerate(["__consumer_offsets", "__transaction_state"]):
-            assert (await find_coordinator(key_type)).error_code == 15
+            assert (await find_coordinator(key_type)).error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
             await mock.wait_for(lambda topic=topic: mock.cluster.state.committed.topics.find(topic))
             coordinator = await find_coordinator(key_type)
             assert f"{coordinator.host}:{coordinator.port}" == mock.bootstrap_server
@@ -124,7 +125,8 @@ async def test_a_broker_reports_its_offset_without_a_heartbeat(kafka_tools, monk
     async with arunning(
         real_brokers=1, release=release, quorum="static", topic="orders:3", **SECURITY[security]
     ) as mock:
-        image, settings = mock.cluster.state.committed, mock.cluster.plan.real_brokers.client_properties
+        image = mock.cluster.state.committed
+        settings = mock.cluster.plan.real_brokers.client_properties
         broker = image.brokers[1]
         assert await broker_probe.has_applied(settings, broker, broker.epoch + 1, image.topics)
         assert not await broker_probe.has_applied(settings, broker, 2**40, image.topics)

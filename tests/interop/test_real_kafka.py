@@ -33,7 +33,9 @@ def test_tools_of_several_releases_ask_for_the_cluster_id(
     real_controller: RealController, kafka_tools: GetKafkaTools, version: str
 ) -> None:
     done = kafka_tools(version).cluster("cluster-id", "--bootstrap-controller", real_controller.bootstrap)
-    assert (done.returncode, done.stdout, done.stderr) == (0, f"Cluster ID: {CLUSTER_ID}\n", "")
+    assert done.returncode == 0
+    assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+    assert done.stderr == ""
     # A registration that isn't listed under its real address would cost the client a minute.
     assert done.seconds < 20
 
@@ -55,11 +57,9 @@ def test_a_stale_registration_is_listed_until_it_is_unregistered(
     assert str(controller_id) in [line.split()[0] for line in listed.stdout.splitlines()]
 
     first = tools.cluster(*unregister)
-    assert (first.returncode, first.stdout, first.stderr) == (
-        0,
-        f"Controller {controller_id} is no longer registered.\n",
-        "",
-    )
+    assert first.returncode == 0
+    assert first.stdout == f"Controller {controller_id} is no longer registered.\n"
+    assert first.stderr == ""
     assert controller_id not in real_controller.registered()
 
     again = tools.cluster(*unregister)
@@ -97,12 +97,14 @@ def test_a_tool_goes_through_a_broker(
     done = kafka_tools("4.4.0").cluster(
         "unregister-controller", "--bootstrap-server", broker.bootstrap, "--id", str(controller_id)
     )
-    assert (done.returncode, done.stdout) == (0, f"Controller {controller_id} is no longer registered.\n")
+    assert done.returncode == 0
+    assert done.stdout == f"Controller {controller_id} is no longer registered.\n"
     assert controller_id not in controller.registered()
 
 
 def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuorum, kafka_tools: GetKafkaTools) -> None:
-    active, followers = static_quorum.active(), static_quorum.followers()
+    active = static_quorum.active()
+    followers = static_quorum.followers()
     assert {active.node_id, *(node.node_id for node in followers)} == {3000, 3001, 3002}
     for node in static_quorum.controllers:
         view = describe_cluster(node.host, node.port)

@@ -11,6 +11,7 @@ from pathlib import Path
 from kafkaproto.messages import CreateTopicsRequest, DescribeQuorumRequest, RemoveRaftVoterRequest, VotersRecord
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, join_mock
@@ -22,7 +23,9 @@ from .feature_requests import client, update
 from .kafka_frames import BROKER_ENDPOINT
 from .real_kafka import CLUSTER_ID, RealNode, describe_cluster, free_port, leads_quorum, wait_until
 
-MOCK, REAL, BROKER = 3000, 3001, 1
+MOCK = 3000
+REAL = 3001
+BROKER = 1
 
 
 def test_n1_a_broker_works(make_mock_controller: MakeMockController, real_broker: StartRealNode) -> None:
@@ -93,7 +96,7 @@ def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: P
             own = next(one for one in voters(mock).voters if one.voter_id == MOCK)
             request = RemoveRaftVoterRequest(cluster_id=None, voter_id=MOCK, voter_directory_id=own.voter_directory_id)
             with client(mock.host, mock.port) as one:
-                assert one.ask(request, 0)["errorCode"] == 0
+                assert one.ask(request, 0)["errorCode"] == ErrorCode.NONE
             wait_until(lambda: leads_quorum(real.host, real.port), "the real controller leads")
             wait_until(lambda: BROKER in followers(real), "the broker follows it")
             names(mock, REAL)
@@ -101,7 +104,7 @@ def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: P
             host, _, port = mock.bootstrap_server.rpartition(":")
             with client(host, int(port)) as one:
                 created = one.ask(CreateTopicsRequest(topics=[topic]), 7)
-            assert [one["errorCode"] for one in created["topics"]] == [0]
+            assert [one["errorCode"] for one in created["topics"]] == [ErrorCode.NONE]
         for _ in range(3):
             with running(data_dir=tmp_path) as again:
                 names(again, REAL)
@@ -157,7 +160,8 @@ def test_the_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKafkaTools
         with subprocess.Popen([*command, *options], stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout is not None
             ready = json.loads(process.stdout.readline())
-            assert (ready["event"], ready["node_id"]) == ("ready", 7)
+            assert ready["event"] == "ready"
+            assert ready["node_id"] == 7
             host, port = ready["bootstrap_server"].split(":")
             assert list(describe_cluster(host, int(port), BROKER_ENDPOINT).nodes) == [7]
             process.terminate()

@@ -100,10 +100,12 @@ def test_the_dump_of_a_real_controllers_folder_is_kafkas_own(
 
 def test_the_files_of_a_real_controller_are_read(real_controller: RealController, tmp_path: Path) -> None:
     meta = read_meta_properties(real_controller.data_folder / "meta.properties")
-    assert (meta.cluster_id, meta.node_id) == (CLUSTER_ID, real_controller.node_id)
+    assert meta.cluster_id == CLUSTER_ID
+    assert meta.node_id == real_controller.node_id
     folder = settled_copy(real_controller, tmp_path)
     state, version = read_quorum_state(folder / "quorum-state")
-    assert (state.leader_id, version) == (real_controller.node_id, 1)
+    assert state.leader_id == real_controller.node_id
+    assert version == 1
     assert read_partition_metadata(folder / "partition.metadata") == METADATA_TOPIC_ID
     epochs = read_leader_epochs(folder / "leader-epoch-checkpoint")
     assert epochs[-1].epoch == state.leader_epoch
@@ -111,7 +113,8 @@ def test_the_files_of_a_real_controller_are_read(real_controller: RealController
     assert json.loads((tmp_path / "again").read_text()) == json.loads((folder / "quorum-state").read_text())
     with SnapshotReader(snapshots(folder)[0]) as snapshot:
         names = [entry.message.NAME for entry in snapshot if entry.message is not None]
-    assert (names[0], names[-1]) == ("SnapshotHeaderRecord", "SnapshotFooterRecord")
+    assert names[0] == "SnapshotHeaderRecord"
+    assert names[-1] == "SnapshotFooterRecord"
 
 
 DIRECTORY_ID = uuid.UUID(int=0x1234_5678_9ABC_DEF0_1234_5678_9ABC_DEF0)
@@ -185,7 +188,8 @@ def test_real_dump_log_reads_a_segment_and_a_snapshot(kafka_tools: GetKafkaTools
     for file in files:
         real = kafka_tools(version).dump_log("--cluster-metadata-decoder", "--files", str(file))
         code, own = dumped(file)
-        assert (real.returncode, code) == (0, 0), real.stderr
+        assert real.returncode == 0, real.stderr
+        assert code == 0, real.stderr
         assert "Error" not in real.stdout
         assert "isvalid: false" not in real.stdout
         # The marker behind the line is ours alone (D13).

@@ -55,7 +55,8 @@ KINDS = {"4.2.1": Kind("4.0", combined=True), "4.0.2": Kind("3.9", "static", com
 def running(version: str) -> Iterator[Cluster]:
     """The cluster that is copied."""
     kind = KINDS.get(version, Kind("4.0"))
-    port, brokers_port = free_port(), free_port()
+    port = free_port()
+    brokers_port = free_port()
     both = {
         "process.roles": "broker,controller",
         "listeners": f"CONTROLLER://127.0.0.1:{port},PLAINTEXT://127.0.0.1:{brokers_port}",

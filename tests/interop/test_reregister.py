@@ -33,7 +33,8 @@ async def read_registrations(node):
 def assert_rejected(node, target, reason):
     before = trio.run(read_registrations, node)
     done = reregister(node, target)
-    assert (done.returncode, "no longer counts" in done.stdout) == (1, False)
+    assert done.returncode == 1
+    assert "no longer counts" not in done.stdout
     assert reason in done.stderr
     assert trio.run(read_registrations, node) == before
 

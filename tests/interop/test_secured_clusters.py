@@ -141,6 +141,8 @@ def test_what_does_not_is_one_line_at_once(
         begin = time.monotonic()
         assert cluster_id(option, listener, settings) == 1
         out, err = capsys.readouterr()
-        assert (out, err.count("\n"), text in err) == ("", 1, True), err
+        assert out == "", err
+        assert err.count("\n") == 1, err
+        assert text in err, err
         assert time.monotonic() - begin < 2, err
         assert WRONG not in err

@@ -32,7 +32,8 @@ def test_a_real_tool_logs_in(make_mock_controller: MakeMockController, kafka_too
     done = kafka_tools("4.4.0").cluster(
         "cluster-id", "--bootstrap-controller", mock.bootstrap, "--command-config", mock.client_properties
     )
-    assert (done.returncode, done.stdout.strip()) == (0, f"Cluster ID: {mock.cluster_id}"), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.strip() == f"Cluster ID: {mock.cluster_id}", done.stderr
     assert {one.principal for one in mock.received} == {"User:alice"}
 
 
@@ -46,19 +47,23 @@ def test_who_gets_in_by_tls_and_why_others_do_not(
     past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
     (tmp_path / "strangers").mkdir()
     company, strangers = (Certificates(folder, trustme.CA()) for folder in (tmp_path, tmp_path / "strangers"))
-    trust, tls = company.trust(), {"security.protocol": "SSL"}
-    expired, good = company.key("127.0.0.1", not_after=past), company.key("127.0.0.1")
+    trust = company.trust()
+    tls = {"security.protocol": "SSL"}
+    expired = company.key("127.0.0.1", not_after=past)
+    good = company.key("127.0.0.1")
 
     def secured(*more: str, **settings: str) -> str:
         """The address of a mock with TLS."""
         named = [f"{name}={value}" for name, value in {**trust, **settings}.items()]
         return make_mock_controller(override=["listener.security.protocol.map=CONTROLLER:SSL", *named, *more]).bootstrap
 
-    logins, plain = make_mock_controller(tls="auto", sasl_user=USER), make_mock_controller().bootstrap
+    logins = make_mock_controller(tls="auto", sasl_user=USER)
+    plain = make_mock_controller().bootstrap
     wrong = {**read_properties(Path(logins.client_properties)), **build_sasl_properties("alice", "wrong", ["PLAIN"])}
     # Java goes on trying where one side speaks no TLS.
     short = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
-    no_ca, no_tls = "it doesn't accept this listener's certificate", "it does not use TLS, which this listener requires"
+    no_ca = "it doesn't accept this listener's certificate"
+    no_tls = "it does not use TLS, which this listener requires"
     cases: list[tuple[str, Mapping[str, str], str, str]] = [
         (
             logins.bootstrap,

@@ -116,7 +116,8 @@ def test_the_same_as_a_real_broker_says(
     ours = dict(collect_static_configs(file))
     assert ours == dict(BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap).static_configs)
     # A broker takes one of the two from the other; what is told is the definition's default (C7).
-    assert (ours.pop("broker.id"), theirs.pop("broker.id")) == ("-1", (str(controller_id), False))
+    assert ours.pop("broker.id") == "-1"
+    assert theirs.pop("broker.id") == (str(controller_id), False)
     assert _CANARY not in str(ours)
     given = {line.partition("=")[0] for line in text.splitlines()}
     expected = {}

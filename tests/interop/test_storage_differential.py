@@ -23,7 +23,8 @@ from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID
 from .resident_tools import resident_tools
 
-OWN, OTHER = "JEXY6aqzQY-32P5TStzaFg", "MvDxzVmcRsaTz33bUuRU6A"
+OWN = "JEXY6aqzQY-32P5TStzaFg"
+OTHER = "MvDxzVmcRsaTz33bUuRU6A"
 VOTERS = f"1@127.0.0.1:19093:{OWN},2@h:8083:{OTHER}"
 Answer = tuple[int, str]
 
@@ -97,7 +98,8 @@ def test_lookups_are_the_same(kafka_tools: GetKafkaTools) -> None:
 def test_help_and_random_uuids_have_the_same_form(kafka_tools: GetKafkaTools) -> None:
     """Texts are each tool's own; a uuid is another each time."""
     asked = [["-h"], ["--help"], *([one, "-h"] for one in ("info", "format", "version-mapping")), ["random-uuid"]]
-    answers, own = theirs(kafka_tools(NEWEST), asked), [ours(one) for one in asked]
+    answers = theirs(kafka_tools(NEWEST), asked)
+    own = [ours(one) for one in asked]
     assert [(code, bool(out)) for code, out in own] == [(code, bool(out)) for code, out in answers]
     uuid = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{21}\n")
     assert all(uuid.fullmatch(one[-1][1]) for one in (own, answers))
@@ -322,7 +324,8 @@ def take_records(directory):
 
 def test_formatting_and_info_are_the_same(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """Exit code, lines on stdout, files, ids and the records of the snapshots."""
-    tools, asked = kafka_tools(NEWEST), cases()
+    tools = kafka_tools(NEWEST)
+    asked = cases()
     their_lists = [one.prepare(tmp_path / "theirs" / str(number)) for number, one in enumerate(asked)]
     their_answers = theirs(tools, their_lists)
     differing = []
@@ -348,7 +351,8 @@ def test_a_dry_run_ends_as_kafkas_run(kafka_tools: GetKafkaTools, tmp_path: Path
         kafka_tools(NEWEST), [one.prepare(tmp_path / "theirs" / str(number)) for number, one in enumerate(asked)]
     )
     for number, (case, (code, out)) in enumerate(zip(asked, answers, strict=True)):
-        own, their_folder = tmp_path / "ours" / str(number), str(tmp_path / "theirs" / str(number))
+        own = tmp_path / "ours" / str(number)
+        their_folder = str(tmp_path / "theirs" / str(number))
         words = [*case.prepare(own), "--dry-run"]
         before = sorted((one, one.read_bytes() if one.is_file() else b"") for one in own.rglob("*"))
         own_code, own_out = ours(words)

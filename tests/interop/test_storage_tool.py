@@ -59,7 +59,8 @@ def test_a_real_controller_boots_on_what_ours_formatted(
     """It leads, and has finalized what the format asked for."""
     node = make_unstarted_controller(version, 3000, quorum, metadata_version=level, formatted=False)
     done = format_by_ours(node)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     node.launch()
     node.wait_until_ready()
     shown = kafka_tools(version).features("--bootstrap-controller", node.bootstrap, "describe")
@@ -84,7 +85,8 @@ def test_a_real_quorum_of_several_boots_on_what_ours_formatted(
     observer = make_unstarted_controller(version, 3009, join=first, **options)
     for node in (first, second, observer):
         done = format_by_ours(node)
-        assert (done.returncode, done.stderr) == (0, "")
+        assert done.returncode == 0
+        assert done.stderr == ""
         node.launch()
     for node in (first, second, observer):
         node.wait_until_ready()
@@ -109,12 +111,15 @@ def test_c6_refused_then_mended_then_booted(
     constraints = tmp_path / "constraints.toml"
     constraints.write_text(f'[[constraint]]\nconfig="log.segment.bytes"\nfrom="{since}"\nat_least=16777216\n')
     done = format_by_ours(node, "--config-constraints", str(constraints))
-    assert (done.returncode, done.stdout, node.data_folder.exists()) == (1, "", False)
+    assert done.returncode == 1
+    assert done.stdout == ""
+    assert node.data_folder.exists() is False
     assert "log.segment.bytes=1048576" in done.stderr
     assert "nothing was formatted" in done.stderr
     file.write_text(good)
     done = format_by_ours(node, "--config-constraints", str(constraints))
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     node.launch()
     node.wait_until_ready()
 
@@ -133,7 +138,8 @@ def test_a_cluster_formatted_by_ours_starts_a_separate_broker(make_unstarted_con
     try:
         for node in (controller, broker):
             done = format_by_ours(node, "--add-scram", "SCRAM-SHA-512=[name=alice,password=alice]")
-            assert (done.returncode, done.stderr) == (0, "")
+            assert done.returncode == 0
+            assert done.stderr == ""
             node.launch()
         broker.wait_until_ready()
         at = ("--bootstrap-server", broker.bootstrap)
@@ -150,7 +156,8 @@ def test_a_cluster_formatted_by_ours_starts_a_separate_broker(make_unstarted_con
         if release >= "3.9":
             done = ours("kafka_features", *at, "upgrade", "--feature", "kraft.version=1")
             stays_static = quorum == "static" and release < "4.1"
-            assert (done.returncode, "still static" in done.stderr) == (stays_static, stays_static), done
+            assert done.returncode == stays_static, done
+            assert ("still static" in done.stderr) == stays_static, done
     finally:
         broker.kill()
 
@@ -168,8 +175,10 @@ def test_the_same_as_kafkas_configs(kafka_tools: GetKafkaTools, real_cluster: Re
 
     def same(where: tuple[str, str], words: str) -> None:
         arguments = (*where, "--command-config", str(impatient), *words.split())
-        theirs, own = kafka_tools(NEWEST).configs(*arguments), ours("kafka_configs", *arguments)
-        assert (own.returncode, own.stdout) == (theirs.returncode, theirs.stdout), words
+        theirs = kafka_tools(NEWEST).configs(*arguments)
+        own = ours("kafka_configs", *arguments)
+        assert own.returncode == theirs.returncode, words
+        assert own.stdout == theirs.stdout, words
         if own.returncode:
             assert "Traceback" not in own.stderr
 

@@ -18,7 +18,8 @@ def test_features_quorum_and_acls(
     version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """`kafka-features` describes, is refused, upgrades; `kafka-metadata-quorum` describes; `kafka-acls` adds, lists."""
-    tools, release = kafka_tools(version), version.rpartition(".")[0]
+    tools = kafka_tools(version)
+    release = version.rpartition(".")[0]
     own = make_mock_controller(
         release=release, metadata_version="3.9", register=[f"{STALE}=4.0"],
         authorizer="standard", super_users="User:ANONYMOUS",

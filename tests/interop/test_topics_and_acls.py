@@ -44,7 +44,8 @@ def assert_results(results, expected, unknown):
 
 def lose_first_responses(patch):
     """Lose the first response to each changing API. Returns the APIs that this happened to."""
-    request, lost = Connection.request, []
+    request = Connection.request
+    lost = []
 
     async def send(self, message, *arguments):
         response = await request(self, message, *arguments)

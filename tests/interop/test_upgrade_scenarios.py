@@ -25,7 +25,8 @@ from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMo
 from .feature_requests import OF_4_0, OF_4_4, STALE, register, update
 from .real_kafka import RealController, wait_until
 
-OLDER, NEWEST = "4.2.1", "4.4.0"
+OLDER = "4.2.1"
+NEWEST = "4.4.0"
 GONE_VOTER = 9991
 Node = MockController | MockCluster | RealController
 
@@ -34,7 +35,8 @@ class Operator:
     """Who has Kafka's own tools, `kafka-features` of 4.2.1 and the others of 4.4.0, and this project's."""
 
     def __init__(self, tools: GetKafkaTools) -> None:
-        self._older, self._newest = tools(OLDER), tools(NEWEST)
+        self._older = tools(OLDER)
+        self._newest = tools(NEWEST)
 
     def upgrade(self, where: Node, *levels: str, tools: KafkaTools | None = None) -> tuple[bool, str]:
         """Whether all of it was done, and what was printed; ``levels`` are features, or one release."""
@@ -91,11 +93,13 @@ def test_from_a_dead_voter_to_an_unregistered_controller(operator: Operator, tmp
         register=[f"{STALE}=4.0", f"{GONE_VOTER}=4.0"],
     ) as mock:  # fmt: skip
         passes, text = operator.upgrade(mock, "4.2")
-        assert (passes, str(STALE) in text) == (False, True)
+        assert passes is False
+        assert str(STALE) in text
         assert operator.retire(mock, STALE).returncode == 0
         assert str(GONE_VOTER) in update(mock, "metadata.version", 29), "the other one blocks as well"
         refused = operator.retire(mock, GONE_VOTER)
-        assert (refused.returncode, "remove-controller" in refused.stderr) == (1, True)
+        assert refused.returncode == 1
+        assert "remove-controller" in refused.stderr
         assert operator.remove(mock, GONE_VOTER, "-d", directory_of(mock, GONE_VOTER)).returncode == 0
         assert str(GONE_VOTER) in update(mock, "metadata.version", 29), "no voter any more, and still registered"
         assert operator.retire(mock, GONE_VOTER).returncode == 0
@@ -123,7 +127,8 @@ def test_d16_a_record_that_4_0_wrote(operator: Operator, tmp_path: Path) -> None
         for newer in ("share.version", "streams.version"):
             assert str(STALE) in update(mock, newer, 1)
         lacking = operator.retire(mock, STALE)
-        assert (lacking.returncode, "not support" in lacking.stdout) == (0, True)
+        assert lacking.returncode == 0
+        assert "not support" in lacking.stdout
     with running(**data, release="4.4", behaviour="vanilla") as mock:  # type: ignore[arg-type]
         assert update(mock, "metadata.version", 33) == ""
         assert str(STALE) in update(mock, "share.version", 1)
@@ -138,9 +143,11 @@ def test_d9_a_static_quorum(operator: Operator, make_mock_controller: MakeMockCo
     }  # fmt: skip
     named = make_mock_controller(**options, voters=[3000, STALE])
     passes, text = operator.upgrade(named, "metadata.version=29")
-    assert (passes, str(STALE) in text) == (False, True)
+    assert passes is False
+    assert str(STALE) in text
     refused = operator.retire(named, STALE)
-    assert (refused.returncode, "controller.quorum.voters" in refused.stderr) == (1, True)
+    assert refused.returncode == 1
+    assert "controller.quorum.voters" in refused.stderr
     assert "UnsupportedVersionException" in operator.remove(named, STALE, "-d", "AAAAAAAAAAAAAAAAAAAAAQ").stderr
     assert not marked(named)
     restarted = make_mock_controller(**options, voters=[3000])
@@ -160,10 +167,12 @@ def test_d17_marked_and_then_named_in_a_static_list(operator: Operator, make_moc
     cluster.elect(3001)
     missing = f"{STALE} is in controller.quorum.voters and has not registered"
     passes, text = operator.upgrade(cluster, "metadata.version=23")
-    assert (passes, missing in text) == (False, True)
+    assert passes is False
+    assert missing in text
     assert missing in update(cluster.active, "group.version", 1)
     refused = operator.retire(cluster, STALE)
-    assert (refused.returncode, "controller.quorum.voters" in refused.stderr) == (1, True)
+    assert refused.returncode == 1
+    assert "controller.quorum.voters" in refused.stderr
     cluster.elect(3002)
     assert operator.upgrade(cluster, "metadata.version=23")[0]
     cluster.elect(3001)
@@ -177,7 +186,8 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     """An observer of 4.0 that runs: marked, it is left out; restarted, it is asked again."""
     cluster = make_mock_cluster(nodes="3000=4.2/patched,3001=4.0/patched", voters="3000", metadata_version="3.9")
     passes, text = operator.upgrade(cluster, "metadata.version=29")
-    assert (passes, "3001" in text) == (False, True)
+    assert passes is False
+    assert "3001" in text
     assert operator.retire(cluster, 3001).returncode == 0
     assert operator.upgrade(cluster, "metadata.version=27")[0]
     assert marked(cluster, 3001), "it sees its own incarnation"
@@ -185,7 +195,8 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     cluster.start(3001)
     assert not marked(cluster, 3001)
     passes, text = operator.upgrade(cluster, "metadata.version=28")
-    assert (passes, "3001" in text) == (False, True)
+    assert passes is False
+    assert "3001" in text
 
 
 def test_u2_a_dead_static_voter_that_is_unregistered_blocks_every_update(
@@ -203,7 +214,9 @@ def test_u2_a_dead_static_voter_that_is_unregistered_blocks_every_update(
         assert set(mock.registrations) == {3000}
     assert update(dynamic, "group.version", 1) == ""
     passes, text = operator.upgrade(static, "group.version=1")
-    assert (passes, str(STALE) in text, "not registered" in text) == (False, True, True)
+    assert passes is False
+    assert str(STALE) in text
+    assert "not registered" in text
     register(static, STALE, OF_4_4)
     assert update(static, "group.version", 1) == ""
 
@@ -252,11 +265,13 @@ def test_f2_the_report_on_a_real_cluster_says_what_its_controller_says(
         real, GONE_VOTER, {"metadata.version": (7, 27), **{name: OF_4_4[name] for name in OF_4_0 if name[0] > "m"}}
     )
     code, report = _explain(real.data_folder, "4.2")
-    assert (code, report["blocked"]) == (1, True)
+    assert code == 1
+    assert report["blocked"] is True
     found = {(one["feature"], one["nodeId"]) for one in report["obstacles"]}
     assert found >= {("metadata.version", STALE), ("metadata.version", GONE_VOTER), ("share.version", STALE)}
     passes, text = operator.upgrade(real, "metadata.version=29")
-    assert (passes, str(STALE) in text) == (False, True)
+    assert passes is False
+    assert str(STALE) in text
     with running(from_=real.data_folder, release="4.2") as mock:
         assert str(STALE) in update(mock, "metadata.version", 29)
         for controller_id in (STALE, GONE_VOTER):

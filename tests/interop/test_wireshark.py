@@ -31,7 +31,8 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 from tests.unit.user_files.samples import DATA
 
-CLIENT, SERVER = Address("127.0.0.1", 40000), Address("127.0.0.1", 9093)
+CLIENT = Address("127.0.0.1", 40000)
+SERVER = Address("127.0.0.1", 9093)
 REQUESTS = [
     (BUNDLED.schema(name).api_key or 0, version)
     for name, version in PAIRS
@@ -157,7 +158,8 @@ def test_damaged_frames_break_off_where_the_codec_does(tmp_path: Path, seed: int
 def test_filters(tmp_path: Path) -> None:
     """The header's fields are on requests and answers alike; others carry their message."""
     frames = Frames()
-    request, answer = UnregisterControllerRequest(controller_id=9990), UnregisterControllerResponse(error_code=136)
+    request = UnregisterControllerRequest(controller_id=9990)
+    answer = UnregisterControllerResponse(error_code=136)
     frames.ask(request, 0, 7)
     frames.ask(MetadataRequest(), 12, 8)
     frames.answer(answer, 94, 0, 7)

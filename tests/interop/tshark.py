@@ -24,7 +24,8 @@ class Tshark:
         if shutil.which("tshark") is None:
             why = "tshark isn't installed (on Debian: apt-get install tshark)"
             pytest.fail(why) if os.environ.get("CI", "").lower() == "true" else pytest.skip(why)
-        self._capture, self._script = folder / "capture.pcap", folder / "kafkaproto.lua"
+        self._capture = folder / "capture.pcap"
+        self._script = folder / "kafkaproto.lua"
         self._capture.write_bytes(capture)
         self._script.write_text(dissector(SchemaSet.bundled()), "utf-8")
 

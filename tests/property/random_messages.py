@@ -84,7 +84,8 @@ def random_bytes(source: random.Random, size: int) -> bytes:
 
 class _Maker:
     def __init__(self, source: random.Random, classes: Mapping[str, type[Struct]]) -> None:
-        self.source, self.classes = source, classes
+        self.source = source
+        self.classes = classes
 
     def struct(self, node: nodes.Struct, depth: int) -> Struct:
         made = self.classes[node.name]()

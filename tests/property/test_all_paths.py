@@ -28,7 +28,8 @@ from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_messa
 R = TypeVar("R")
 
 PER_PAIR = 3
-BEFORE, BEHIND = b"\x7f\x00\x01", b"\x00\x01\x02\x80\xff"
+BEFORE = b"\x7f\x00\x01"
+BEHIND = b"\x00\x01\x02\x80\xff"
 """Bytes around a message, which need not start at 0 nor end with the data."""
 
 
@@ -53,7 +54,9 @@ def drawn(what: str) -> Iterator[tuple[str, int, int, random.Random]]:
 
 def test_every_row_of_the_corpus() -> None:
     for number, row in enumerate(rows("messages")):
-        name, version, data = row["schema"], row["version"], bytes.fromhex(row["hex"])
+        name = row["schema"]
+        version = row["version"]
+        data = bytes.fromhex(row["hex"])
         with named(name, version, number, row["hex"]):
             found = read_by_all(name, version, data)
             assert found is not None
@@ -67,7 +70,8 @@ def test_every_row_of_the_corpus() -> None:
 def test_every_row_of_the_mutated_corpus() -> None:
     verdicts = {True: 0, False: 0}
     for number, row in enumerate(rows("mutated")):
-        name, version = row["schema"], row["version"]
+        name = row["schema"]
+        version = row["version"]
         with named(name, version, number, row["hex"]):
             found = read_by_all(name, version, bytes.fromhex(row["hex"]))
             verdicts[found is not None] += 1
@@ -176,7 +180,8 @@ def test_frames_of_header_and_body_in_one_and_in_parts() -> None:
         if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
             continue
         message = random_message(source, name, version)
-        correlation, client = source.randrange(-(2**31), 2**31), source.choice((None, "", "client", "é" * 100))
+        correlation = source.randrange(-(2**31), 2**31)
+        client = source.choice((None, "", "client", "é" * 100))
         with named(name, version, number, message):
             if schema.kind is MessageKind.REQUEST:
                 frame = BUNDLED.encode_request(message, version, correlation_id=correlation, client_id=client)

@@ -104,7 +104,8 @@ def test_any_frame(data: bytes, api_key: int, version: int, framed: bool) -> Non
     except DecodeError as error:
         located(error, len(frame))
     else:
-        assert (request.api_key, request.api_version) == (api_key, version)
+        assert request.api_key == api_key
+        assert request.api_version == version
     with contextlib.suppress(DecodeError, UnsupportedVersionError, kafkaproto.UnknownMessageError):
         kafkaproto.decode_response(frame, api_key, version)
 

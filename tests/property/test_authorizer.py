@@ -40,7 +40,8 @@ def _from(host: str, pattern: str) -> bool:
 
 
 def _is_about(acl: Acl, question: Question) -> bool:
-    pattern, resource = acl.pattern, question.resource
+    pattern = acl.pattern
+    resource = question.resource
     if pattern.resource_type != resource.resource_type:
         return False
     if pattern.type == PatternType.PREFIXED:
@@ -131,7 +132,8 @@ def test_filters_are_a_plain_reading_of_the_rules(seed: int) -> None:
     image = acls_of(acls, source)
     assert dict(image.clone()) == dict(image)
     assert all(image.has(acl) for acl in acls)
-    found, search = 0, AclSearch(image)
+    found = 0
+    search = AclSearch(image)
     for _ in range(300):
         like = random_acl(source)
         wanted = AclFilter(

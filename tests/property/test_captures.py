@@ -111,7 +111,8 @@ def flatten(sequences):
 @pytest.mark.usefixtures("windows")
 def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_large_numbers():
     for source, seed in sources(60):
-        sent, packets = [random_pairs(source) for _ in range(6)], []
+        sent = [random_pairs(source) for _ in range(6)]
+        packets = []
         latest_numbers = {}
         for exchanges in sent:
             client = CLIENT._replace(port=source.choice([1000, 2000]))
@@ -121,13 +122,16 @@ def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_la
             latest_numbers[client] = source.choice(choices)
             packets += connection(flatten(exchanges), client, SERVER, latest_numbers[client])
         found = read_capture(BUNDLED, captured(packets))
-        assert (pairs(found), len(found.dialogues), found.notes) == (flatten(sent), len(sent), []), seed
+        assert pairs(found) == flatten(sent), seed
+        assert len(found.dialogues) == len(sent), seed
+        assert found.notes == [], seed
 
 
 @pytest.mark.usefixtures("windows")
 def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs():
     for source, seed in sources(100):
-        numbers, own_pairs = source.choice(EQUAL_NUMBERS), source.sample(PAIRS[1:], 3)
+        numbers = source.choice(EQUAL_NUMBERS)
+        own_pairs = source.sample(PAIRS[1:], 3)
         common = PAIRS[: source.randrange(2)]
         connections = []
         for port, pair in enumerate(own_pairs, 1000):
@@ -170,7 +174,8 @@ def save_connection(writer, client, exchanges):
 @pytest.mark.usefixtures("windows")
 def test_saved_connections_are_all_listed_however_they_reuse_ports():
     for source, seed in sources(60):
-        file, sent = io.BytesIO(), [random_pairs(source) for _ in range(8)]
+        file = io.BytesIO()
+        sent = [random_pairs(source) for _ in range(8)]
         writer = CaptureWriter(file)
         steps = [save_connection(writer, CLIENT._replace(port=source.choice([1000, 2000])), one) for one in sent]
         while steps:
@@ -180,7 +185,8 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
             except StopIteration:
                 steps.remove(chosen)
         found = read_input(BUNDLED, [file.getvalue()])
-        assert (sorted(pairs(found)), found.notes) == (sorted(flatten(sent)), []), seed
+        assert sorted(pairs(found)) == sorted(flatten(sent)), seed
+        assert found.notes == [], seed
 
 
 @pytest.mark.usefixtures("windows")
@@ -218,7 +224,9 @@ def test_headers_give_the_payload_or_raise_their_own_error():
         payload = source.randbytes(source.randrange(30))
         link, data = random_route(source)(builders.tcp(CLIENT, SERVER, 1, 2, 0x10, payload))
         segment = read_segment(Packet(1, 0.0, link, data, len(data)))
-        assert (segment.source, segment.target, segment.data) == (CLIENT, SERVER, payload), seed
+        assert segment.source == CLIENT, seed
+        assert segment.target == SERVER, seed
+        assert segment.data == payload, seed
         cut = source.randrange(len(data) - len(payload))
         with pytest.raises(PacketError, match="truncated headers"):
             read_segment(Packet(1, 0.0, link, data[:cut], len(data)))
@@ -240,7 +248,8 @@ def test_a_damaged_proxy_header_parses_or_raises_its_own_error():
 
 
 def read_preamble(chunks):
-    preamble, rest = Preamble(from_begin=True), b""
+    preamble = Preamble(from_begin=True)
+    rest = b""
     for chunk in chunks:
         piece = Piece(1, 0.0, chunk)
         stripped = piece if preamble.is_complete else preamble.strip(piece)

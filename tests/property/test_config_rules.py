@@ -38,7 +38,8 @@ def test_the_rule_of_a_level_is_the_last_one_up_to_it(source: random.Random) -> 
         levels = source.sample(LEVELS, source.randrange(len(LEVELS)))
         made = {level: Check(f"rule {level}", lambda _: False) for level in levels}
         split = source.randint(0, len(levels))
-        own, later = levels[:split], levels[split:]
+        own = levels[:split]
+        later = levels[split:]
         replaced = source.sample(own, source.randint(0, len(own)))
         old = Check("replaced", lambda _: False)
         base = source.choice([None, Check("base", lambda _: False)])

@@ -33,7 +33,8 @@ def test_dump_log(option, tmp_path, capsys, monkeypatch):
 
 
 def test_counting_records():
-    source, data = random.Random(SEED), batch(2, 1) * 3
+    source = random.Random(SEED)
+    data = batch(2, 1) * 3
     assert backend.count_records(data, 0) == (6, len(data))
     for _ in range(2000 * ROUNDS):
         damaged = random_damage(source, data)

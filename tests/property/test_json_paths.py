@@ -39,9 +39,11 @@ def damage(source, value):
 
 
 def test_every_version_of_every_message():
-    tried, accepted = Counter(), Counter()
+    tried = Counter()
+    accepted = Counter()
     for name, version in PAIRS:
-        source, codec = random.Random(f"{SEED} {name} {version}"), codec_of(name, version)
+        source = random.Random(f"{SEED} {name} {version}")
+        codec = codec_of(name, version)
         reference = JsonForm(codec.layout, codec.message)
         converters = {
             direction: [getattr(codec, direction), json_converter(codec.layout, codec.classes, to_json=to_json)]

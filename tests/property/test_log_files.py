@@ -54,7 +54,8 @@ def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():
 
 
 def test_a_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
-    source, path = random.Random(SEED), tmp_path / "snapshot"
+    source = random.Random(SEED)
+    path = tmp_path / "snapshot"
     for _ in range(300 * ROUNDS):
         producers = [random_producer(source) for _ in range(source.randrange(4))]
         data = build_snapshot(producers)
@@ -69,12 +70,14 @@ def test_a_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
 
 
 def test_a_transaction_index_accounts_for_every_byte(tmp_path):
-    source, path = random.Random(SEED), tmp_path / "index"
+    source = random.Random(SEED)
+    path = tmp_path / "index"
     for _ in range(300 * ROUNDS):
         entries = [build_aborted_transaction(*source.sample(range(2**40), 4)) for _ in range(source.randrange(4))]
         data = random_damage(source, b"".join(entries))
         path.write_bytes(data)
-        rebuilt, valid_bytes = b"", len(data)
+        rebuilt = b""
+        valid_bytes = len(data)
         try:
             for version, entry in read_transaction_index(path):
                 rebuilt += build_aborted_transaction(*(getattr(entry, name) for name in entry.FIELDS), version)

@@ -87,7 +87,8 @@ class RecordingDisk(Disk):
     def __init__(self, folder: Path, expected: dict[int, Expected]) -> None:
         super().__init__(folder / "disk")
         self.moments: list[Moment] = []
-        self._copies, self._expected = folder / "copies", expected
+        self._copies = folder / "copies"
+        self._expected = expected
         self.root.mkdir(parents=True)
         self._copies.mkdir()
 

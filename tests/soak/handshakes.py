@@ -154,7 +154,8 @@ def handshakes(count: int, seed: int) -> Tally:
         clients = Clients(mock.port, read_properties(Path(mock.ready["client_properties"])), random.Random(seed))
         trio.run(clients.run, count)
         ended = mock.end()
-        assert (ended.returncode, ended.stderr) == (0, "")
+        assert ended.returncode == 0
+        assert ended.stderr == ""
     return clients.tally
 
 

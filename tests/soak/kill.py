@@ -23,8 +23,10 @@ from mockcontroller.storage.loader import load
 from tests.unit.command.process import MockProcess
 from tests.unit.storage.client import Client
 
-WRITERS, IDS_EACH = 4, 6
-LEAST_S, MOST_S = 0.02, 0.4
+WRITERS = 4
+IDS_EACH = 6
+LEAST_S = 0.02
+MOST_S = 0.4
 """From the first write to the kill."""
 
 SELF = 3000
@@ -69,7 +71,9 @@ class Writer(threading.Thread):
 
     def __init__(self, port: int, expected: dict[int, Expected], seed: int) -> None:
         super().__init__(daemon=True)
-        self._port, self._expected, self._source = port, expected, random.Random(seed)
+        self._port = port
+        self._expected = expected
+        self._source = random.Random(seed)
         self.acknowledged = 0
         self.fault: str | None = None
 
@@ -100,7 +104,8 @@ def change(client: Client, expected: dict[int, Expected], source: random.Random)
     one.asked.append(wanted)
     code = client.retire(controller_id) if delete else client.register(controller_id, wanted or 0)
     if not code:
-        one.acknowledged, one.asked = wanted, []
+        one.acknowledged = wanted
+        one.asked = []
     return code
 
 
@@ -109,7 +114,8 @@ def check(found: dict[int, int], expected: dict[int, Expected]) -> None:
     for controller_id, one in expected.items():
         value = found.get(controller_id)
         assert value in one.possible, f"controller {controller_id} has {value}, which is none of {one.possible}"
-        one.acknowledged, one.asked = value, []
+        one.acknowledged = value
+        one.asked = []
     assert set(found) - set(expected) == {SELF}
 
 

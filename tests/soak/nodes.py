@@ -29,7 +29,8 @@ from tests.unit.command.process import MockProcess
 
 RELEASES = ("4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
 FIRST_WITH_SHARE_GROUPS = FIRST_WITH_AUTO_JOIN = "4.2"
-TOPICS, PARTITIONS = 1000, 10
+TOPICS = 1000
+PARTITIONS = 10
 MOST_OF_REAL = 0.5
 
 Figures = Mapping[str, float]

@@ -85,11 +85,13 @@ class ForgetfulDisk(RecordingDisk):
         if name == "fsync":
             if path.is_dir():
                 folder = self._folder(path)
-                folder.synced, folder.changes = folder.names(), []
+                folder.synced = folder.names()
+                folder.changes = []
             else:
                 self._file(path).synced = path.read_bytes()
         elif name == "replace":
-            file, new = self._file(path), Path(args[1])
+            file = self._file(path)
+            new = Path(args[1])
             file.path = new
             self._folder(path.parent).changes.append({path.name: None, new.name: file})
         elif name in {"open", "mkdir", "unlink"}:

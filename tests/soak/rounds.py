@@ -20,7 +20,8 @@ def run_rounds(one_round: Callable[[Path, int], int], *, name: str, doc: str | N
     options = parser.parse_args()
     # Of thousands of mocks that find what a crash left.
     logging.disable()
-    began, count = time.monotonic(), 0
+    began = time.monotonic()
+    count = 0
     for seed in range(options.seed, options.seed + options.rounds):
         folder = Path(tempfile.mkdtemp(prefix=f"{name}-"))
         print(f"seed {seed}, folder {folder}", flush=True)

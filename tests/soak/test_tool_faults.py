@@ -33,7 +33,8 @@ CLUSTER = {
 STOCK = {"nodes": "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"}
 ABSENT_VOTER = {"voters": [1, 2, 3, 9]}
 OBSERVER = {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4", "voters": [1, 2, 3]}
-CONTROLLER, BROKER = "--bootstrap-controller", "--bootstrap-server"
+CONTROLLER = "--bootstrap-controller"
+BROKER = "--bootstrap-server"
 BOTH = (CONTROLLER, BROKER)
 OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
 ADD_AND_DELETE = "configs {at} --alter --user a --add-config %s;configs {at} --alter --user {target} --delete-config %s"
@@ -120,5 +121,6 @@ def test_reregister_survives_faults_at_fetches(tmp_path, fault, skip):
     with running_cluster(**CLUSTER | STOCK) as mock:
         injected = mock.fault(f"Fetch {fault} skip={skip}")
         ((code, _, err),) = run_commands(COMMANDS[3][0], mock, CONTROLLER, 9, tmp_path)
-        assert (code, injected.hits) == (0, 1), err
+        assert code == 0, err
+        assert injected.hits == 1, err
         assert mock.registrations[9].features[-1].name == "__decommissioned_controller"

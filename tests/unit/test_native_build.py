@@ -99,7 +99,8 @@ def test_without_a_compiler_one_line_says_so(checkout: Checkout, environment: di
     checkout.binary.touch()
     build = [sys.executable, "-m", "scripts.native"]
     done = checkout.run(*build, **environment)
-    assert (done.returncode, done.stdout) == (0, "")
+    assert done.returncode == 0
+    assert done.stdout == ""
     reason = f"{environment.get('CC', 'cc')} can't compile C (on Debian: apt-get install gcc python3-dev)"
     assert done.stderr == f"make: the codec is the pure Python one: {reason}\n"
     assert not checkout.binary.exists()
@@ -109,7 +110,8 @@ def test_without_a_compiler_one_line_says_so(checkout: Checkout, environment: di
 def test_make_goes_on_without_a_compiler(checkout: Checkout) -> None:
     """So all targets work on such a machine."""
     done = checkout.make("setup", CC="no-such-compiler")
-    assert (done.returncode, done.stderr.count("\n")) == (0, 1)
+    assert done.returncode == 0
+    assert done.stderr.count("\n") == 1
     assert checkout.make("setup", CC="no-such-compiler", CI="true").returncode != 0
 
 

@@ -75,7 +75,8 @@ def _run(installed: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 def test_the_codec_runs_from_the_wheel(backend: str, wheel: Path, installed: Path) -> None:
     """Definitions come from inside the package, and so does the codec in C, which ties the wheel to a platform."""
     done = _run(installed, "-c", _CODEC, str(installed))
-    assert (done.returncode, done.stdout.split()) == (0, ["9990", "0000270600", "286", backend]), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.split() == ["9990", "0000270600", "286", backend], done.stderr
     assert wheel.name.endswith("-py3-none-any.whl") == (backend == "pure")
 
 

@@ -308,7 +308,8 @@ def secured(cluster):
 def unfinished_migration(cluster):
     """3.9, migrated from a real ZooKeeper but not finalized, a stale 3.7 registration"""
     migration = {"zookeeper.connect": _start_zookeeper(cluster), "zookeeper.metadata.migration.enable": "true"}
-    controller, broker = cluster.add(1, "3.9", CONTROLLER, migration), cluster.add(2, "3.9", BROKER)
+    controller = cluster.add(1, "3.9", CONTROLLER, migration)
+    broker = cluster.add(2, "3.9", BROKER)
     for node in (controller, broker):
         node.settings[VOTERS] = controller.voter
     in_kraft_mode = dict(broker.settings)
@@ -333,12 +334,14 @@ def unfinished_migration(cluster):
 
 
 def _start_zookeeper(cluster):
-    port, config = free_port(), cluster.directory / "zookeeper.properties"
+    port = free_port()
+    config = cluster.directory / "zookeeper.properties"
     config.write_text(
         f"dataDir={cluster.directory}/zookeeper\nclientPort={port}\nclientPortAddress=127.0.0.1\n"
         "admin.enableServer=false\n"
     )
-    main, log = "org.apache.zookeeper.server.ZooKeeperServerMain", cluster.directory / "zookeeper.log"
+    main = "org.apache.zookeeper.server.ZooKeeperServerMain"
+    log = cluster.directory / "zookeeper.log"
     command = KafkaTools(VERSIONS["3.9"]).command(main, str(config), log_level="info")
     process = cluster.enter_context(subprocess.Popen(command, stderr=cluster.enter_context(log.open("w"))))
     cluster.callback(process.kill)

@@ -146,7 +146,8 @@ class Cluster(ExitStack):
 
     def _call(self, node, action):
         """Await ``action(connection, deadline)`` on a new connection to the node's controller listener."""
-        address, config = Address(node.host, node.port), self.controller_config
+        address = Address(node.host, node.port)
+        config = self.controller_config
 
         async def call():
             deadline = trio.current_time() + _REQUEST_TIMEOUT_S

@@ -20,7 +20,8 @@ class Executor:
     """Each stop of a node is checked by the ``observer``."""
 
     def __init__(self, cluster, observer):
-        self._cluster, self.observer = cluster, observer
+        self._cluster = cluster
+        self.observer = observer
 
     def execute_plan(self, report):
         actions = {
@@ -112,7 +113,8 @@ class Executor:
         return node
 
     def _repair_voter(self, step):
-        cluster, repair = self._cluster, step["repair"]
+        cluster = self._cluster
+        repair = step["repair"]
         node = cluster.nodes[repair["nodeId"]]
         for instruction in step["instructions"]:
             result = cluster.shell(f"cd {shlex.quote(str(node.folder))} && {instruction}")
@@ -121,7 +123,8 @@ class Executor:
         assert voters[node.node_id] == repair["newDirectoryId"]
 
     def _reassign(self, step):
-        cluster, reassignment = self._cluster, step["reassignment"]
+        cluster = self._cluster
+        reassignment = step["reassignment"]
         present = self.observer.replicas
         wanted = {topic: _replace_replicas(present[topic], reassignment) for topic in reassignment["topics"]}
         topics = [

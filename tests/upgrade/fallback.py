@@ -42,13 +42,15 @@ def _list_updates(controller):
 
 
 def _check_log_is_unchanged(cluster, controller, target, outcome):
-    log, earlier = _read_log(controller), len(_list_updates(controller))
+    log = _read_log(controller)
+    earlier = len(_list_updates(controller))
     mappings = cluster.network.connect_to
     published = mappings[controller.endpoint]
     mappings[controller.endpoint] = f"127.0.0.1:{cluster.network.reserve_port()}"
     report = request_report(cluster, "check", "--bootstrap-server", cluster.brokers, "--release-version", target)
     mappings[controller.endpoint] = published
-    assert (report["outcome"], report["complete"]) == (outcome, False), report
+    assert report["outcome"] == outcome, report
+    assert report["complete"] is False, report
     (update,) = eventually(lambda: _list_updates(controller)[earlier:], "the controller logs the update")
     assert '"validateOnly":true' in update
     assert _read_log(controller) == log

@@ -12,8 +12,11 @@ from .polling import eventually
 
 _PATCH_RELEASES = "3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.2 4.1.2 4.2.1 4.3.1 4.4.0"
 VERSIONS = {version.rpartition(".")[0]: version for version in _PATCH_RELEASES.split()}
-BROKER, CONTROLLER, COMBINED = "broker", "controller", "broker,controller"
-VOTERS, BOOTSTRAP_SERVERS = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
+BROKER = "broker"
+CONTROLLER = "controller"
+COMBINED = "broker,controller"
+VOTERS = "controller.quorum.voters"
+BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 MIN_ISR = "min.insync.replicas"
 SNAPSHOT_BYTES = "metadata.log.max.record.bytes.between.snapshots"
 FETCH_TIMEOUT_MS = 4000
@@ -45,7 +48,8 @@ class Node(RealNode):
         port = network.add_endpoint(node_id)
         super().__init__(VERSIONS[release], node_id, folder=directory, cluster_id=CLUSTER_ID, port=port)
         self._network = network
-        self.release, self.roles = release, roles
+        self.release = release
+        self.roles = roles
         self.host = format_ip(node_id)
         self.broker_address = f"{self.host}:{network.reserve_port()}"
         self.properties_file = directory / "server.properties"

@@ -25,7 +25,8 @@ class OutageObserver:
     """A topic is available if it acknowledges a new record, and the quorum if it commits one."""
 
     def __init__(self, cluster, traffic):
-        self._cluster, self._traffic = cluster, traffic
+        self._cluster = cluster
+        self._traffic = traffic
         self._topics = set(cluster.topics)
         self.min_isr = {topic: cluster.topics.read_config(topic, MIN_ISR) for topic in cluster.topics}
         self.replicas = {topic: partition.replicas for topic, partition in cluster.read_partitions().items()}

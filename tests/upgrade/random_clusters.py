@@ -80,7 +80,8 @@ def _draw_roles(rng):
 
 def _draw_damage(rng, roles):
     """A majority of the voters and one broker stay intact, or there would be nothing to upgrade."""
-    voters, brokers = set(_list_ids(roles, CONTROLLER)), set(_list_ids(roles, BROKER))
+    voters = set(_list_ids(roles, CONTROLLER))
+    brokers = set(_list_ids(roles, BROKER))
     damage = {}
     for node_id in rng.sample(range(1, len(roles) + 1), len(roles)):
         damaged = {node_id, *damage}

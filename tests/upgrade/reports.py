@@ -25,21 +25,27 @@ def healthy(cluster):
         assert result.returncode == PASSED, result.stdout + result.stderr
         assert len(result.stdout.splitlines()) <= _SCREEN_LINES, result.stdout
         report = request_report(cluster, "check", *source)
-        assert (report["complete"], report["warnings"], report["outages"]) == (True, [], [])
+        assert report["complete"] is True
+        assert report["warnings"] == []
+        assert report["outages"] == []
         status, report = ask_binaries(cluster, "4.4", *source)
-        assert (status, report["outcome"], report["warnings"]) == ("passed", "passed", [])
+        assert status == "passed"
+        assert report["outcome"] == "passed"
+        assert report["warnings"] == []
     for node_id in cluster.nodes:
         assert request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *through_broker)["outcome"] == "passed"
 
     cluster.nodes[5].kill()
     report = request_report(cluster, "ok-to-stop", "--node-id", "4", "--accept-unavoidable", *through_broker)
     assert 5 in cluster.read_partitions()["orders"].isr
-    assert (report["outcome"], list_topics(report["outages"])) == ("blocked", {"orders"})
+    assert report["outcome"] == "blocked"
+    assert list_topics(report["outages"]) == {"orders"}
 
     follower = cluster.leader_id() % 3 + 1
     cluster.nodes[follower].kill()
     report = request_report(cluster, "ok-to-stop", "--node-id", str(follower % 3 + 1), *through_broker)
-    assert (report["outcome"], [outage["kind"] for outage in report["outages"]]) == ("blocked", ["quorum"])
+    assert report["outcome"] == "blocked"
+    assert [outage["kind"] for outage in report["outages"]] == ["quorum"]
 
 
 def hidden_topics(cluster):
@@ -54,7 +60,8 @@ def hidden_topics(cluster):
     assert request_report(cluster, "ok-to-stop", *options)["outcome"] == "incomplete"
     allow(cluster, "operator", "--topic=hidden", *reading)
     report = request_report(cluster, "ok-to-stop", *options)
-    assert (report["outcome"], list_topics(report["outages"])) == ("blocked", {"hidden"})
+    assert report["outcome"] == "blocked"
+    assert list_topics(report["outages"]) == {"hidden"}
 
 
 def lost_majority(cluster, *, dynamic):

@@ -57,7 +57,8 @@ def advertises_localhost(cluster):
     cluster.start_all()
 
     def check_both_addresses_are_named(report):
-        node, findings = cluster.nodes[1], " ".join(report["blockers"] + report["warnings"])
+        node = cluster.nodes[1]
+        findings = " ".join(report["blockers"] + report["warnings"])
         assert node.endpoint in findings
         assert f"localhost:{node.port}" in findings
 
@@ -123,7 +124,8 @@ def separate_credentials(cluster):
     allow_on_cluster(cluster, "operator", "Describe", "DescribeConfigs", "Alter")
     broker_alone = ["--bootstrap-server", cluster.brokers, "--command-config", files["operator"]]
     for report in (request_plan(cluster, "3.9", *broker_alone), explain(cluster, "3.9", *broker_alone)):
-        assert (report["blocked"], report["complete"]) == (True, False)
+        assert report["blocked"] is True
+        assert report["complete"] is False
         assert "ontroller 11" in json.dumps(report)
     assert request_report(cluster, "check", *broker_alone)["outcome"] == "incomplete"
     cluster.credentials = [

@@ -14,7 +14,8 @@ from .planner import ask_binaries, explain, request_plan
 from .polling import eventually
 from .traffic import Traffic
 
-KRAFT, ELR = "kraft.version", "eligible.leader.replicas.version"
+KRAFT = "kraft.version"
+ELR = "eligible.leader.replicas.version"
 DYNAMIC_QUORUM = "--dynamic-quorum"
 
 
@@ -84,7 +85,9 @@ def _check_binaries_agree(cluster, target, planned):
 
 def _check_nothing_remains(cluster, target):
     after = request_plan(cluster, target)
-    assert (after["blocked"], after["plan"], after["outages"]) == (False, [], []), after
+    assert after["blocked"] is False, after
+    assert after["plan"] == [], after
+    assert after["outages"] == [], after
     if target == "4.4":
         assert {node["nodeId"] for node in after["nodes"]} == cluster.nodes.keys()
         assert "decommissioned" not in {node["state"] for node in after["nodes"]}

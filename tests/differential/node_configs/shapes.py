@@ -1,6 +1,8 @@
 """Whole node configs that every release from 3.7 or 3.9 on accepts, in the shapes that common deployments have."""
 
-BROKER, CONTROLLER, COMBINED = "broker", "controller", "broker,controller"
+BROKER = "broker"
+CONTROLLER = "controller"
+COMBINED = "broker,controller"
 _PROVIDER = "org.apache.kafka.common.config.provider."
 
 

@@ -64,7 +64,8 @@ class PlanExecution:
             if not step["done"] or self._needs_new_plan(step):
                 return step
             try:
-                before, members = await observe(self._cluster), read_membership(self._cluster)
+                before = await observe(self._cluster)
+                members = read_membership(self._cluster)
                 await actions[step["kind"]](step)
                 await self._verify_health(before)
                 self._verify_removals(members)
@@ -102,7 +103,8 @@ class PlanExecution:
         assert not lost, f"the only copies of {lost} were given up"
 
     async def _run_command(self, step: Json) -> None:
-        cluster, command = self._cluster, step["command"]
+        cluster = self._cluster
+        command = step["command"]
         self._counts[f"step: {_name_command(command)}"] += 1
         candidates = cluster.list_candidates()
         assert candidates, "there is no leader"
@@ -150,10 +152,13 @@ class PlanExecution:
             assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
 
     async def _stop_node(self, step: Json, restart: Json) -> None:
-        cluster, node_id = self._cluster, restart["nodeId"]
+        cluster = self._cluster
+        node_id = restart["nodeId"]
         program, *arguments = shlex.split(restart["okToStop"])
         options = _UPGRADE_PARSER.parse_args(arguments)
-        assert (program, options.command, options.node_id) == (kafka_upgrade.PROGRAM, "ok-to-stop", node_id)
+        assert program == kafka_upgrade.PROGRAM
+        assert options.command == "ok-to-stop"
+        assert options.node_id == node_id
         assert options.wait > 0
         accept_unavoidable = options.accept_unavoidable
         before = await observe(cluster)
@@ -182,7 +187,8 @@ class PlanExecution:
             self.majority_losses += 1
 
     async def _repair_voter(self, step: Json) -> None:
-        cluster, repair = self._cluster, step["repair"]
+        cluster = self._cluster
+        repair = step["repair"]
         self._counts["step: repair a voter"] += 1
         node_id = repair["nodeId"]
         listener = list_listeners(cluster.nodes[node_id])[0]
@@ -195,7 +201,8 @@ class PlanExecution:
         assert node_id in cluster.list_candidates(), f"node {node_id} still does not vote"
 
     async def _reassign(self, step: Json) -> None:
-        cluster, reassignment = self._cluster, step["reassignment"]
+        cluster = self._cluster
+        reassignment = step["reassignment"]
         self._counts["step: reassign"] += 1
         leaving = frozenset(reassignment["from"])
         assert cluster.leader is not None, "there is no leader"

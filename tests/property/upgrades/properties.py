@@ -31,7 +31,8 @@ async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[
         # A plan leaves out what depends on the configs of a node that it has yet to start.
         while to_json(last)["plan"] and len(cluster.processes) > running_count:
             counts["plan: continued by another, after nodes were started"] += 1
-            plan, running_count = last, len(cluster.processes)
+            plan = last
+            running_count = len(cluster.processes)
             assert await _execute(cluster, plan, source, counts), f"a later plan is stuck:\n{render_text(plan)}"
             last = await _make_plan(cluster)
         assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(plan)}"
@@ -40,7 +41,8 @@ async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[
 
 
 async def _make_plan(cluster: SimulatedCluster) -> Assessment:
-    facts, goal = await inspect(cluster), build_goal(cluster)
+    facts = await inspect(cluster)
+    goal = build_goal(cluster)
     plan = plan_upgrade(facts, goal)
     assert check_cluster(facts, goal).outcome == plan.outcome, "check and plan disagree"
     return plan
@@ -94,7 +96,8 @@ def _lists_disagree(spec: ClusterSpec) -> bool:
 
 
 async def _verify_result(cluster: SimulatedCluster) -> None:
-    spec, image = cluster.spec, cluster.image
+    spec = cluster.spec
+    image = cluster.image
     outages = (await observe(cluster)).outages
     assert not outages, f"the plan leaves {outages}"
     remaining_voters = set(spec.voters) - spec.gone
@@ -124,7 +127,8 @@ async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Co
 async def verify_hidden_facts(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
     """Without any one fact, no report raises. One that was blocked stays so, or names that fact as not checked."""
     async with simulate(spec) as cluster:
-        facts, goal = await inspect(cluster), build_goal(cluster)
+        facts = await inspect(cluster)
+        goal = build_goal(cluster)
         node_ids = sorted(cluster.processes)
     questions = {
         "check": partial(check_cluster, goal=goal),
@@ -140,7 +144,8 @@ async def verify_hidden_facts(spec: ClusterSpec, source: random.Random, counts: 
         for name, ask in questions.items():
             try:
                 assessment = ask(fewer_facts)
-                report, text = to_json(assessment), render_text(assessment)
+                report = to_json(assessment)
+                text = render_text(assessment)
             except Exception as error:
                 error.add_note(f"in {name} without {path}")
                 raise

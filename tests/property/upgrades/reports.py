@@ -15,7 +15,8 @@ Json = dict[str, Any]
 
 def build_goal(cluster: SimulatedCluster) -> Goal:
     """``--gone`` rejects an id that the cluster does not know, and a broker that no leader has fenced."""
-    spec, image = cluster.spec, cluster.image
+    spec = cluster.spec
+    image = cluster.image
     known = {*image.registrations, *image.brokers, *list_visible_voters(cluster)}
     unfenced = {broker_id for broker_id, broker in image.brokers.items() if not broker.fenced}
     return Goal(release_version=spec.target, gone=(spec.gone & known) - unfenced, dynamic_quorum=spec.dynamic_quorum)

@@ -32,7 +32,8 @@ from tests.property.upgrades.specs import NEVER_RAN, ClusterSpec, Condition, Nod
 from tests.unit.controller.harness import NOW_S, Peer
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-CONTROLLER_PORT, BROKER_PORT = 9093, 9092
+CONTROLLER_PORT = 9093
+BROKER_PORT = 9092
 ELECTION_S = 3
 """The fetch timeout and an election."""
 SESSION_S = 12
@@ -112,7 +113,8 @@ class SimulatedCluster:
         node = self.nodes[node_id]
         voter_list = tuple(voter_id for voter_id in node.voter_list if voter_id not in drop_voters)
         node = self.nodes[node_id] = replace(node, release=release or node.release, voter_list=voter_list)
-        config, listeners = self._build_config(node), list_listeners(node)
+        config = self._build_config(node)
+        listeners = list_listeners(node)
         if node.is_broker:
             self.raft.broker_state.endpoints[node_id] = (endpoint_of(listeners[-1]),)
             self.raft.broker_state.releases[node_id] = config.facts

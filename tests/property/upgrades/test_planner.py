@@ -28,7 +28,8 @@ def _no_mock_errors(caplog):
 
 def verify_clusters(verify, seed, count):
     """Each cluster has its own random source, so that it can be repeated alone."""
-    counts, failures = Counter(), {}
+    counts = Counter()
+    failures = {}
     for number in range(FIRST_CLUSTER, FIRST_CLUSTER + count):
         source = random.Random(f"{seed}/{number}")
         spec = generate_cluster(source)

@@ -17,7 +17,8 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
 
     ``unread_ids`` run now, but were down when the planner asked for their voter lists.
     """
-    image, spec = cluster.image, cluster.spec
+    image = cluster.image
+    spec = cluster.spec
     recorded_voters = tuple(voter.voter_id for voter in image.quorum.recorded_voters)
     voters = recorded_voters or spec.voters
     readable_ids = cluster.processes.keys() - set(unread_ids)

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from mockcontroller import running, running_cluster
 from mockcontroller.exchange import requests
@@ -94,10 +95,12 @@ def test_offsets_take_part_in_fork_and_reset(mock):
     commit(mock.bootstrap_server, 5)
     fork = mock.fork()
     commit(fork.bootstrap_server, 6)
-    assert (fetch_offsets(mock.bootstrap_server), fetch_offsets(fork.bootstrap_server)) == ([5], [6])
+    assert fetch_offsets(mock.bootstrap_server) == [5]
+    assert fetch_offsets(fork.bootstrap_server) == [6]
     fork.reset()
     mock.reset()
-    assert (fetch_offsets(mock.bootstrap_server), fetch_offsets(fork.bootstrap_server)) == ([], [5])
+    assert fetch_offsets(mock.bootstrap_server) == []
+    assert fetch_offsets(fork.bootstrap_server) == [5]
 
 
 def test_every_fault_compares_offsets(mock):
@@ -137,7 +140,8 @@ def test_a_joining_broker_discards_the_offsets_with_a_warning(mock, caplog):
 def test_a_fetch_waits_unless_its_topic_is_deleted(mock):
     server = mock.bootstrap_server
     with ThreadPoolExecutor() as pool:
-        waiting, start = pool.submit(fetch, server, 60_000), time.monotonic()
+        waiting = pool.submit(fetch, server, 60_000)
+        start = time.monotonic()
         assert fetch(server, 100) == 0
         assert time.monotonic() - start >= 0.1
         assert not waiting.done()
@@ -159,9 +163,15 @@ async def test_a_closed_connection_may_drop_a_pending_response():
 def test_a_write_without_a_timeout_times_out(mock):
     for server in (mock.bootstrap, mock.bootstrap_server):
         assert reassign(server, [1], timeout_ms=0) == 7
-        assert send(server, "ElectLeaders", 1, topic_partitions=None, timeout_ms=0).error_code == 7
+        assert (
+            send(server, "ElectLeaders", 1, topic_partitions=None, timeout_ms=0).error_code
+            == ErrorCode.REQUEST_TIMED_OUT
+        )
         topics = [{"name": "t", "count": 2, "assignments": None}]
-        assert send(server, "CreatePartitions", 2, topics=topics, timeout_ms=0).results[0].error_code == 7
+        assert (
+            send(server, "CreatePartitions", 2, topics=topics, timeout_ms=0).results[0].error_code
+            == ErrorCode.REQUEST_TIMED_OUT
+        )
     assert len(metadata(server, "t").topics[0].partitions) == 1
 
 

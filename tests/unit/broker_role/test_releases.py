@@ -2,6 +2,7 @@
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from tests.unit.broker_role.requests import create, send
 
@@ -33,7 +34,10 @@ def test_a_throttle_rate_is_a_long_that_is_listed_while_set(server, release):
     assert describe(server, key) == []
     assert [alter(server, key, value) for value in ("abc", "-1", "0", "1000")] == [42, 42, 0, 0]
     (entry,) = describe(server, key)
-    assert (entry.value, entry.is_sensitive, entry.config_type, entry.read_only) == ("1000", False, 5, release < "4.3")
+    assert entry.value == "1000"
+    assert entry.is_sensitive is False
+    assert entry.config_type == 5
+    assert entry.read_only == (release < "4.3")
 
 
 def test_a_thread_count_may_at_most_double_or_halve(server):
@@ -43,7 +47,7 @@ def test_a_thread_count_may_at_most_double_or_halve(server):
     assert alter(server, "log.cleaner.threads", "0") == 42
     assert (
         send(server, "AlterConfigs", 2, resources=[{"resource_type": 4, "resource_name": "1"}]).responses[0].error_code
-        == 42
+        == ErrorCode.INVALID_REQUEST
     )
     for listener, code in (("plaintext", 42), ("other", 0)):
         assert alter(server, f"listener.name.{listener}.num.network.threads", "7") == code

@@ -7,7 +7,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from tests.unit.broker_role.requests import create, send
 
-LITERAL, DENY, ALLOW = 3, 2, 3
+LITERAL = 3
+DENY = 2
+ALLOW = 3
 
 
 def fetch(server):
@@ -35,7 +37,7 @@ def add_acl(server, operation, permission):
         "operation": operation,
         "permission_type": permission,
     }
-    assert send(server, "CreateAcls", 3, creations=[acl]).results[0].error_code == 0
+    assert send(server, "CreateAcls", 3, creations=[acl]).results[0].error_code == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(

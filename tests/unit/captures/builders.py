@@ -8,10 +8,16 @@ from kafkaproto.captures.packets import ACK, FIN, PSH, SYN
 from kafkaproto.captures.pcap_reader import Packet
 from kafkaproto.protocol.addresses import Address
 
-CLIENT, SERVER = Address("10.244.0.5", 40000), Address("10.244.1.7", 9092)
-CLIENT_6, SERVER_6 = Address("fd00::5", 40000), Address("fd00::7", 9092)
-NODES, NODES_6 = ("192.0.2.1", "192.0.2.2"), ("2001:db8::1", "2001:db8::2")
-TCP, UDP, GRE, BRIDGED = 6, 17, 47, 0x6558
+CLIENT = Address("10.244.0.5", 40000)
+SERVER = Address("10.244.1.7", 9092)
+CLIENT_6 = Address("fd00::5", 40000)
+SERVER_6 = Address("fd00::7", 9092)
+NODES = ("192.0.2.1", "192.0.2.2")
+NODES_6 = ("2001:db8::1", "2001:db8::2")
+TCP = 6
+UDP = 17
+GRE = 47
+BRIDGED = 0x6558
 
 
 def ip(protocol, payload, hosts=NODES, fragment=0):
@@ -88,7 +94,9 @@ def tcp(source, target, sequence, acknowledgement, flags, data=b""):
 
 def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), most=1400, syn_data=b""):
     """The IP packets of a connection in which client and server send the frames in turn, and acknowledge each."""
-    addresses, positions, packets = (client, server), list(numbers), []
+    addresses = (client, server)
+    positions = list(numbers)
+    packets = []
 
     def send(side, flags, data=b""):
         acknowledgement = positions[1 - side] if flags & ACK else 0
@@ -136,7 +144,8 @@ def proxy_v2_tcp(client, server, extensions=b"", command=0x21):
     return proxy_v2(hosts + struct.pack(">HH", client.port, server.port) + extensions, command, family)
 
 
-REAL, REAL_6 = Address("203.0.113.9", 51234), Address("2001:db8::9", 51234)
+REAL = Address("203.0.113.9", 51234)
+REAL_6 = Address("2001:db8::9", 51234)
 
 PROXY_HEADERS = {
     "v1 TCP4": (proxy_v1(REAL, SERVER), REAL),

@@ -18,7 +18,8 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.addresses import Address
 
 BUNDLED = SchemaSet.bundled()
-CLIENT, SERVER = Address("127.0.0.1", 40000), Address("127.0.0.1", 9093)
+CLIENT = Address("127.0.0.1", 40000)
+SERVER = Address("127.0.0.1", 9093)
 
 
 def request(message: Message, version: int, correlation_id: int) -> bytes:

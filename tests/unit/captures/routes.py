@@ -9,7 +9,8 @@ from tests.unit.captures.conversations import BUNDLED, talk
 
 FRAMES = talk(3)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
-SERVICE, MASQUERADED = Address("10.96.0.1", 9094), Address("192.0.2.1", 1025)
+SERVICE = Address("10.96.0.1", 9094)
+MASQUERADED = Address("192.0.2.1", 1025)
 
 
 def read(packets):

@@ -105,7 +105,8 @@ def test_packets_in_any_order_sent_again_and_cut_into_pieces() -> None:
     frames = talk(20)
     sent = packets(frames, most=7)
     sent += source.sample(sent, 30)
-    start, rest = sent[:3], sent[3:]
+    start = sent[:3]
+    rest = sent[3:]
     source.shuffle(rest)
     found = read_capture(BUNDLED, start + rest)
     assert sorted(pairs(found)) == sorted(zip(frames[::2], frames[1::2], strict=True)), SEED
@@ -193,7 +194,8 @@ def test_another_protocol_is_told() -> None:
 def test_answers_are_found_by_their_correlation_ids() -> None:
     """Produce with acks 0 has no answer, and an unknown version of ApiVersions is answered in version 0."""
     silent = request(ProduceRequest(acks=0), 9, 1)
-    asked, came = request(MetadataRequest(), 12, 2), answer(MetadataResponse(), 12, 2)
+    asked = request(MetadataRequest(), 12, 2)
+    came = answer(MetadataResponse(), 12, 2)
     newer = request(ApiVersionsRequest(), 4, 3)
     refused = answer(ApiVersionsResponse(error_code=35), 0, 3)
     found = read_capture(BUNDLED, packets([silent + asked + newer, refused + came]))
@@ -204,8 +206,10 @@ def test_answers_are_found_by_their_correlation_ids() -> None:
 def test_tokens_of_sasl_have_no_header() -> None:
     hand = request(SaslHandshakeRequest(mechanism="PLAIN"), 0, 1)
     shake = answer(SaslHandshakeResponse(mechanisms=["PLAIN"]), 0, 1)
-    token, done = with_length(b"\0alice\0secret"), with_length(b"")
-    asked, came = request(MetadataRequest(), 12, 2), answer(MetadataResponse(), 12, 2)
+    token = with_length(b"\0alice\0secret")
+    done = with_length(b"")
+    asked = request(MetadataRequest(), 12, 2)
+    came = answer(MetadataResponse(), 12, 2)
     found = read_capture(BUNDLED, packets([hand, shake, token, done, asked, came]))
     assert pairs(found) == [(hand, shake), (token, done), (asked, came)]
     assert [one.api_key for _, one in found.exchanges] == [17, None, 3]

@@ -142,7 +142,8 @@ def test_the_start_of_a_real_broker_is_told() -> None:
         request_view, answer_view = teller.explain(exchange)
         assert request_view is not None
         assert answer_view is not None
-        assert (request_view.fault, answer_view.fault) == (None, None)
+        assert request_view.fault is None
+        assert answer_view.fault is None
         rows = [*all_rows(answer_view.rows)]
         assert sum(row.kind is Kind.RECORD for row in rows) == sum(
             row.kind is Kind.MESSAGE and row.type in ("metadata", "data") for row in rows

@@ -75,7 +75,8 @@ def test_unknown_pcapng_blocks_are_counted():
 
 def test_the_padding_of_a_truncated_simple_packet_is_not_data():
     (packet,) = read_packets(start_pcapng(2) + block(3, struct.pack("<I", 9) + b"ab\0\0", "<"))
-    assert (packet.data, packet.size) == (b"ab", 9)
+    assert packet.data == b"ab"
+    assert packet.size == 9
 
 
 def test_pasted_blocks_that_are_not_packets_are_counted():

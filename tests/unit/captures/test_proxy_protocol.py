@@ -35,18 +35,21 @@ def test_the_header_names_the_client(name, most):
     header, client = PROXY_HEADERS[name]
     found = read(connect_with(header, most=most))
     (listed,) = found.dialogues
-    assert (pairs(found), found.notes) == (PAIRS, [])
+    assert pairs(found) == PAIRS
+    assert found.notes == []
     assert (listed.client, listed.proxy) == ((CLIENT, None) if client is None else (client, CLIENT))
 
 
 def test_the_header_is_found_without_the_handshake():
     found = read(connect_with(HEADER)[3:])
-    assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL)
+    assert pairs(found) == PAIRS
+    assert found.dialogues[0].client == REAL
 
 
 def test_the_last_header_of_a_chain_names_the_client():
     found = read(connect_with(HEADER + proxy_v2_tcp(REAL_6, REAL_6)))
-    assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL_6)
+    assert pairs(found) == PAIRS
+    assert found.dialogues[0].client == REAL_6
 
 
 @pytest.mark.parametrize("most", [40, 1400])
@@ -66,7 +69,9 @@ def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
     path.write_bytes(pcap(connect_with(HEADER)))
     assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {REAL} via {CLIENT} to {SERVER}\n")
     first = json.loads(run(capsys, "explain", "--format", "json", "--file", path).splitlines()[0])
-    assert (first["client"], first["proxy"], first["server"]) == (str(REAL), str(CLIENT), str(SERVER))
+    assert first["client"] == str(REAL)
+    assert first["proxy"] == str(CLIENT)
+    assert first["server"] == str(SERVER)
 
 
 @pytest.mark.parametrize("most", [1, 1400])

@@ -40,7 +40,8 @@ def test_a_tunnel_is_read_and_named(tunnel, outer, inner):
     wrap, name, _ = TUNNELS[tunnel]
     found = read(wrap(packet, outer) for packet in connection(FRAMES, *inner))
     (listed,) = found.dialogues
-    assert (pairs(found), found.notes) == (PAIRS, [])
+    assert pairs(found) == PAIRS
+    assert found.notes == []
     assert (listed.client, listed.server, listed.tunnel) == (*inner, f"{name} between {outer[0]} and {outer[1]}")
 
 
@@ -138,7 +139,8 @@ def test_a_capture_across_nat_may_begin_anywhere():
 
 
 def test_copies_may_be_segmented_differently_and_fill_gaps():
-    before, after = connection(FRAMES, CLIENT, SERVICE), connection(FRAMES, most=9)
+    before = connection(FRAMES, CLIENT, SERVICE)
+    after = connection(FRAMES, most=9)
     del before[7]
     assert sorted(pairs(read(before[:-2] + after))) == PAIRS
 
@@ -175,7 +177,8 @@ def change_frame(index):
 @pytest.mark.parametrize("index", range(len(FRAMES)))
 def test_equal_numbers_with_other_bytes_are_not_a_copy(index, most, skipped):
     frames, changed = change_frame(index)
-    first, second = connection(FRAMES)[skipped:], connection(frames, MASQUERADED, most=most)
+    first = connection(FRAMES)[skipped:]
+    second = connection(frames, MASQUERADED, most=most)
     found = read(first[:-2] + second + first[-2:])
     assert list_by_client(found) == {CLIENT: PAIRS, MASQUERADED: changed}
     assert found.notes == ["connection 1: begins before the capture"] * bool(skipped)
@@ -212,7 +215,8 @@ def test_a_route_that_differs_after_its_bytes_were_read_is_separated(late, monke
 @pytest.mark.parametrize("index", [2, 3], ids=["request", "response"])
 def test_a_packet_dropped_between_capture_points_does_not_separate_copies(index, most, monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    client_side, server_side = connection(FRAMES), connection(FRAMES, MASQUERADED)
+    client_side = connection(FRAMES)
+    server_side = connection(FRAMES, MASQUERADED)
     is_request = index % 2 == 0
     upstream, downstream = (client_side, server_side) if is_request else (server_side, client_side)
     dropped = 3 + 2 * index
@@ -277,7 +281,8 @@ def test_a_retransmission_with_other_bytes_is_reported():
 @pytest.mark.parametrize("size", [1, 10, len(FRAMES[0])])
 def test_data_in_a_syn_is_read(size):
     found = read(connection([FRAMES[0][size:], *FRAMES[1:]], syn_data=FRAMES[0][:size]))
-    assert (pairs(found), found.notes) == (PAIRS, [])
+    assert pairs(found) == PAIRS
+    assert found.notes == []
 
 
 def test_data_in_a_syn_counts_once_if_the_client_sends_it_again():

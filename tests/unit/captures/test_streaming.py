@@ -29,7 +29,8 @@ def test_real_traffic(monkeypatch, backlog, skipped):
 
 def test_reordering_across_windows(monkeypatch):
     monkeypatch.setattr(module, "WINDOW_BYTES", 20_000)
-    source, frames = random.Random(SEED), talk(100)
+    source = random.Random(SEED)
+    frames = talk(100)
     sent = packets(frames, most=9)
     sent[3:] = sorted(sent[3:] + sent[3::7], key=lambda packet: packet.number + source.randrange(10))
     found = read_capture(BUNDLED, (packet._replace(number=number) for number, packet in enumerate(sent, 1)))

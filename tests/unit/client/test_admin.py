@@ -50,8 +50,11 @@ from tests.unit.client.scripted import (
     unregistered,
 )
 
-A, B, C = Address("a", 1), Address("b", 2), Address("c", 3)
-DIRECTORY, OTHER = uuid.UUID(int=1), uuid.UUID(int=2)
+A = Address("a", 1)
+B = Address("b", 2)
+C = Address("c", 3)
+DIRECTORY = uuid.UUID(int=1)
+OTHER = uuid.UUID(int=2)
 DENIED = DescribeQuorumResponse(error_code=31)
 
 
@@ -71,7 +74,8 @@ async def test_the_cluster_as_controllers_describe_it(nursery: trio.Nursery) -> 
     node = ScriptedNode(handlers={60: cluster(3000, (3001, B), (3000, A))})
     async with client(Network(nursery, {A: node}), A) as admin:
         found = await admin.describe_cluster()
-    assert (found.cluster_id, found.controller_id) == (CLUSTER_ID, 3000)
+    assert found.cluster_id == CLUSTER_ID
+    assert found.controller_id == 3000
     assert found.nodes == (Node(3000, "a", 1), Node(3001, "b", 2))
     assert isinstance(node.received[-1].body, DescribeClusterRequest)
     assert node.received[-1].body.endpoint_type == 2
@@ -87,7 +91,8 @@ async def test_a_change_goes_to_the_active_controller(
     active = ScriptedNode(handlers={60: cluster(2, (1, A), (2, B)), 94: retired()})
     async with client(Network(nursery, {A: follower, B: active}), A) as admin:
         await call(admin, 9990)  # type: ignore[misc]
-    assert (follower.keys(), active.keys()) == ([60], [60, 94])
+    assert follower.keys() == [60]
+    assert active.keys() == [60, 94]
     assert active.received[-1].api_version == 0
     assert active.received[-1].body == UnregisterControllerRequest(controller_id=9990)
     assert active.frames[-1][-6:].hex() == "000000270600"
@@ -140,7 +145,8 @@ async def test_not_controller_is_tried_again_at_the_new_one(
     async with client(Network(nursery, {A: old, B: new}), A) as admin:
         await admin.unregister_controller(5)
     # The other registration might be stale, so it is used only once the old leader names it.
-    assert (old.keys(), new.keys()) == ([60, 94, 60], [60, 94])
+    assert old.keys() == [60, 94, 60]
+    assert new.keys() == [60, 94]
     assert trio.current_time() - start == pytest.approx(0.1)
 
 
@@ -258,7 +264,8 @@ async def test_only_the_state_turns_a_rejected_retry_into_success(
 
 
 async def test_a_closed_idle_connection_is_replaced_before_sending(nursery):
-    node, served = ScriptedNode(apis=BROKER_APIS, handlers={94: retired(136)}), []
+    node = ScriptedNode(apis=BROKER_APIS, handlers={94: retired(136)})
+    served = []
 
     async def connect(address):
         ours, theirs = map(trio.SocketStream, trio.socket.socketpair())
@@ -272,7 +279,8 @@ async def test_a_closed_idle_connection_is_replaced_before_sending(nursery):
             await served[-1].send_eof()
         with pytest.raises(AdminError) as caught:
             await admin.unregister_controller(777)
-    assert (caught.value.outcome_unknown, node.connections) == (False, 3)
+    assert caught.value.outcome_unknown is False
+    assert node.connections == 3
 
 
 async def test_a_stale_address_never_leads_to_another_cluster(nursery, autojump_clock):
@@ -373,7 +381,8 @@ async def test_the_cluster_as_brokers_describe_it(nursery: trio.Nursery) -> None
         assert (await admin.describe_cluster(include_fenced_brokers=True)).nodes == (Node(7, "a", 1),)
     body = broker.received[-1].body
     assert isinstance(body, DescribeClusterRequest)
-    assert (body.endpoint_type, body.include_fenced_brokers) == (1, True)
+    assert body.endpoint_type == 1
+    assert body.include_fenced_brokers is True
 
 
 async def test_brokers_without_describe_cluster_are_asked_for_metadata(nursery: trio.Nursery) -> None:
@@ -383,7 +392,8 @@ async def test_brokers_without_describe_cluster_are_asked_for_metadata(nursery: 
     broker = ScriptedNode(apis={3: (0, 9), 18: (0, 3)}, handlers={3: metadata})
     async with through_brokers(Network(nursery, {A: broker}), A) as admin:
         found = await admin.describe_cluster()
-        assert (found.cluster_id, found.nodes) == ("old", (Node(1, "a", 1, "r"),))
+        assert found.cluster_id == "old"
+        assert found.nodes == (Node(1, "a", 1, "r"),)
         with pytest.raises(UnsupportedByServerError, match="DescribeCluster"):
             await admin.describe_cluster(include_fenced_brokers=True)
         with pytest.raises(UnsupportedByServerError, match="UnregisterController"):

@@ -12,7 +12,9 @@ from kafkaproto.client import ClientConfig, ConfigError
 def test_kafkas_defaults() -> None:
     config = ClientConfig.from_properties({})
     assert config == ClientConfig()
-    assert (config.request_timeout_ms, config.default_api_timeout_ms, config.retry_backoff_ms) == (30_000, 60_000, 100)
+    assert config.request_timeout_ms == 30_000
+    assert config.default_api_timeout_ms == 60_000
+    assert config.retry_backoff_ms == 100
 
 
 def test_a_properties_file(tmp_path: Path) -> None:

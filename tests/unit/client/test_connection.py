@@ -30,6 +30,7 @@ from kafkaproto.messages import (
     UnregisterControllerResponse,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from tests.unit.client.scripted import CLOSE, CONTROLLER_APIS, SET, SILENCE, Raw, ScriptedNode, cluster, retired
 
@@ -61,7 +62,9 @@ async def test_first_asks_for_versions_in_the_newest_form(connect: Opener) -> No
     connection = await connect(node)
     versions = await connection.handshake()
     (request,) = node.received
-    assert (request.api_key, request.api_version, request.correlation_id) == (18, 5, 0)
+    assert request.api_key == 18
+    assert request.api_version == 5
+    assert request.correlation_id == 0
     assert request.client_id == "kafkaproto-admin"
     body = request.body
     assert isinstance(body, ApiVersionsRequest)
@@ -108,7 +111,8 @@ async def test_another_error_to_the_versions_ends_the_connection(connect: Opener
     connection = await connect(ScriptedNode(handlers={18: ApiVersionsResponse(error_code=42)}))
     with pytest.raises(AdminError) as caught:
         await connection.handshake()
-    assert (caught.value.name, connection.closed) == ("INVALID_REQUEST", True)
+    assert caught.value.name == "INVALID_REQUEST"
+    assert connection.closed is True
 
 
 async def test_a_request_goes_in_the_highest_common_version(connect: Opener) -> None:
@@ -215,7 +219,7 @@ async def test_bytes_behind_an_answer_are_ignored(connect: Opener) -> None:
     await connection.handshake()
     for controller_id in (1, 2):
         request = UnregisterControllerRequest(controller_id=controller_id)
-        assert (await connection.request(request, UnregisterControllerResponse)).error_code == 0
+        assert (await connection.request(request, UnregisterControllerResponse)).error_code == ErrorCode.NONE
 
 
 async def test_an_answer_over_the_limit_is_refused_by_its_length(connect: Opener) -> None:

@@ -34,7 +34,9 @@ def test_it_unblocks_the_upgrade_and_writes_once(release, behaviour, api):
     with running(**STOCK | {"release": release, "behaviour": behaviour}) as mock:
         count = len(mock.records)
         code, out, _ = reregister(mock, 9990, "--dry-run")
-        assert (code, out.count("  ok: "), len(mock.records)) == (0, 5, count)
+        assert code == 0
+        assert out.count("  ok: ") == 5
+        assert len(mock.records) == count
         assert "metadata.version: 1-32767" in out
         assert f"Written with {api}" in reregister(mock)[1]
         assert "Nothing to write" in reregister(mock)[1]
@@ -58,10 +60,12 @@ def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
         old = mock.registrations[7]
         new = admin.decommission_controller(7, reregister=True).record
         assert new == mock.registrations[7]
-    assert (new.end_points, new.zk_migration_ready) == (old.end_points, True)
+    assert new.end_points == old.end_points
+    assert new.zk_migration_ready is True
     assert new.incarnation_id != old.incarnation_id
     maxima = {feature.name: feature.max_supported_version for feature in new.features}
-    assert (maxima["vendor.version"], maxima["share.version"]) == (1, 32767)
+    assert maxima["vendor.version"] == 1
+    assert maxima["share.version"] == 32767
 
 
 @pytest.mark.parametrize(
@@ -102,7 +106,8 @@ def test_a_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
     monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
     with running(**STOCK | {"behaviour": behaviour}) as mock:
         code, out, err = reregister(mock)
-    assert (code, "no longer counts" in out) == (1, False)
+    assert code == 1
+    assert "no longer counts" not in out
     assert "registered again" in err
 
 

@@ -119,7 +119,8 @@ def test_a_silent_node_with_an_unreachable_endpoint_passes():
         fetch_once(mock, 9)
         result = decommission(mock, 9)
     assert " s ago; its endpoint 127.0.0.1:1 is unreachable" in result.checks[-1]
-    assert (result.not_checked, result.cluster_id) == ((), mock.cluster_id)
+    assert result.not_checked == ()
+    assert result.cluster_id == mock.cluster_id
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])

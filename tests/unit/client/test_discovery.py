@@ -48,7 +48,9 @@ from tests.unit.client.scripted import (
     retired,
 )
 
-FOLLOWER, LEADER, STALE = Address("follower", 9090), Address("leader", 9090), Address("stale", 9090)
+FOLLOWER = Address("follower", 9090)
+LEADER = Address("leader", 9090)
+STALE = Address("stale", 9090)
 FORWARD = Address("forward", 1)
 
 
@@ -187,7 +189,8 @@ async def test_an_authentication_error_names_the_node_and_its_role(nursery, boot
 
 
 async def test_a_forward_that_moves_to_another_cluster_gets_no_retry(nursery, autojump_clock):
-    ours, other = make_controller(2), make_controller(2)
+    ours = make_controller(2)
+    other = make_controller(2)
     ours.handlers[94] = CLOSE
     other.handlers[60].cluster_id = "another"
     network = Network(nursery, {FORWARD: ours})
@@ -256,7 +259,8 @@ def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
 
 @pytest.mark.parametrize("response", [CLOSE, SILENCE])
 async def test_a_follower_that_never_describes_the_quorum_does_not_block_a_call(nursery, autojump_clock, response):
-    follower, leader = make_controller(1), make_controller(2)
+    follower = make_controller(1)
+    leader = make_controller(2)
     follower.handlers[55] = response
     await unregister(Network(nursery, {FOLLOWER: follower, LEADER: leader}), FOLLOWER)
     assert leader.keys() == [60, 94]

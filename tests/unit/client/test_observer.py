@@ -19,7 +19,8 @@ from kafkaproto.protocol.frames import Request
 from kafkaproto.records.snapshot import SnapshotId
 from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, cluster
 
-A, B = Address("a", 1), Address("b", 2)
+A = Address("a", 1)
+B = Address("b", 2)
 APIS = {**CONTROLLER_APIS, 1: (4, 18), 59: (0, 1)}
 
 
@@ -56,7 +57,8 @@ def leads(*answers: FetchResponse) -> ScriptedNode:
 
 async def test_the_leader_is_found_and_then_asked_alone(nursery: trio.Nursery, autojump_clock: object) -> None:
     """Also after it was just elected, and doesn't know yet what is committed."""
-    follower, leader = ScriptedNode(apis=APIS, handlers={1: answer(74)}), leads(answer(high_watermark=-1), answer())
+    follower = ScriptedNode(apis=APIS, handlers={1: answer(74)})
+    leader = leads(answer(high_watermark=-1), answer())
     follower.handlers[60] = leader.handlers[60] = cluster(2, (1, A), (2, B))
     async with MetadataObserver(str(A), connect=Network(nursery, {A: follower, B: leader}).connect) as observer:
         assert (await observer.fetch(7, 5)).high_watermark == 7

@@ -68,7 +68,8 @@ async def test_it_comes_before_everything_but_the_versions(nursery: trio.Nursery
     connection = await connect(nursery, one, PasswordCredentials("älice", SECRET, "PLAIN"))
     await connection.handshake()
     assert [request.api_key for request in one.received] == [18, 17, 36, 18]
-    assert (one.received[1].api_version, one.received[2].api_version) == (1, 2)
+    assert one.received[1].api_version == 1
+    assert one.received[2].api_version == 2
     assert proved(one.received[2]) == f"\0älice\0{SECRET}".encode()
 
 
@@ -90,7 +91,9 @@ async def test_it_is_repeated_before_it_ends(nursery: trio.Nursery, autojump_clo
 @pytest.mark.parametrize("knows_it", [True, False])
 async def test_scram_proves_both_sides(nursery: trio.Nursery, knows_it: bool) -> None:
     """Kafka takes passwords as they are: those that SASL's own rules would change work too."""
-    password, salt, rounds = "½", b"a salt for this", 4096
+    password = "½"
+    salt = b"a salt for this"
+    rounds = 4096
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, rounds)
     stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     server_key = hmac.digest(salted, b"Server Key" if knows_it else b"?", "sha256")

@@ -87,7 +87,8 @@ def test_a_cancelled_call_ends() -> None:
     """It is given up in its thread too, and closes its connection: another call needs a new one."""
 
     async def main() -> None:
-        loop, asked = asyncio.get_running_loop(), asyncio.Event()
+        loop = asyncio.get_running_loop()
+        asked = asyncio.Event()
         node = silent(lambda: loop.call_soon_threadsafe(asked.set))
         with tcp_nodes(node) as addresses:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
@@ -132,4 +133,6 @@ from kafkaproto.client.blocking import AdminClient
 print(AdminClient(bootstrap_controllers={mock_controller.bootstrap!r}).describe_cluster().cluster_id)
 """
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
-    assert (done.returncode, done.stdout, done.stderr) == (0, f"{mock_controller.cluster_id}\n", "")
+    assert done.returncode == 0
+    assert done.stdout == f"{mock_controller.cluster_id}\n"
+    assert done.stderr == ""

@@ -172,7 +172,8 @@ def test_results_survive_when_the_retries_run_out(mock, connect, code, unknown):
     with connect(retries=2) as admin:
         results = admin.create_topics(["a", "b", "old"])
     assert name_errors(results) == {"a": None, "b": code, "old": "TOPIC_ALREADY_EXISTS"}
-    assert (results["b"].outcome_unknown, results["old"].outcome_unknown) == (unknown, False)
+    assert results["b"].outcome_unknown == unknown
+    assert results["old"].outcome_unknown is False
 
 
 def test_a_call_without_any_result_raises(mock, connect):

@@ -91,10 +91,12 @@ def test_a_million_elements_and_ten_thousand_tags_are_the_most() -> None:
     error = decode_error(
         lambda: kafkaproto.decode(UnregisterControllerRequest, 0, bytes(4) + varint(MAX_TAGS + 1) + tags)
     )
-    assert (error.offset, error.reason) == (4, "10001 tagged fields, more than 10000")
+    assert error.offset == 4
+    assert error.reason == "10001 tagged fields, more than 10000"
     data = (MAX_ELEMENTS + 1).to_bytes(4, "big") + bytes(2 * MAX_ELEMENTS + 2)
     error = decode_error(lambda: kafkaproto.decode(MetadataRequest, 0, data))
-    assert (error.path, error.reason) == ("topics", "an array of 1000001 elements, more than 1000000")
+    assert error.path == "topics"
+    assert error.reason == "an array of 1000001 elements, more than 1000000"
 
 
 def test_no_element_is_without_bytes() -> None:

@@ -110,7 +110,8 @@ DAMAGE: dict[str, tuple[type[Message], int, str, str, int, str]] = {
 @pytest.mark.parametrize(("which", "version", "data", "path", "offset", "reason"), DAMAGE.values(), ids=list(DAMAGE))
 def test_damage_is_located(which: type[Message], version: int, data: str, path: str, offset: int, reason: str) -> None:
     error = decode_error(lambda: kafkaproto.decode(which, version, bytes.fromhex(data)))
-    assert (error.path, error.offset) == (path, offset)
+    assert error.path == path
+    assert error.offset == offset
     assert reason in error.reason
     assert str(error) == f"{'.'.join(filter(None, (which.NAME, path)))} at offset {offset}: {error.reason}"
 
@@ -121,11 +122,13 @@ def test_the_path_leads_through_arrays(version: int) -> None:
     whole = metadata_response(version)
     at = whole.index(bytes.fromhex("00000007 00000008"))
     error = decode_error(lambda: kafkaproto.decode(MetadataResponse, version, whole[: at + 6]))
-    assert (error.path, error.offset) == ("topics[3].partitions[0].replica_nodes[1]", at + 4)
+    assert error.path == "topics[3].partitions[0].replica_nodes[1]"
+    assert error.offset == at + 4
     count_at = at - (1 if version >= 9 else 4)
     huge = whole[:count_at] + (b"\xff\xff\xff\xff\x07" if version >= 9 else b"\x7f\xff\xff\xff") + whole[at:]
     error = decode_error(lambda: kafkaproto.decode(MetadataResponse, version, huge))
-    assert (error.path, error.offset) == ("topics[3].partitions[0].replica_nodes", count_at)
+    assert error.path == "topics[3].partitions[0].replica_nodes"
+    assert error.offset == count_at
 
 
 def test_offsets_count_from_the_start_of_the_data() -> None:
@@ -143,7 +146,8 @@ def test_a_tag_of_other_versions_is_refused() -> None:
     data = kafkaproto.encode(FetchRequest(), version)[:-1] + bytes((1, late.tag or 0, 0))
     error = decode_error(lambda: kafkaproto.decode(FetchRequest, version, data))
     assert f"tag {late.tag}, which only other versions have" in error.reason
-    assert (error.path, error.offset) == ("", len(data) - 2)
+    assert error.path == ""
+    assert error.offset == len(data) - 2
 
 
 def test_every_cut_is_located() -> None:
@@ -266,7 +270,9 @@ def test_a_version_that_there_is_not(version: int) -> None:
     for call in calls:
         with pytest.raises(UnsupportedVersionError) as caught:
             call()
-        assert (caught.value.version, caught.value.valid, caught.value.path) == (version, "0", "")
+        assert caught.value.version == version
+        assert caught.value.valid == "0"
+        assert caught.value.path == ""
         assert f"version {version} is not one of its versions (0)" in str(caught.value)
 
 
@@ -327,5 +333,7 @@ def test_a_location_is_worked_out_when_asked_for() -> None:
 
     error = DecodeError("why", locate, message="Some")
     assert not asked
-    assert (error.path, error.offset, str(error)) == ("topics[0]", 7, "Some.topics[0] at offset 7: why")
+    assert error.path == "topics[0]"
+    assert error.offset == 7
+    assert str(error) == "Some.topics[0] at offset 7: why"
     assert asked == [1]

@@ -74,7 +74,8 @@ BROKEN = {
 @pytest.mark.parametrize(("frame", "path", "offset", "reason"), BROKEN.values(), ids=list(BROKEN))
 def test_broken_requests(frame: bytes, path: str, offset: int, reason: str) -> None:
     error = decode_error(lambda: kafkaproto.decode_request(frame))
-    assert (error.path, error.offset) == (path, offset)
+    assert error.path == path
+    assert error.offset == offset
     assert reason in error.reason
     assert f"at offset {offset}" in str(error)
 
@@ -103,10 +104,12 @@ def test_every_cut_and_every_byte_of_a_request() -> None:
 def test_bytes_behind_a_body_are_counted() -> None:
     """Kafka ignores them."""
     request = kafkaproto.decode_request(framed(REQUEST[4:] + b"more"))
-    assert (request.body, request.trailing) == (UnregisterControllerRequest(controller_id=9990), 4)
+    assert request.body == UnregisterControllerRequest(controller_id=9990)
+    assert request.trailing == 4
     frame = framed("00000001 00  00000000 0000 00 00  ff")
     response = kafkaproto.decode_response(frame, 94, 0)
-    assert (response.body, response.trailing) == (UnregisterControllerResponse(error_message=None), 1)
+    assert response.body == UnregisterControllerResponse(error_message=None)
+    assert response.trailing == 1
 
 
 def test_unknown_tags_of_a_header_are_kept() -> None:
@@ -144,18 +147,20 @@ def test_the_client_id_keeps_its_int16_length() -> None:
     assert frame[4:].hex().startswith("00120003000000010002c3a900")
     assert kafkaproto.decode_request(frame).client_id == "é"
     none = kafkaproto.decode_request(kafkaproto.encode_request(MetadataRequest(), 12))
-    assert (none.client_id, none.header_version, none.api_key, none.api_version) == (None, 2, 3, 12)
+    assert none.client_id is None
+    assert none.header_version == 2
+    assert none.api_key == 3
+    assert none.api_version == 12
 
 
 def test_the_parts_of_a_frame_before_the_body() -> None:
     assert frames.peek(REQUEST) == (94, 0)
     header, start = BUNDLED.decode_request_header(REQUEST, 2)
-    assert (header, start) == (
-        RequestHeader(request_api_key=94, request_api_version=0, correlation_id=42, client_id="admin"),
-        len(REQUEST) - 5,
-    )
+    assert header == RequestHeader(request_api_key=94, request_api_version=0, correlation_id=42, client_id="admin")
+    assert start == len(REQUEST) - 5
     older, start = BUNDLED.decode_request_header(REQUEST, 1)
-    assert (older, start) == (header, len(REQUEST) - 6)
+    assert older == header
+    assert start == len(REQUEST) - 6
 
 
 def test_what_is_no_request_has_no_frame() -> None:
@@ -166,7 +171,8 @@ def test_what_is_no_request_has_no_frame() -> None:
         kafkaproto.encode_response(UnregisterControllerRequest(), 0, correlation_id=1)
     with pytest.raises(EncodeError) as caught:
         kafkaproto.encode_request(UnregisterControllerRequest(), 0, correlation_id=2**31)
-    assert (caught.value.message, caught.value.path) == ("RequestHeader", "correlation_id")
+    assert caught.value.message == "RequestHeader"
+    assert caught.value.path == "correlation_id"
 
 
 def test_responses_that_there_are_not() -> None:
@@ -178,9 +184,11 @@ def test_responses_that_there_are_not() -> None:
     error = decode_error(lambda: kafkaproto.decode_response(frame[:-1], 94, 0))
     assert error.path == "length"
     error = decode_error(lambda: kafkaproto.decode_response(framed("0000"), 94, 0))
-    assert (error.path, error.offset) == ("header.correlation_id", 4)
+    assert error.path == "header.correlation_id"
+    assert error.offset == 4
     error = decode_error(lambda: kafkaproto.decode_response(framed("00000001 00 000000"), 94, 0))
-    assert (error.path, error.offset) == ("body.throttle_time_ms", 9)
+    assert error.path == "body.throttle_time_ms"
+    assert error.offset == 9
 
 
 def test_a_patched_set_has_its_own_names() -> None:

@@ -52,7 +52,8 @@ def test_there_is_no_room_for_a_misspelt_attribute() -> None:
 
 
 def test_what_can_change_is_not_shared() -> None:
-    one, other = MetadataRequest(), MetadataRequest()
+    one = MetadataRequest()
+    other = MetadataRequest()
     assert one.topics is not None
     one.topics.append(MetadataRequestTopic())
     assert other.topics == []
@@ -107,7 +108,8 @@ def test_copies_and_pickles_are_equal() -> None:
 def test_every_generated_class_knows_its_definition() -> None:
     bundled = SchemaSet.bundled()
     for name in bundled.names:
-        message, schema = bundled.message(name), bundled.schema(name)
+        message = bundled.message(name)
+        schema = bundled.schema(name)
         assert getattr(kafkaproto.messages, name) is message
         assert list(message.FIELDS) == [spec.attribute for spec in schema.root.fields]
         assert set(message.STRUCTS) == set(schema.structs)
@@ -184,9 +186,11 @@ def test_definitions_of_a_newer_release_by_classes_made_at_run_time(tmp_path: Pa
     """The bundled definitions under another name: every class is made anew and is the twin of the generated one."""
     made = SchemaSet.from_path(bundled_directory())
     for name in made.names:
-        message, twin = made.message(name), SchemaSet.bundled().message(name)
+        message = made.message(name)
+        twin = SchemaSet.bundled().message(name)
         assert message is not twin
-        assert (message.FIELDS, set(message.STRUCTS)) == (twin.FIELDS, set(twin.STRUCTS))
+        assert message.FIELDS == twin.FIELDS
+        assert set(message.STRUCTS) == set(twin.STRUCTS)
         assert repr(message()) == repr(twin())
 
 

@@ -55,7 +55,8 @@ BROKEN = {
 @pytest.mark.parametrize(("data", "path", "offset", "reason"), BROKEN.values(), ids=list(BROKEN))
 def test_what_is_no_metadata_record(data: str, path: str, offset: int, reason: str) -> None:
     error = decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, bytes.fromhex(data)))
-    assert (error.path, error.offset) == (path, offset)
+    assert error.path == path
+    assert error.offset == offset
     assert reason in error.reason
 
 
@@ -81,7 +82,8 @@ def test_every_record_of_the_set_and_every_version() -> None:
             record = BUNDLED.message(name)()
             data = prefixes.encode_metadata_record(BUNDLED, record, version)
             found = prefixes.decode_metadata_record(BUNDLED, data)
-            assert (found.version, found.trailing) == (version, 0)
+            assert found.version == version
+            assert found.trailing == 0
             assert prefixes.encode_metadata_record(BUNDLED, found.message, version) == data
 
 
@@ -101,11 +103,13 @@ def test_a_coordinator_key() -> None:
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data) == Prefixed(key, 0)
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data + b"x").trailing == 1
     error = decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, data))
-    assert (error.path, error.offset) == ("type", 0)
+    assert error.path == "type"
+    assert error.offset == 0
     assert "a key of type 1, where TransactionLogKey has 0" in error.reason
     assert decode_error(lambda: prefixes.coordinator_key_type(b"\0")).path == "type"
     error = decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data[:5]))
-    assert (error.path, error.offset) == ("topic", 5)
+    assert error.path == "topic"
+    assert error.offset == 5
 
 
 def test_a_value_behind_its_version() -> None:
@@ -121,15 +125,20 @@ def test_a_value_behind_its_version() -> None:
                 BUNDLED, TransactionLogValue, bytes.fromhex(prefix) + data[2:]
             )  # type: ignore[misc]
         )
-        assert (error.path, error.offset) == ("version", 0)
+        assert error.path == "version"
+        assert error.offset == 0
     assert decode_error(lambda: prefixes.decode_versioned(BUNDLED, TransactionLogValue, b"")).path == "version"
 
 
 def test_a_control_record_key() -> None:
     key = prefixes.decode_control_record_key(bytes.fromhex("0000 0006"))
-    assert (key.kind, key.type, key.version) == (ControlRecordType.KRAFT_VOTERS, 6, 0)
+    assert key.kind == ControlRecordType.KRAFT_VOTERS
+    assert key.type == 6
+    assert key.version == 0
     later = prefixes.decode_control_record_key(bytes.fromhex("0001 0063 cafe"))
-    assert (later.kind, later.type, later.version) == (ControlRecordType.UNKNOWN, 99, 1)
+    assert later.kind == ControlRecordType.UNKNOWN
+    assert later.type == 99
+    assert later.version == 1
     assert prefixes.encode_control_record_key(ControlRecordKey(99, 1)).hex() == "00010063"
     assert prefixes.decode_control_record_key(bytes.fromhex("0000 ffff")).kind is ControlRecordType.UNKNOWN
     for data, path in (

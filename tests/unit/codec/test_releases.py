@@ -52,7 +52,9 @@ def test_the_latest_production_level(release: str) -> None:
 def test_a_metadata_version_by_level_and_by_name(text: str) -> None:
     for release in RELEASES:
         found = release_facts(release).metadata_version(text)
-        assert (found.level, found.version, found.release) == (15, "3.7-IV0", "3.7")
+        assert found.level == 15
+        assert found.version == "3.7-IV0"
+        assert found.release == "3.7"
 
 
 def test_a_metadata_version_by_release() -> None:
@@ -103,7 +105,10 @@ def test_key_94_and_its_error_are_of_4_4() -> None:
         assert 94 not in release_facts(release).apis
         assert 136 not in release_facts(release).errors
     api = release_facts("4.4").apis[94]
-    assert (api.name, api.min, api.max, api.forwardable) == ("UnregisterController", 0, 0, True)
+    assert api.name == "UnregisterController"
+    assert api.min == 0
+    assert api.max == 0
+    assert api.forwardable is True
     assert set(api.listeners) >= {"broker", "controller"}
     assert release_facts("4.4").errors[136].name == "CONTROLLER_ID_NOT_REGISTERED"
 
@@ -128,7 +133,8 @@ def test_apis_and_definitions_agree() -> None:
         if api.max < 0:
             assert not valid
         else:
-            assert (valid.lowest, valid.highest) == (api.min, api.max_unstable)
+            assert valid.lowest == api.min
+            assert valid.highest == api.max_unstable
             assert api.max <= api.max_unstable
 
 
@@ -148,7 +154,8 @@ def test_a_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> Non
     marker = {"name": DECOMMISSION_MARKER, "min": 1, "max": 1, "levels": []}
     with pytest.raises(SchemaError, match=f"{DECOMMISSION_MARKER} marks retired controllers") as caught:
         load_facts(changed(tmp_path, lambda facts: facts["features"].append(marker)))
-    assert (caught.value.file, caught.value.field) == ("kafka-4.4.0.json", "features")
+    assert caught.value.file == "kafka-4.4.0.json"
+    assert caught.value.field == "features"
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,8 @@ def test_comments_go_outside_texts_only() -> None:
     clean = without_comments(source)
     assert '"// kept /* kept */ \\" //"' in clean
     assert "gone" not in clean
-    assert (len(clean), clean.count("\n")) == (len(source), source.count("\n"))
+    assert len(clean) == len(source)
+    assert clean.count("\n") == source.count("\n")
 
 
 def test_a_definition_with_comments_and_every_key() -> None:
@@ -60,17 +61,27 @@ def test_a_definition_with_comments_and_every_key() -> None:
         }""",
         FILE,
     )
-    assert (schema.kind, schema.api_key, schema.listeners) == (MessageKind.REQUEST, 7, ("controller", "broker"))
-    assert (str(schema.valid_versions), str(schema.flexible_versions)) == ("1-3", "2+")
+    assert schema.kind == MessageKind.REQUEST
+    assert schema.api_key == 7
+    assert schema.listeners == ("controller", "broker")
+    assert str(schema.valid_versions) == "1-3"
+    assert str(schema.flexible_versions) == "2+"
     assert schema.latest_version_unstable
     assert dict(schema.facts) == {"headerVersions": "1-2", "deprecatedVersions": "1"}
     key, topics, plain, late = schema.root.fields
-    assert (key.type, key.map_key, key.about) == (Primitive.UUID, True, 'A "quote" and a \\.')
-    assert (topics.type, str(topics.nullable)) == (ArrayType(StructType("Topic")), "2+")
+    assert key.type == Primitive.UUID
+    assert key.map_key is True
+    assert key.about == 'A "quote" and a \\.'
+    assert topics.type == ArrayType(StructType("Topic"))
+    assert str(topics.nullable) == "2+"
     assert topics.default is DefaultForm.EMPTY_ARRAY
-    assert (plain.flexible, late.default, late.tag, late.versions) == (NO_VERSIONS, None, 0, Versions.parse("3+"))
+    assert plain.flexible == NO_VERSIONS
+    assert late.default is None
+    assert late.tag == 0
+    assert late.versions == Versions.parse("3+")
     name, data = schema.struct("Topic").fields
-    assert (name.entity_type, data.ignorable) == ("topicName", True)
+    assert name.entity_type == "topicName"
+    assert data.ignorable is True
     assert schema.struct("Common").fields[0].default == 0x7FFF_FFFF
 
 
@@ -97,7 +108,8 @@ def test_the_draft_of_the_static_configs_has_a_comma_too_many() -> None:
 )
 def test_what_is_not_json(source: str, line: int | None, rule: str) -> None:
     error = refused(source)
-    assert (error.line, error.field) == (line, "")
+    assert error.line == line
+    assert error.field == ""
     assert rule in error.rule
 
 
@@ -332,7 +344,8 @@ def test_the_text_null_is_null(kind: str) -> None:
 @pytest.mark.parametrize(("written", "low", "high"), [("3", 3, 3), ("0-4", 0, 4), ("2+", 2, 32767), (" none ", 0, -1)])
 def test_version_ranges(written: str, low: int, high: int) -> None:
     versions = Versions.parse(written)
-    assert (versions.lowest, versions.highest) == (low, high)
+    assert versions.lowest == low
+    assert versions.highest == high
     assert str(versions) == written.strip()
     assert list(versions)[:2] == list(range(low, high + 1))[:2]
     assert (low in versions) == bool(versions)

@@ -65,7 +65,8 @@ def test_the_bundled_set_is_that_of_4_4_0() -> None:
 
 def test_every_bundled_message_is_found() -> None:
     for name in BUNDLED.names:
-        schema, message = BUNDLED.schema(name), BUNDLED.message(name)
+        schema = BUNDLED.schema(name)
+        message = BUNDLED.message(name)
         assert message.NAME == message.__name__ == name
         assert message.schema() is schema
         by_key = {
@@ -150,7 +151,8 @@ def test_the_static_configs_overlay_adds_versions() -> None:
 
 
 def test_overlays_together_in_either_order() -> None:
-    one, other = SchemaSet.bundled(*OVERLAYS), SchemaSet.bundled(*reversed(OVERLAYS))
+    one = SchemaSet.bundled(*OVERLAYS)
+    other = SchemaSet.bundled(*reversed(OVERLAYS))
     assert one.names == other.names
     assert shape(one) == shape(other)
     assert shape(BUNDLED.overlaid("static-configs").overlaid("decommission")).keys() == shape(one).keys()
@@ -196,7 +198,8 @@ def test_one_name_twice(tmp_path: Path) -> None:
     folder = write(tmp_path / "set", A=text(definition()), B=text(definition()))
     with pytest.raises(SchemaError) as caught:
         SchemaSet.from_path(folder)
-    assert (caught.value.file, "set/A.json" in caught.value.rule) == ("set/B.json", True)
+    assert caught.value.file == "set/B.json"
+    assert "set/A.json" in caught.value.rule
 
 
 def test_one_api_key_twice(tmp_path: Path) -> None:
@@ -226,7 +229,8 @@ def test_replacing_what_is_not_there(tmp_path: Path) -> None:
 def test_from_a_folder_of_modules() -> None:
     made = SchemaSet.from_path(bundled_directory())
     assert shape(made) == shape(BUNDLED)
-    assert (len(made.names), pairs(made)) == (286, 744)
+    assert len(made.names) == 286
+    assert pairs(made) == 744
 
 
 def test_from_a_flat_folder(tmp_path: Path) -> None:
@@ -327,7 +331,8 @@ def test_a_definition_at_fault_in_a_jar_is_named(tmp_path: Path) -> None:
         archive.writestr("message/Sample.json", text(definition(field("A", "in32"))))
     with pytest.raises(SchemaError) as caught:
         SchemaSet.from_path(tmp_path / "x.jar")
-    assert (caught.value.file, caught.value.field) == ("x.jar!message/Sample.json", "Sample.A")
+    assert caught.value.file == "x.jar!message/Sample.json"
+    assert caught.value.field == "Sample.A"
 
 
 def test_a_file_that_is_no_text(tmp_path: Path) -> None:

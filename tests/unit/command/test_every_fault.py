@@ -33,7 +33,8 @@ def hasty(tmp_path: Path) -> tuple[str, ...]:
 
 def test_a_tool_that_does_right() -> None:
     done = run("--register", "9990=4.0", "--", *RETIRE)
-    assert (done.returncode, done.stderr) == (0, ""), done.stdout
+    assert done.returncode == 0, done.stdout
+    assert done.stderr == "", done.stdout
     heads, *rows = done.stdout.splitlines()
     assert heads.split() == ["request", "elect", "kill", "drop=before", "drop=after", "error=NOT_CONTROLLER"]
     assert rows[2].split() == ["UnregisterController#1", *["ok"] * 5]
@@ -42,10 +43,12 @@ def test_a_tool_that_does_right() -> None:
 
 
 def test_one_that_does_wrong(tmp_path: Path, hasty: tuple[str, ...]) -> None:
-    xml, page = tmp_path / "faults.xml", tmp_path / "faults.html"
+    xml = tmp_path / "faults.xml"
+    page = tmp_path / "faults.html"
     options = ["--register", "9990=4.0", "--faults", "drop=after", "--junit-xml", str(xml), "--html", str(page)]
     done = run("--format", "json", *options, "--", *hasty)
-    assert (done.returncode, done.stderr) == (1, "")
+    assert done.returncode == 1
+    assert done.stderr == ""
     found = json.loads(done.stdout)
     assert found["undisturbed"] == {"exit": 0, "requests": ["ApiVersions", "DescribeCluster", "UnregisterController"]}
     assert found["wrong"] == 2
@@ -54,7 +57,8 @@ def test_one_that_does_wrong(tmp_path: Path, hasty: tuple[str, ...]) -> None:
         "exit": 1, "rerun": "done", "tries": 3, "wrong": 3,
     }  # fmt: skip
     suite = ElementTree.parse(xml).getroot()
-    assert (suite.get("tests"), suite.get("failures")) == ("3", "2")
+    assert suite.get("tests") == "3"
+    assert suite.get("failures") == "2"
     text = page.read_text("utf-8")
     assert [text.count(f'badge {severity}" href') for severity in ("passed", "minor", "major")] == [1, 1, 1]
     assert "9990" in text
@@ -95,7 +99,8 @@ def test_a_broker_s_listener_and_a_login() -> None:
 )
 def test_what_can_t_be_tried_ends_with_2(words: list[str], text: str) -> None:
     done = run(*words)
-    assert (done.returncode, done.stdout) == (2, "")
+    assert done.returncode == 2
+    assert done.stdout == ""
     assert text in done.stderr
     assert "Traceback" not in done.stderr
 

@@ -46,7 +46,8 @@ def test_every_config_that_would_be_against_the_rules(directory: Path, rules: tu
     assert explain(directory, *rules, version="4.4-IV0") == 1
     out, err = capsys.readouterr()
     lines = out.replace(":\n", ": ").lower().splitlines()
-    assert (err, lines[0].partition(": ")[2].partition(";")[0]) == ("", "blocked by 4 obstacles")
+    assert err == ""
+    assert lines[0].partition(": ")[2].partition(";")[0] == "blocked by 4 obstacles"
     for facts in (
         (BAD[0], "must be at least 8", "server.properties of broker 1", "--id 1"),
         (BAD[1], "must be at least 8", "--entity-type brokers --entity-default --delete-config num.io.threads"),
@@ -136,5 +137,6 @@ def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], caps
 def test_wrong_options(tmp_path: Path, capsys: Capture, options: tuple[str, ...], says: str) -> None:
     assert explain(tmp_path, *options) == 2
     out, err = capsys.readouterr()
-    assert (out, err.count("\n")) == ("", 1)
+    assert out == ""
+    assert err.count("\n") == 1
     assert says in err

@@ -53,7 +53,8 @@ def directory(root: Path, *records: Message, dynamic: bool = True, metadata_vers
 def test_nothing_blocks(tmp_path: Path, capsys: Capture) -> None:
     assert explain(directory(tmp_path)) == 0
     out, err = capsys.readouterr()
-    assert (out.splitlines()[0], err) == ("Upgrade from 21 (3.9-IV0) to 29 (4.2-IV1): not blocked", "")
+    assert out.splitlines()[0] == "Upgrade from 21 (3.9-IV0) to 29 (4.2-IV1): not blocked"
+    assert err == ""
 
 
 def test_every_node_that_blocks(tmp_path: Path, capsys: Capture) -> None:
@@ -126,7 +127,8 @@ def test_a_truncated_copy_is_no_all_clear(tmp_path, capsys):
     (segment,) = tmp_path.rglob("*.log")
     segment.write_bytes(segment.read_bytes()[:-9])
     report = report_of(capsys, tmp_path)
-    assert (report["complete"], "not blocked" in report["verdict"]) == (False, False)
+    assert report["complete"] is False
+    assert "not blocked" not in report["verdict"]
     assert "truncated" in report["notChecked"][0]
 
 
@@ -192,7 +194,8 @@ def test_n6_interrupted_while_it_tries_again() -> None:
             assert tool.stderr is not None
             assert "Connection refused; trying again for up to 60 s" in tool.stderr.readline()
             tool.send_signal(signal.SIGINT)
-            assert (tool.wait(), tool.stderr.read()) == (130, "")
+            assert tool.wait() == 130
+            assert tool.stderr.read() == ""
 
 
 @pytest.mark.parametrize(("options", "code"), [({}, 0), ({"guards": "live"}, 1)])
@@ -237,7 +240,9 @@ def test_n6_a_rehearsal_that_may_not_read() -> None:
         done = subprocess.run(
             [*command, "--from-controller", closed.bootstrap], capture_output=True, text=True, timeout=60, check=False
         )
-    assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1)
+    assert done.returncode == 1
+    assert done.stdout == ""
+    assert done.stderr.count("\n") == 1
     assert "needs the permission CLUSTER_ACTION on the cluster" in done.stderr
 
 
@@ -251,7 +256,8 @@ def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
     with running(authorizer="standard") as closed:
         assert explain(closed.bootstrap, version="4.4") == 2
         out, err = capsys.readouterr()
-        assert ("the check is incomplete" in out, err.count("\n")) == (True, 1)
+        assert "the check is incomplete" in out
+        assert err.count("\n") == 1
         assert "needs the permission CLUSTER_ACTION on the cluster" in err
     with running(from_=directory(tmp_path, controller(9990, OF_4_0), acl), authorizer="standard") as mock:
         assert explain(mock.bootstrap) == 1
@@ -278,7 +284,8 @@ def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
 def test_wrong_usage(tmp_path: Path, capsys: Capture, arguments: list[str]) -> None:
     assert explain(directory(tmp_path), *arguments) == 2
     out, err = capsys.readouterr()
-    assert (out, err.count("\n")) == ("", 1)
+    assert out == ""
+    assert err.count("\n") == 1
     assert err.startswith("mock-controller explain-upgrade: ")
 
 

@@ -10,6 +10,7 @@ from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
 from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTopicsRequest, CreateTopicsResponse
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.command import kafka_upgrade
 from mockcontroller.planner import inspect_cluster
@@ -41,7 +42,7 @@ def create_topic(cluster, name, *, replicas=3, min_isr=None):
     topic = CreatableTopic(name=name, num_partitions=3, replication_factor=replicas, configs=configs)
     with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
         (result,) = admin.request(CreateTopicsRequest(topics=[topic]), CreateTopicsResponse).topics
-    assert result.error_code == 0
+    assert result.error_code == ErrorCode.NONE
 
 
 def restrict(cluster, resource_type, name, *operations):
@@ -87,9 +88,13 @@ def list_updates(mock):
 def test_a_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
     record_count = len(cluster.records)
     code, report = ask(f"plan {bootstrap.format(cluster)} --release-version 4.2")
-    assert (code, report["outcome"], report["notChecked"], report["warnings"]) == (0, "passed", [], [])
+    assert code == 0
+    assert report["outcome"] == "passed"
+    assert report["notChecked"] == []
+    assert report["warnings"] == []
     assert {rule["status"] for rule in report["rules"]} == {"passed"}
-    assert (len(cluster.records), list_updates(cluster)) == (record_count, [])
+    assert len(cluster.records) == record_count
+    assert list_updates(cluster) == []
     (step,) = report["plan"]
     assert f"--expect-cluster-id {cluster.cluster_id}" in step["command"]
     assert run_line(step["command"])[0] == 0
@@ -97,7 +102,9 @@ def test_a_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstra
 
 def test_a_combined_node_has_one_row(cluster):
     code, out, _ = run_line(f"kafka-upgrade check -C {cluster.bootstrap}")
-    assert (code, out.count("voter, broker"), out.count("broker")) == (0, 3, 3)
+    assert code == 0
+    assert out.count("voter, broker") == 3
+    assert out.count("broker") == 3
 
 
 def test_the_gate_of_a_planned_restart_runs_as_printed(cluster):
@@ -105,7 +112,9 @@ def test_the_gate_of_a_planned_restart_runs_as_printed(cluster):
     _, report = ask(f"plan -C {cluster.bootstrap} --release-version 4.4")
     gate = report["plan"][0]["restarts"][0]["okToStop"]
     code, out, _ = run_line(gate)
-    assert (code, "stop one node at a time" in out, "topic single" in out) == (0, True, True)
+    assert code == 0
+    assert "stop one node at a time" in out
+    assert "topic single" in out
     # Waiting cannot help, so this returns at once.
     assert run_line(gate.removesuffix(" --accept-unavoidable"))[0] == 1
 
@@ -118,7 +127,8 @@ def test_a_killed_node_does_not_count_while_it_is_still_in_the_isr(cluster, has_
     assert ask(stop)[0] == 0
     cluster.kill(3)
     code, report = ask(f"{stop} --accept-unavoidable")
-    assert (code, {outage["kind"] for outage in report["outages"]}) == (1, {"quorum", "under-min-isr"})
+    assert code == 1
+    assert {outage["kind"] for outage in report["outages"]} == {"quorum", "under-min-isr"}
 
 
 def test_an_isr_is_confirmed_at_its_leader(cluster):
@@ -142,7 +152,8 @@ def test_a_hidden_topic_or_minimum_makes_a_stop_incomplete(cluster, operations, 
     assert ask(stop)[0] == 0, "the log shows everything"
     deny_log(cluster)
     code, report = ask(stop)
-    assert (code, named in report["notChecked"][0]) == (3, True)
+    assert code == 3
+    assert named in report["notChecked"][0]
 
 
 def test_a_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(cluster):
@@ -151,7 +162,8 @@ def test_a_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(clu
     assert run_line(f"kafka-configs --bootstrap-controller {cluster.bootstrap} {alter}")[0] == 0
     deny_log(cluster, AclOperation.DESCRIBE)
     code, report = ask(f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2")
-    assert (code, [outage["topics"] for outage in report["outages"]]) == (1, [["inheriting"]])
+    assert code == 1
+    assert [outage["topics"] for outage in report["outages"]] == [["inheriting"]]
 
 
 def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
@@ -165,7 +177,9 @@ def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
 
     monkeypatch.setattr(kafka_upgrade, "sleep", start_instead_of_pausing)
     code, _, err = run_line(f"kafka-upgrade ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --wait 60")
-    assert (code, len(pauses) >= 2, err.count("waiting: The quorum loses its majority")) == (0, True, 1)
+    assert code == 0
+    assert len(pauses) >= 2
+    assert err.count("waiting: The quorum loses its majority") == 1
 
 
 @pytest.mark.parametrize(("stale", "codes"), [([], (3, 2)), (["9990=4.1"], (1, 1))])
@@ -180,7 +194,9 @@ def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, codes, obstacle):
         record_count = len(mock.records)
         code, report = ask(f"plan {source} --release-version 4.2")
         explained, *_ = run_line(f"explain-upgrade {source} --release-version 4.2")
-        assert ((code, explained), report["complete"], len(mock.records)) == (codes, False, record_count)
+        assert (code, explained) == codes
+        assert report["complete"] is False
+        assert len(mock.records) == record_count
         assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == [9990 for _ in stale]
         assert True not in [step["safe"] for step in report["plan"]]
         for request in list_updates(mock):
@@ -194,7 +210,8 @@ def test_a_server_with_only_version_0_gets_no_dry_run():
     with running(**options, **OPEN) as mock:
         deny_log(mock)
         code, _ = ask(f"check -b {mock.bootstrap_server} --release-version 4.2")
-        assert (code, list_updates(mock)) == (3, [])
+        assert code == 3
+        assert list_updates(mock) == []
 
 
 @pytest.mark.parametrize("start", ["broker", "controller"])
@@ -236,7 +253,8 @@ def test_a_lost_majority_is_reported_with_the_voters_that_respond(quorum, surviv
             cluster.kill(node_id)
         source = f"-C {cluster.node(survivor).bootstrap}"
         code, report = ask(f"plan {source} --release-version 4.4")
-        assert (code, [step["done"] for step in report["plan"]]) == (1, [False])
+        assert code == 1
+        assert [step["done"] for step in report["plan"]] == [False]
         assert f"{survivor}. Not responding" in report["blockers"][0]
         assert "majority (2 of 3) is lost" in report["blockers"][0]
         assert ask(f"ok-to-stop {source} --node-id {survivor}")[0] == 1
@@ -252,13 +270,15 @@ def test_a_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
 
     cluster.fault("DescribeQuorum", times=None, edit=stall)
     code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
-    assert (code, [outage["topics"] for outage in report["outages"]]) == (1, [["single"]])
+    assert code == 1
+    assert [outage["topics"] for outage in report["outages"]] == [["single"]]
 
 
 def test_controllers_that_cannot_describe_their_configs_can_be_stopped():
     with running_cluster(nodes=NODES, quorum="static", api_versions="DescribeConfigs=none") as cluster:
         code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
-    assert (code, "controllers before 3.7" in report["assumptions"][0]) == (0, True)
+    assert code == 0
+    assert "controllers before 3.7" in report["assumptions"][0]
 
 
 def test_a_gate_gets_the_files_that_replace_a_permission(tmp_path):
@@ -283,7 +303,8 @@ def test_static_voters_cannot_override_the_leader_for_a_stop():
     with running_cluster(nodes=NODES, quorum="static") as cluster:
         cluster.kill(3)
         code, report = ask(f"ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --static-voters 1")
-    assert (code, "unlike --static-voters" in report["notChecked"][0]) == (3, True)
+    assert code == 3
+    assert "unlike --static-voters" in report["notChecked"][0]
 
 
 def test_the_library_takes_a_list_of_addresses_and_a_single_file(tmp_path):
@@ -306,7 +327,8 @@ def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, mon
             if is_mapped:
                 source += f" --connect-to {follower}={forward.address}"
             code, report = ask(f"check {source}")
-    assert (code, "unless they are only unreachable from here" in report["warnings"][0]) == (3, True)
+    assert code == 3
+    assert "unless they are only unreachable from here" in report["warnings"][0]
 
 
 @pytest.mark.parametrize(
@@ -325,4 +347,8 @@ def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, mon
 def test_invalid_input_is_one_line_that_names_the_option(arguments, named):
     with running() as mock:
         code, out, err = run_line(f"kafka-upgrade {arguments} -C {shlex.quote(mock.bootstrap)}")
-    assert (code, out, err.count("\n"), err.startswith("kafka-upgrade: "), named in err) == (2, "", 1, True, True)
+    assert code == 2
+    assert out == ""
+    assert err.count("\n") == 1
+    assert err.startswith("kafka-upgrade: ") is True
+    assert named in err

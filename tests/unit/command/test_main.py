@@ -24,6 +24,7 @@ from kafkaproto.messages import (
     DescribeClusterResponse,
     UnregisterControllerRequest,
 )
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.command.main import build_parser
 from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run
 from tests.unit.command.socket_client import SCHEMA_SET, ask, cluster
@@ -43,14 +44,17 @@ def test_the_ready_line_is_the_only_one_on_stdout() -> None:
         found = cluster(mock.port)
         assert [(one.broker_id, one.host, one.port) for one in found.brokers] == [(7, "127.0.0.1", mock.port)]
         ended = mock.end()
-    assert (ended.returncode, ended.stdout) == (0, "")
+    assert ended.returncode == 0
+    assert ended.stdout == ""
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_signal_ends_it_with_exit_0(number: signal.Signals) -> None:
     with MockProcess() as mock:
         ended = mock.end(number)
-    assert (ended.returncode, ended.stdout, ended.stderr) == (0, "", "")
+    assert ended.returncode == 0
+    assert ended.stdout == ""
+    assert ended.stderr == ""
 
 
 def test_a_signal_ends_it_although_clients_are_connected() -> None:
@@ -67,7 +71,9 @@ def test_a_signal_before_it_is_ready_is_exit_0_too() -> None:
     done = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
-    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+    assert done.returncode == 0
+    assert done.stdout == ""
+    assert done.stderr == ""
 
 
 @pytest.mark.parametrize(
@@ -114,7 +120,8 @@ def test_a_signal_before_it_is_ready_is_exit_0_too() -> None:
 )  # fmt: skip
 def test_wrong_options_are_one_clear_line_and_exit_2(options: list[str], says: str) -> None:
     ended = run(*options)
-    assert (ended.returncode, ended.stdout) == (2, "")
+    assert ended.returncode == 2
+    assert ended.stdout == ""
     (line,) = ended.stderr.splitlines()
     assert line.startswith("mock-controller: ")
     assert says in line
@@ -124,13 +131,15 @@ def test_a_port_in_use_is_one_clear_line_and_exit_1() -> None:
     with MockProcess() as mock:
         address = str(mock.ready["bootstrap_controller"])
         ended = run("--listen", address)
-    assert (ended.returncode, ended.stdout) == (1, "")
+    assert ended.returncode == 1
+    assert ended.stdout == ""
     assert ended.stderr == f"mock-controller: can't listen on {address}: Address already in use\n"
 
 
 def test_an_unknown_host_is_one_clear_line_and_exit_1() -> None:
     ended = run("--listen", "no-such-host.invalid:0")
-    assert (ended.returncode, ended.stdout) == (1, "")
+    assert ended.returncode == 1
+    assert ended.stdout == ""
     assert len(ended.stderr.splitlines()) == 1
     assert ended.stderr.startswith("mock-controller: can't listen on no-such-host.invalid:0: ")
 
@@ -138,7 +147,8 @@ def test_an_unknown_host_is_one_clear_line_and_exit_1() -> None:
 def test_help_names_every_option_with_its_default_and_the_lifecycle() -> None:
     """D18: help states the precondition and the lifecycle."""
     ended = run("--help", env={"COLUMNS": "200"})
-    assert (ended.returncode, ended.stderr) == (0, "")
+    assert ended.returncode == 0
+    assert ended.stderr == ""
     for action in build_parser()._actions:
         for option in action.option_strings:
             assert option in ended.stdout
@@ -176,14 +186,14 @@ def test_each_request_is_one_line_of_text() -> None:
 def test_who_has_no_rights_is_refused_and_logged() -> None:
     """S4: the principal is ANONYMOUS, unless it is a super user; one line says who, what and why."""
     with MockProcess("--authorizer", "standard", "--super-users", "User:admin;User:kafka") as mock:
-        assert cluster(mock.port).error_code == 31
+        assert cluster(mock.port).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         log = mock.end().stderr
     refusal = "User:ANONYMOUS from 127.0.0.1 is denied ALTER on CLUSTER kafka-cluster for DescribeCluster: "
     assert len([line for line in log.splitlines() if refusal in line]) == 1
     with MockProcess("--authorizer", "standard", "--super-users", "User:ANONYMOUS") as mock:
-        assert cluster(mock.port).error_code == 0
+        assert cluster(mock.port).error_code == ErrorCode.NONE
     with MockProcess("--authorizer", "standard", "--allow-everyone-if-no-acl-found") as mock:
-        assert cluster(mock.port).error_code == 0
+        assert cluster(mock.port).error_code == ErrorCode.NONE
 
 
 def test_each_request_is_one_line_of_json() -> None:
@@ -306,7 +316,8 @@ def test_nobody_listening_to_stdout_is_no_failure() -> None:
         wait_until_it_answers(process, port)
         process.terminate()
         _, stderr = process.communicate(timeout=TIMEOUT_S)
-    assert (process.returncode, stderr) == (0, "")
+    assert process.returncode == 0
+    assert stderr == ""
 
 
 def ask_often(port: int, times: int) -> None:
@@ -446,5 +457,6 @@ def test_a_mock_is_controlled_over_http() -> None:
 
 def test_a_control_port_for_other_machines_needs_a_token() -> None:
     ended = run("serve", "--control", "0.0.0.0:0")
-    assert (ended.returncode, ended.stdout) == (2, "")
+    assert ended.returncode == 2
+    assert ended.stdout == ""
     assert "--control 0.0.0.0:0: a non-loopback address requires --control-token" in ended.stderr

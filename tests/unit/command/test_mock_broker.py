@@ -57,7 +57,8 @@ def test_one_that_stays_fenced() -> None:
         started("-C", mock.bootstrap, "--id", "5", "--stay-fenced", "--max-version", "2") as process,
     ):
         ready = process.ready()
-        assert (ready["state"], ready["registration_version"]) == ("registered", 2)
+        assert ready["state"] == "registered"
+        assert ready["registration_version"] == 2
         assert process.end()[0] == 0
         assert "unfenced" not in of_brokers(mock)
 
@@ -80,7 +81,8 @@ def test_stopped_before_it_is_registered() -> None:
 def test_a_refusal_is_one_line() -> None:
     with running() as mock:
         code, out, err = run("-C", mock.bootstrap, "--id", "5", "--cluster-id", "another", "--log-level", "error")
-    assert (code, out) == (1, "")
+    assert code == 1
+    assert out == ""
     assert err.startswith("mock-broker: INCONSISTENT_CLUSTER_ID (104) from ")
     assert err.count("\n") == 1
 
@@ -100,7 +102,8 @@ def test_wrong_options_are_one_line(options: tuple[str, ...], capsys: pytest.Cap
     with pytest.raises(SystemExit) as ended:
         mock_broker.main(options)
     out, err = capsys.readouterr()
-    assert (ended.value.code, out) == (2, "")
+    assert ended.value.code == 2
+    assert out == ""
     assert err.startswith("mock-broker: ")
     assert err.endswith("(see mock-broker --help)\n")
     assert err.count("\n") == 1
@@ -133,7 +136,8 @@ def test_static_configs_reach_the_log(tmp_path: Path) -> None:
     with running(static_configs=True, data_dir=tmp_path / "data") as mock:
         with started("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
             ready = process.ready()
-            assert (ready["state"], ready["registration_version"]) == ("unfenced", 6)
+            assert ready["state"] == "unfenced"
+            assert ready["registration_version"] == 6
             assert process.end()[0] == 0
             assert CANARY not in process.log()
         (sent,) = (one.body for one in mock.received if one.api_key == 62)
@@ -142,7 +146,8 @@ def test_static_configs_reach_the_log(tmp_path: Path) -> None:
         (record,) = (one for one in mock.records if type(one).__name__ == "RegisterBrokerRecord")
         kept = {one.name: one.value for one in record.static_configs}  # type: ignore[attr-defined]
         assert kept == told
-        assert (kept["log.segment.bytes"], kept["ssl.keystore.password"]) == ("20000000", None)
+        assert kept["log.segment.bytes"] == "20000000"
+        assert kept["ssl.keystore.password"] is None
     shown = dumped(next((tmp_path / "data").rglob("__cluster_metadata-0")))
     assert '"log.segment.bytes"' in shown
     assert "20000000" in shown
@@ -157,7 +162,8 @@ def test_a_broker_of_today_at_a_controller_with_static_configs() -> None:
         started("-C", mock.bootstrap, "--id", "5", "--max-version", "4") as process,
     ):
         ready = process.ready()
-        assert (ready["registration_version"], ready["static_configs"]) == (4, None)
+        assert ready["registration_version"] == 4
+        assert ready["static_configs"] is None
         assert process.end()[0] == 0
 
 
@@ -209,7 +215,8 @@ def test_at_a_secured_controller(tmp_path: Path) -> None:
         properties = Path(mock.client_properties).read_text().replace("wonderland", "looking-glass")
         wrong.write_text(f"{properties}\nacme.colour=blue\n")
         code, out, error = run(*options, str(wrong))
-        assert (code, out) == (1, "")
+        assert code == 1
+        assert out == ""
         assert "settings that have no effect: acme.colour" in error.splitlines()[0]
         assert "rejected authentication with SCRAM-SHA-512" in error.splitlines()[-1]
         assert "looking-glass" not in error

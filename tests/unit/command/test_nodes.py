@@ -12,6 +12,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.command.process import MockProcess, run
 from tests.unit.command.socket_client import ask, cluster
 
@@ -28,14 +29,16 @@ def test_one_ready_line_with_all_addresses() -> None:
         nodes = mock.ready["nodes"]
         assert list(nodes) == ["3000", "3001", "3002"]
         assert mock.ready["bootstrap_controller"] == ",".join(nodes.values())
-        assert (mock.ready["node_id"], mock.ready["cluster_id"]) == (3000, "three")
+        assert mock.ready["node_id"] == 3000
+        assert mock.ready["cluster_id"] == "three"
         where = [(int(node_id), "127.0.0.1", _port(address)) for node_id, address in nodes.items()]
         for address in nodes.values():
             found = cluster(_port(address))
             assert [(one.broker_id, one.host, one.port) for one in found.brokers] == [*where, (9990, "127.0.0.1", 1)]
             assert found.controller_id == 3000
         ended = mock.end()
-    assert (ended.returncode, ended.stdout) == (0, "")
+    assert ended.returncode == 0
+    assert ended.stdout == ""
 
 
 def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
@@ -59,7 +62,8 @@ def test_the_first_listens_where_asked_and_the_others_at_the_next_free_ports() -
         assert ports == sorted(ports)
         assert taken.getsockname()[1] not in ports
         ended = run("--nodes", NODES, "--listen", f"127.0.0.1:{taken.getsockname()[1]}")
-        assert (ended.returncode, ended.stdout) == (1, "")
+        assert ended.returncode == 1
+        assert ended.stdout == ""
         assert "can't listen" in ended.stderr
 
 
@@ -79,11 +83,11 @@ def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> 
         port = _port(mock.ready["bootstrap_controller"])
         versions = ask(port, ApiVersionsRequest(), 0)
         assert isinstance(versions, ApiVersionsResponse)
-        assert versions.error_code == 0
-        assert cluster(port).error_code == 35
+        assert versions.error_code == ErrorCode.NONE
+        assert cluster(port).error_code == ErrorCode.UNSUPPORTED_VERSION
         written = ask(port, UnregisterControllerRequest(controller_id=9990), 0)
         assert isinstance(written, UnregisterControllerResponse)
-        assert written.error_code == 41
+        assert written.error_code == ErrorCode.NOT_CONTROLLER
 
 
 def test_voters_that_are_absent_and_down_may_be_the_minority() -> None:
@@ -115,6 +119,7 @@ def test_a_seed_repeats_what_is_random() -> None:
 )
 def test_wrong_options(options: list[str], says: str) -> None:
     ended = run(*options)
-    assert (ended.returncode, ended.stdout) == (2, "")
+    assert ended.returncode == 2
+    assert ended.stdout == ""
     assert says in ended.stderr
     assert ended.stderr.count("\n") == 1

@@ -101,5 +101,7 @@ def test_wrong_options_are_told_without_their_values(options: list[str], capsys:
     with pytest.raises(SystemExit) as ended:
         main(["--listen", "127.0.0.1:0", *options])
     out, err = capsys.readouterr()
-    assert (ended.value.code, out, err.count("\n")) == (2, "", 1)
+    assert ended.value.code == 2
+    assert out == ""
+    assert err.count("\n") == 1
     assert CANARY not in err

@@ -57,7 +57,9 @@ def run(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 def test_the_source_of_a_message_is_shown_and_can_be_read() -> None:
     shown = run("UnregisterControllerRequest", "0")
-    assert (shown.returncode, shown.stdout, shown.stderr) == (0, SOURCE, "")
+    assert shown.returncode == 0
+    assert shown.stdout == SOURCE
+    assert shown.stderr == ""
     overlay = run("DecommissionControllerRequest", "0", "--overlay", "decommission")
     assert "new(DecommissionControllerRequest)" in overlay.stdout
     assert run("NoSuchRequest", "0").returncode == 1
@@ -155,7 +157,8 @@ def test_lengths_that_claim_much_take_no_memory(which: type[kafkaproto.Message],
 
 
 def test_tables_stay_small_whatever_lengths_come() -> None:
-    texts, numbers = runtime.TextThen(1, "hB"), runtime.Numbers(0, "i")
+    texts = runtime.TextThen(1, "hB")
+    numbers = runtime.Numbers(0, "i")
     packs = runtime.Packs([("i", 1), ("B", 1, "i"), ("B", 1, "i")])
     varints = runtime.Varints()
     for length in range(1, 3000):
@@ -207,7 +210,9 @@ def test_a_layout_too_deep_for_one_function_is_left_to_the_reference_path(tmp_pa
         assert sample.decode("SampleRequest", version, data) == message
         frame = sample.encode_request(message, version, correlation_id=5, client_id="me")
         request = sample.decode_request(frame)
-        assert (request.body, request.correlation_id, request.client_id) == (message, 5, "me")
+        assert request.body == message
+        assert request.correlation_id == 5
+        assert request.client_id == "me"
         with pytest.raises(DecodeError, match="at offset"):
             sample.decode("SampleRequest", version, data[:-3])
 
@@ -223,7 +228,8 @@ def test_frames_that_are_one_segment(tmp_path: Path, kinds: list[str]) -> None:
     )
     sample = made(tmp_path, definition(fields))
     for version in (0, 1):
-        request, response = sample.message("SampleRequest")(), sample.message("SampleResponse")()
+        request = sample.message("SampleRequest")()
+        response = sample.message("SampleResponse")()
         if "[]int32" in kinds:
             request.field0 = response.field0 = [1, 2, 3]  # type: ignore[attr-defined]
         asked = sample.encode_request(request, version, correlation_id=5, client_id="é")

@@ -40,7 +40,8 @@ def test_every_fact_is_in_the_definitions(part: str, of_part) -> None:  # type: 
         assert key.default_text == fact["default"]
         assert (key.default_value is NO_DEFAULT) is fact["required"]
         assert key.importance.name == fact["importance"]
-        assert (key.internal_config, key.is_sensitive) == (fact["internal"], fact["sensitive"])
+        assert key.internal_config == fact["internal"]
+        assert key.is_sensitive == fact["sensitive"]
         bounded = {"at_least_config", "at_most_config", "one_of_config"} & fact.keys()
         # Kafka cannot load a class without a name.
         is_class = fact["type"] == "CLASS"
@@ -94,7 +95,8 @@ def test_accepted(name: str, text: str) -> None:
 @pytest.mark.parametrize(("name", "text"), REFUSED)
 def test_refused(name: str, text: str) -> None:
     (found,) = broker_configs().violations(name, text, None)
-    assert (found.config, found.value) == (name, text)
+    assert found.config == name
+    assert found.value == text
 
 
 @pytest.mark.parametrize(

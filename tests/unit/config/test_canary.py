@@ -151,10 +151,12 @@ def test_no_dump_shows_it(kind: str, folder: str, options: tuple[str, ...], tmp_
     assert dump_log.main(words) == 0
     out, err = capsys.readouterr()
     assert not leaks(out + err)
-    assert (out.count("[hidden]"), err) == (3, "dump-log: hidden: 3 values; --show-secrets shows them\n")
+    assert out.count("[hidden]") == 3
+    assert err == "dump-log: hidden: 3 values; --show-secrets shows them\n"
     assert dump_log.main([*words, "--show-secrets"]) == 0
     out, err = capsys.readouterr()
-    assert (out.count(CANARY), err) == (3, "")
+    assert out.count(CANARY) == 3
+    assert err == ""
 
 
 # -- captures
@@ -166,8 +168,10 @@ def _exchanged(message: Message) -> tuple[bytes, bytes]:
     if isinstance(message, ConfigRecord | RegisterBrokerRecord):
         batch = encode_batch([Record(encode_metadata_record(CODEC, message, version))])
         topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[PartitionData(records=batch)])
-        message, version = FetchResponse(responses=[topic]), 17
-    key, is_request = message.schema().api_key or 0, message.schema().kind is MessageKind.REQUEST
+        message = FetchResponse(responses=[topic])
+        version = 17
+    key = message.schema().api_key or 0
+    is_request = message.schema().kind is MessageKind.REQUEST
     request, answer = (message, CODEC.response(key)()) if is_request else (CODEC.request(key)(), message)
     return CODEC.encode_request(request, version), CODEC.encode_response(answer, version, correlation_id=0)
 

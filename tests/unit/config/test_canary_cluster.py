@@ -38,8 +38,12 @@ from tests.unit.command.process import MockProcess
 
 CANARY = "canary-7e55"
 CODEC = SchemaSet.bundled("static-configs")
-SECRET, LISTENER, UNKNOWN, RULED = "ssl.key.password", "listener.name.x.ssl.key.password", "my.own", "sasl.jaas.config"
-TOPIC, BROKER = 2, 4
+SECRET = "ssl.key.password"
+LISTENER = "listener.name.x.ssl.key.password"
+UNKNOWN = "my.own"
+RULED = "sasl.jaas.config"
+TOPIC = 2
+BROKER = 4
 TIMEOUT_S = 30.0
 CLUSTER_ID = "AAAAAAAAAAAAAAAAAAAAAA"
 

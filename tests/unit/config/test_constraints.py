@@ -13,7 +13,8 @@ from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import ConfigError
 from kafkaproto.protocol.releases import release_facts
 
-BROKER, TOPIC = EXAMPLES.broker(broker_configs()), EXAMPLES.topic(topic_configs())
+BROKER = EXAMPLES.broker(broker_configs())
+TOPIC = EXAMPLES.topic(topic_configs())
 LEVELS = [one.level for one in release_facts("4.4").metadata_versions]
 
 
@@ -47,7 +48,8 @@ def test_fine_at_one_level_and_not_at_another(
 ) -> None:
     assert configs.violations(name, text, fine) == []
     (found,) = configs.violations(name, text, refused)
-    assert (found.config, found.value) == (name, text)
+    assert found.config == name
+    assert found.value == text
     assert configs.violations(name, text, None) == []
 
 
@@ -102,7 +104,8 @@ def test_toml(tmp_path: Path) -> None:
     path = tmp_path / "constraints.toml"
     path.write_text(TOML, "utf-8")
     loaded = load_constraints(str(path))
-    broker, topic = loaded.broker(broker_configs()), loaded.topic(topic_configs())
+    broker = loaded.broker(broker_configs())
+    topic = loaded.topic(topic_configs())
     compacted = validators.list_of(validators.in_list(["compact"]))
     assert describe(loaded.constraints) == [
         "broker acme.tier from metadata.version 33: must match s.* (illustrative)",

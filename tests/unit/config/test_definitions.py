@@ -101,7 +101,8 @@ def test_a_key_has_the_fields_of_kafkas() -> None:
 
 
 def test_define_keeps_what_it_is_given() -> None:
-    validator, later = validators.at_least(1), validators.at_least(2)
+    validator = validators.at_least(1)
+    later = validators.at_least(2)
     configs = ConfigDef()
     returned = configs.define(
         "a",
@@ -122,16 +123,28 @@ def test_define_keeps_what_it_is_given() -> None:
     ).define("b", ConfigType.LIST)
     assert returned is configs
     key = configs.keys["a"]
-    assert (key.name, key.type, key.documentation, key.default_value) == ("a", ConfigType.INT, "What it is for.", 7)
-    assert (key.validator, key.importance, key.group, key.order_in_group) == (validator, Importance.LOW, "g", 3)
-    assert (key.width, key.display_name, key.dependents) == (Width.SHORT, "A", ("b",))
-    assert (key.internal_config, key.alternative_string) == (True, "seven")
+    assert key.name == "a"
+    assert key.type == ConfigType.INT
+    assert key.documentation == "What it is for."
+    assert key.default_value == 7
+    assert key.validator == validator
+    assert key.importance == Importance.LOW
+    assert key.group == "g"
+    assert key.order_in_group == 3
+    assert key.width == Width.SHORT
+    assert key.display_name == "A"
+    assert key.dependents == ("b",)
+    assert key.internal_config is True
+    assert key.alternative_string == "seven"
     assert key.recommender is not None
     assert key.recommender("a", {}) == [1, 2]
     assert list(key.mv_validators.items()) == [(20, validator), (30, later)]
-    assert (key.has_default, key.default_text) == (True, "7")
+    assert key.has_default is True
+    assert key.default_text == "7"
     other = configs.keys["b"]
-    assert (other.display_name, other.has_default, other.default_text) == ("b", False, None)
+    assert other.display_name == "b"
+    assert other.has_default is False
+    assert other.default_text is None
 
 
 def test_keys_and_validators_are_read_only() -> None:

@@ -37,7 +37,8 @@ LISTS = (
     ],
 )
 def test_a_value_is_rejected_from_the_release_that_introduced_its_rule(changes, first, repair):
-    values, name = COMBINED | changes, next(iter(changes))
+    values = COMBINED | changes
+    name = next(iter(changes))
     rejected = {
         release: [violation.config for violation in validate_node(values, release).violations]
         for release in REGISTERING_RELEASES

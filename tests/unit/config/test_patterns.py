@@ -38,7 +38,8 @@ WRITTEN = {
 
 @pytest.mark.parametrize(("pattern", "texts"), WRITTEN.items(), ids=list(WRITTEN))
 def test_a_pattern_means_what_it_means_to_re(pattern: str, texts: tuple[str, ...]) -> None:
-    ours, theirs = Pattern(pattern), re.compile(pattern)
+    ours = Pattern(pattern)
+    theirs = re.compile(pattern)
     assert [ours.matches(text) for text in texts] == [theirs.fullmatch(text) is not None for text in texts]
 
 

@@ -37,7 +37,8 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.messages.static_configs.broker_registration_request import BrokerRegistrationRequest, StaticConfig
 from kafkaproto.messages.static_configs.register_broker_record import BrokerStaticConfig, RegisterBrokerRecord
 
-TOPIC, BROKER = ConfigResourceType.TOPIC, ConfigResourceType.BROKER
+TOPIC = ConfigResourceType.TOPIC
+BROKER = ConfigResourceType.BROKER
 CANARY = "canary-\u00e9-7f3a"
 
 FACTS = json.loads(
@@ -182,11 +183,13 @@ def test_messages(make: Callable[[], Message]) -> None:
     form = kafkaproto.to_json(message, version)
     values = json.dumps(form, ensure_ascii=False).count(CANARY)
     assert values > 0
-    assert (CANARY in repr(message), repr(message).count(HIDDEN)) == (False, values)
+    assert CANARY not in repr(message)
+    assert repr(message).count(HIDDEN) == values
     assert count_hidden(message, form) == 0
     assert hide_in_form(message, form) == values
     assert count_hidden(message, form) == values
-    assert (CANARY in json.dumps(form, ensure_ascii=False), json.dumps(form).count(HIDDEN)) == (False, values)
+    assert CANARY not in json.dumps(form, ensure_ascii=False)
+    assert json.dumps(form).count(HIDDEN) == values
     assert json.dumps(kafkaproto.to_json(message, version), ensure_ascii=False).count(CANARY) == values
 
 

@@ -78,7 +78,8 @@ def test_from_a_file(tmp_path: Path) -> None:
     )
     assert read_properties(path) == {"broker.rack": "b\u00e9\u00e8", "log.dirs": "/b,/c"}
     found = dict(collect_static_configs(path))
-    assert (found["broker.rack"], found["log.dirs"]) == ("b\u00e9\u00e8", "/b,/c")
+    assert found["broker.rack"] == "b\u00e9\u00e8"
+    assert found["log.dirs"] == "/b,/c"
     for none in (tmp_path / "none", str(tmp_path / "none")):
         with pytest.raises(FileNotFoundError):
             collect_static_configs(none)
@@ -99,7 +100,8 @@ def test_a_path_a_text_and_entries_say_the_same(tmp_path: Path) -> None:
 def test_definitions_of_ones_own() -> None:
     own = broker_configs().define("acme.tier", ConfigType.STRING, "gold").define("acme.key", ConfigType.PASSWORD, "k")
     found = dict(collect_static_configs(REQUIRED, own))
-    assert (found["acme.tier"], found["acme.key"]) == ("gold", None)
+    assert found["acme.tier"] == "gold"
+    assert found["acme.key"] is None
     assert collect_static_configs("a=1\nb=2", ConfigDef().define("a", ConfigType.LONG)) == [("a", "1")]
 
 

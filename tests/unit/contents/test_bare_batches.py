@@ -54,7 +54,9 @@ def shows_secret(data):
 
 def test_consecutive_batches_show_their_records(capsys):
     shown = explain(capsys, (BATCH * 2).hex())
-    assert (list_values(shown), shown["fault"], shown["rest"]) == (["hello"] * 2, None, None)
+    assert list_values(shown) == ["hello"] * 2
+    assert shown["fault"] is None
+    assert shown["rest"] is None
 
 
 def test_a_segment_with_every_format_is_covered_completely(capsys):
@@ -67,7 +69,8 @@ def test_an_invalid_checksum_is_an_error_in_every_format(capsys):
     for batch in iter_batches(SEGMENT.read_bytes(), legacy=True):
         damaged = replace_byte(batch.raw, batch.CRC_AT, batch.raw[batch.CRC_AT] ^ 1)
         shown = explain(capsys, (damaged + BATCH).hex())
-        assert (shown["fault"]["path"], shown["fault"]["offset"]) == ("crc", batch.CRC_AT)
+        assert shown["fault"]["path"] == "crc"
+        assert shown["fault"]["offset"] == batch.CRC_AT
         assert list_values(shown)[-1] == "hello"
 
 
@@ -86,7 +89,8 @@ def test_a_length_that_was_never_filled_in_is_an_error(capsys):
 def test_an_invalid_compressed_record_is_an_error(capsys):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
     shown = explain(capsys, sealed(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
-    assert (shown["fault"]["path"], shown["fault"]["offset"]) == ("records", RECORDS_AT)
+    assert shown["fault"]["path"] == "records"
+    assert shown["fault"]["offset"] == RECORDS_AT
 
 
 def test_the_option_explains_what_is_not_recognized(capsys):
@@ -175,7 +179,8 @@ def test_a_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start)
 def test_an_invalid_metadata_record_is_only_a_note(before, note, capsys):
     shown = explain(capsys, build_batch([*before, PASSWORD_VALUE[:-3]]).hex())
     value_row = shown["rows"][-2]
-    assert (shown["fault"], value_row["value"]) == (None, "[hidden]")
+    assert shown["fault"] is None
+    assert value_row["value"] == "[hidden]"
     assert note in value_row["note"]
 
 

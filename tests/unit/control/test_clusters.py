@@ -45,9 +45,11 @@ async def test_a_fork_has_the_state_and_changes_alone(port: Port) -> None:
     made = port.make(register=["9990=4.0", "9991=4.0"])
     await unregister(made, 9991)
     forked = port.ask("POST", f"/clusters/{made['id']}/fork").body
-    assert (forked["cluster_id"], registered(port, forked)) == (made["cluster_id"], {3000, 9990})
+    assert forked["cluster_id"] == made["cluster_id"]
+    assert registered(port, forked) == {3000, 9990}
     await unregister(forked, 9990)
-    assert (registered(port, forked), registered(port, made)) == ({3000}, {3000, 9990})
+    assert registered(port, forked) == {3000}
+    assert registered(port, made) == {3000, 9990}
     other = port.ask("POST", f"/clusters/{made['id']}/fork", {"new_cluster_id": True}).body
     assert other["cluster_id"] != made["cluster_id"]
 
@@ -55,7 +57,8 @@ async def test_a_fork_has_the_state_and_changes_alone(port: Port) -> None:
 def test_nodes_are_killed_started_and_elected(port: Port) -> None:
     made = port.make(nodes=NODES)
     path = f"/clusters/{made['id']}"
-    assert (made["node_id"], set(made["nodes"])) == (3000, {"3000", "3001", "3002"})
+    assert made["node_id"] == 3000
+    assert set(made["nodes"]) == {"3000", "3001", "3002"}
     assert port.ask("POST", f"{path}/nodes/3000/kill").status == 200
     state = port.ask("GET", f"{path}/state").body
     assert [one["id"] for one in state["nodes"] if not one["runs"]] == [3000]
@@ -68,7 +71,8 @@ def test_nodes_are_killed_started_and_elected(port: Port) -> None:
 def test_what_blocks_an_upgrade_is_told(port: Port) -> None:
     path = f"/clusters/{port.make(metadata_version='4.0', register=['9990=4.0'])['id']}/upgrade"
     found = port.ask("GET", path).body
-    assert (found["blocked"], [one["nodeId"] for one in found["obstacles"]][:1]) == (True, [9990])
+    assert found["blocked"] is True
+    assert [one["nodeId"] for one in found["obstacles"]][:1] == [9990]
     assert "--controller-id 9990 --reregister" in "".join(found["lines"])
     assert port.ask("GET", f"{path}?release_version=4.0").body["blocked"] is False
     assert port.ask("GET", f"{path}?release_version=5.0").status == 400
@@ -91,14 +95,16 @@ def test_what_is_taken_can_not_be_had_twice(port: Port, tmp_path: Path) -> None:
     assert status == 409
     assert str(tmp_path) in body["error"]
     status, body = port.ask("POST", "/clusters", {"listen": made["bootstrap_controller"]})
-    assert (status, "can't listen" in body["error"]) == (409, True)
+    assert status == 409
+    assert "can't listen" in body["error"]
 
 
 async def test_a_cluster_that_fails_takes_no_other_along(caplog: pytest.LogCaptureFixture) -> None:
     async with trio.open_nursery() as nursery:
         clusters = Clusters(nursery)
         options = {"listen": "127.0.0.1:0"}
-        failing, other = await clusters.start(Plan.of(options)), await clusters.start(Plan.of(options))
+        failing = await clusters.start(Plan.of(options))
+        other = await clusters.start(Plan.of(options))
 
         async def fail() -> None:
             raise RuntimeError("as a bug would")

@@ -16,7 +16,9 @@ async def test_a_fault_is_set_met_and_removed(port: Port) -> None:
     path = f"/clusters/{made['id']}/faults"
     words = {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": None}
     status, fault = port.ask("POST", path, words)
-    assert (status, fault["hits"], fault["words"]) == (201, 0, words)
+    assert status == 201
+    assert fault["hits"] == 0
+    assert fault["words"] == words
     failures: list[Exception] = []
 
     def remove(error: Exception) -> None:

@@ -15,6 +15,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_acls_request import AclCreation
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from mockcontroller.handlers.registry import handler_of
 
@@ -92,7 +93,7 @@ async def test_an_acl_counts_once_it_is_committed() -> None:
         made = await peer.ask(
             CreateAclsResponse, CreateAclsRequest(creations=[entry]), 3, principal="User:admin", host="1.1.1.1"
         )
-        assert [one.error_code for one in made.results] == [0]
+        assert [one.error_code for one in made.results] == [ErrorCode.NONE]
         who = {"principal": "User:alice"}
         assert await peer.retire_code(STALE, **who, host="11.0.0.1") == AUTHORIZATION_FAILED
         assert await peer.retire_code(STALE, **who, host="10.0.0.1") == 0

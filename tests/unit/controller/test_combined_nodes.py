@@ -27,7 +27,8 @@ from tests.unit.handlers.broker_requests import CLUSTER_ID, CLUSTER_OPTIONS
 from tests.unit.handlers.partitions import Cluster
 from tests.unit.handlers.topic_requests import build_topic
 
-NODE, REAL = 3000, 1
+NODE = 3000
+REAL = 1
 CLIENT: Mapping[str, Any] = {"kind": "broker", "listener": "PLAINTEXT"}
 """One at a broker's listener."""
 
@@ -77,7 +78,9 @@ async def test_a_real_broker_takes_over(autojump_clock: trio.testing.MockClock) 
         (directory,) = peer.controller.state.committed.brokers[REAL].log_dirs
         for index in range(2):
             moved = cluster.partition(index)
-            assert (moved.replicas, moved.isr, moved.leader) == ([REAL], [REAL], REAL)
+            assert moved.replicas == [REAL]
+            assert moved.isr == [REAL]
+            assert moved.leader == REAL
             assert moved.directories == [directory]
         assert await addresses(peer) == {REAL: ("b.example", 9092)}
         assert len(ended) == 1

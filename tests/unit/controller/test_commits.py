@@ -21,6 +21,7 @@ from kafkaproto.messages import (
     RegisterControllerRecord,
 )
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller import dispatcher
 from mockcontroller.controller.controller import Controller
 from mockcontroller.decisions.results import ControllerResult
@@ -51,7 +52,8 @@ class Waiting:
     """Requests on their way, and the codes of those answered, in the order of the answers."""
 
     def __init__(self, peer: Peer, nursery: trio.Nursery) -> None:
-        self._peer, self._nursery = peer, nursery
+        self._peer = peer
+        self._nursery = nursery
         self.codes: list[tuple[int, int]] = []
 
     async def send(self, controller_id: int) -> None:
@@ -70,7 +72,8 @@ async def test_two_under_a_held_commit_write_one_record() -> None:
         running(release="4.2", committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting, before = Waiting(peer, nursery), len(peer.records)
+        waiting = Waiting(peer, nursery)
+        before = len(peer.records)
         committer.hold()
         await waiting.send(STALE)
         await waiting.send(STALE)
@@ -116,7 +119,8 @@ async def test_a_failed_commit_leaves_no_trace() -> None:
         running(release="4.2", committer=committer, register=[STALE_4_0, "9991=4.1"]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting, before = Waiting(peer, nursery), peer.controller.state.committed.clone()
+        waiting = Waiting(peer, nursery)
+        before = peer.controller.state.committed.clone()
         log = list(peer.controller.log)
         committer.hold()
         for controller_id in (STALE, STALE, 9991):
@@ -125,10 +129,13 @@ async def test_a_failed_commit_leaves_no_trace() -> None:
         await trio.testing.wait_all_tasks_blocked()
         assert sorted(waiting.codes) == [(STALE, 41), (STALE, 41), (9991, 41)]
         state = peer.controller.state
-        assert (state.is_active, state.epoch, state.leader_id) == (True, 2, SELF)
+        assert state.is_active is True
+        assert state.epoch == 2
+        assert state.leader_id == SELF
         after = list(peer.controller.log)
         assert after[:-1] == log
-        assert (after[-1].epoch, after[-1].control) == (2, True)
+        assert after[-1].epoch == 2
+        assert after[-1].control is True
         assert isinstance(after[-1].records[0].message, LeaderChangeMessage)
         assert state.committed == state.pending
         assert state.committed.same_content(before)
@@ -145,7 +152,8 @@ async def test_lost_leadership_under_a_held_commit() -> None:
         running(release="4.2", committer=committer, register=["3001=4.2", STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting, before = Waiting(peer, nursery), peer.controller.log.end_offset
+        waiting = Waiting(peer, nursery)
+        before = peer.controller.log.end_offset
         committer.hold()
         await waiting.send(STALE)
         peer.controller.resign(3001)
@@ -155,7 +163,8 @@ async def test_lost_leadership_under_a_held_commit() -> None:
         await trio.testing.wait_all_tasks_blocked()
         assert peer.controller.log.end_offset == before
         described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert (described.controller_id, [one.broker_id for one in described.brokers]) == (3001, [SELF, 3001, STALE])
+        assert described.controller_id == 3001
+        assert [one.broker_id for one in described.brokers] == [SELF, 3001, STALE]
         with pytest.raises(NotLeaderError):
             await peer.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
         await peer.controller.lead()
@@ -167,7 +176,8 @@ async def test_no_controller_id_while_nobody_leads() -> None:
     async with running() as peer:
         peer.controller.resign()
         described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert (described.error_code, described.controller_id) == (0, -1)
+        assert described.error_code == ErrorCode.NONE
+        assert described.controller_id == -1
 
 
 async def test_a_leader_that_never_commits_does_not_spin(autojump_clock: trio.testing.MockClock) -> None:
@@ -235,7 +245,8 @@ async def test_many_requests_at_once() -> None:
                 await trio.lowlevel.checkpoint()
 
     async with running(committer=Slow()) as peer:
-        before, codes = len(peer.records), []
+        before = len(peer.records)
+        codes = []
 
         async def one(controller_id: int) -> None:
             await peer.reply(build_controller_registration(controller_id, ("metadata.version", 7, 33)))
@@ -292,7 +303,8 @@ async def test_after_the_end_nobody_waits() -> None:
     context: RequestContext | None = None
     controller: Controller | None = None
     async with trio.open_nursery() as outer, running(committer=committer, register=[STALE_4_0]) as peer:
-        controller, context = peer.controller, peer.context(ApiVersionsRequest(), 0)
+        controller = peer.controller
+        context = peer.context(ApiVersionsRequest(), 0)
 
         async def wait() -> None:
             try:
@@ -317,7 +329,8 @@ async def test_a_commit_from_an_old_term_is_not_acknowledged():
 
     committer = LateCommitter(holding=False)
     async with running(register=[STALE_4_0], committer=committer) as peer, trio.open_nursery() as nursery:
-        waiting, state = Waiting(peer, nursery), peer.controller.state
+        waiting = Waiting(peer, nursery)
+        state = peer.controller.state
         high_watermark = state.committed.end_offset
         committer.hold()
         await waiting.send(STALE)

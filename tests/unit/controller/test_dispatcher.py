@@ -78,12 +78,15 @@ async def test_a_task_is_idle_only_while_it_waits_for_work() -> None:
     async with trio.open_nursery() as nursery:
         nursery.start_soon(task.run, lambda: None)
         await trio.testing.wait_all_tasks_blocked()
-        assert (task.idle, done) == (True, [1])
+        assert task.idle is True
+        assert done == [1]
         task.put(event(2))
         task.put(event(3))
-        assert (task.idle, done) == (False, [1])
+        assert task.idle is False
+        assert done == [1]
         await trio.testing.wait_all_tasks_blocked()
-        assert (task.idle, done) == (True, [1, 2, 3])
+        assert task.idle is True
+        assert done == [1, 2, 3]
         nursery.cancel_scope.cancel()
     assert not task.idle
     with pytest.raises(trio.ClosedResourceError):
@@ -98,7 +101,9 @@ async def test_a_promise_is_settled_once() -> None:
         assert not promise.settled
         promise.set_result(1)
         promise.fail(ValueError("too late"))
-    assert (promise.settled, promise.result, await promise.wait()) == (True, 1, 1)
+    assert promise.settled is True
+    assert promise.result == 1
+    assert await promise.wait() == 1
     failed: Promise[int] = Promise()
     failed.fail(ValueError("no"))
     failed.set_result(2)

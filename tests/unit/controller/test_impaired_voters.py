@@ -44,12 +44,14 @@ async def test_a_lagging_voter_fetches_without_progress(autojump_clock):
     async with running_quorum(THREE) as quorum:
         leader = quorum.active.controller.state
         leader.clock = trio.current_time
-        end_offset, since_ms = leader.committed.end_offset, leader.now_ms
+        end_offset = leader.committed.end_offset
+        since_ms = leader.now_ms
         quorum.raft.start_lagging(3, since_ms)
         await trio.sleep(2)
         await write(quorum)
         voter = (await describe_voters(quorum))[3]
-        assert (voter.log_end_offset, voter.last_caught_up_timestamp) == (end_offset, since_ms)
+        assert voter.log_end_offset == end_offset
+        assert voter.last_caught_up_timestamp == since_ms
         assert voter.last_fetch_timestamp == leader.now_ms
         assert quorum[3].controller.state.committed.end_offset == end_offset
 
@@ -85,8 +87,11 @@ async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
         partition, _ = await describe_quorum(quorum.active)
         (observer,) = partition.observers
         voter = partition.current_voters[2]
-        assert (voter.replica_id, voter.replica_directory_id, voter.last_fetch_timestamp) == (3, old_directory, -1)
-        assert (observer.replica_id, observer.log_end_offset) == (3, partition.high_watermark)
+        assert voter.replica_id == 3
+        assert voter.replica_directory_id == old_directory
+        assert voter.last_fetch_timestamp == -1
+        assert observer.replica_id == 3
+        assert observer.log_end_offset == partition.high_watermark
         assert observer.replica_directory_id != old_directory
         await quorum.kill(2)
         assert quorum.raft.leader_id == NO_LEADER

@@ -51,7 +51,8 @@ async def test_a_killed_node_acknowledged() -> None:
         running_quorum(THREE, committers=committers, register=[STALE_4_0]) as quorum,
         trio.open_nursery() as nursery,
     ):
-        codes, leader = [], quorum.active
+        codes = []
+        leader = quorum.active
 
         async def retire() -> None:
             codes.append(await leader.retire_code(STALE))
@@ -85,7 +86,8 @@ async def test_a_killed_leader_was_missed_at_once(
         await quorum.kill(3000)
         await trio.sleep(fetch_timeout_ms / 1000 - 0.01)
         assert told(quorum) == dict.fromkeys((3001, 3002, 3003, 3004), (3000, 1))
-        assert (quorum.raft.leader_id, await quorum[3001].retire_code(STALE)) == (NOBODY, 41)
+        assert quorum.raft.leader_id == NOBODY
+        assert await quorum[3001].retire_code(STALE) == 41
         await quorum.kill(3001)
         await trio.sleep(0.02)
         assert told(quorum) == dict.fromkeys((3002, 3003, 3004), (NOBODY, 1))

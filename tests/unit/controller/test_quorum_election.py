@@ -23,6 +23,7 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, LeaderIdA
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicSnapshot
 from kafkaproto.messages.vote_response import PartitionData as VotePartition
 from kafkaproto.messages.vote_response import TopicData as VoteTopic
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.fetching import catch_up, fetch
 from tests.unit.controller.harness import Peer, build_controller_registration, running
 from tests.unit.controller.quorums import (
@@ -41,7 +42,8 @@ class Elsewhere:
 
     def __init__(self) -> None:
         self.up = True
-        self.leader_id, self.epoch = 3000, 1
+        self.leader_id = 3000
+        self.epoch = 1
         self.votes = True
         self.asked: list[str] = []
 
@@ -94,10 +96,12 @@ async def test_without_them_it_does_not_lead(autojump_clock: trio.testing.MockCl
         peer.controller.hand_over()
         await trio.sleep(60)
         assert not peer.controller.state.leads
-        assert (await fetch(peer, peer.controller.state.epoch)).error_code == 6
+        assert (await fetch(peer, peer.controller.state.epoch)).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         # Nodes ask again without a pause, so they are kept waiting.
         began = trio.current_time()
-        assert (await fetch(peer, peer.controller.state.epoch, max_wait_ms=500)).error_code == 6
+        assert (
+            await fetch(peer, peer.controller.state.epoch, max_wait_ms=500)
+        ).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert trio.current_time() == began + 0.5
         assert 5 < elsewhere.asked.count("VoteRequest") < 15
         elsewhere.up = False
@@ -120,9 +124,11 @@ async def test_a_leader_without_a_majority_resigns(autojump_clock: trio.testing.
 
         nursery.start_soon(write)
         await trio.sleep(2.9)
-        assert (peer.controller.state.is_active, codes) == (True, [])
+        assert peer.controller.state.is_active is True
+        assert codes == []
         await trio.sleep(0.2)
-        assert (peer.controller.state.is_active, codes) == (False, ["NOT_CONTROLLER"])
+        assert peer.controller.state.is_active is False
+        assert codes == ["NOT_CONTROLLER"]
         elsewhere.up = True
         await trio.sleep(1.5)
         assert peer.controller.state.leads
@@ -131,7 +137,8 @@ async def test_a_leader_without_a_majority_resigns(autojump_clock: trio.testing.
         for _ in range(20):
             await catch_up(peer)
             await trio.sleep(0.5)
-        assert (peer.controller.state.is_active, peer.controller.state.epoch) == (True, epoch)
+        assert peer.controller.state.is_active is True
+        assert peer.controller.state.epoch == epoch
 
 
 async def test_a_voter_that_reads_a_snapshot_keeps_the_leader_in_office(mock_clock: trio.testing.MockClock) -> None:
@@ -142,7 +149,8 @@ async def test_a_voter_that_reads_a_snapshot_keeps_the_leader_in_office(mock_clo
         for _ in range(5):
             mock_clock.jump(1)
             await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW_VOTER, topics=[topic]), 1)
-        assert (peer.controller.state.is_active, peer.controller.state.epoch) == (True, 1)
+        assert peer.controller.state.is_active is True
+        assert peer.controller.state.epoch == 1
 
 
 async def test_a_voter_that_lost_its_directory_is_gone(autojump_clock: trio.testing.MockClock) -> None:
@@ -161,10 +169,12 @@ async def test_a_voter_that_never_fetched_as_one_is_real_too(autojump_clock: tri
         await catch_up(peer)
         nursery.start_soon(add_voter, peer)
         await trio.sleep(2.9)
-        assert (list_voter_ids(peer), peer.controller.state.epoch) == ([3000, NEW_VOTER], 1)
+        assert list_voter_ids(peer) == [3000, NEW_VOTER]
+        assert peer.controller.state.epoch == 1
         assert peer.controller.state.committed.end_offset < peer.controller.log.end_offset
         await trio.sleep(0.2)
-        assert (list_voter_ids(peer), peer.controller.state.epoch) == ([3000], 2)
+        assert list_voter_ids(peer) == [3000]
+        assert peer.controller.state.epoch == 2
         assert peer.controller.state.is_active
 
 
@@ -178,15 +188,16 @@ async def test_a_leader_elsewhere_is_named(autojump_clock: trio.testing.MockCloc
         await trio.sleep(1)
         # Nobody has been elected yet, so it goes on naming itself.
         found = await fetch(peer, 1, 1, 1)
-        assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (6, 3000, 1)
-        elsewhere.leader_id, elsewhere.epoch = NEW_VOTER, 2
+        assert found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert found.current_leader.leader_id == 3000
+        assert found.current_leader.leader_epoch == 1
+        elsewhere.leader_id = NEW_VOTER
+        elsewhere.epoch = 2
         await trio.sleep(3)
         found = await fetch(peer, 1, 1, 1)
-        assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (
-            74,
-            NEW_VOTER,
-            2,
-        )
+        assert found.error_code == ErrorCode.FENCED_LEADER_EPOCH
+        assert found.current_leader.leader_id == NEW_VOTER
+        assert found.current_leader.leader_epoch == 2
         assert peer.controller.state.leader_address == NEW_VOTER_ADDRESS
         assert "VoteRequest" not in elsewhere.asked
         # It goes on asking, since leaders change.

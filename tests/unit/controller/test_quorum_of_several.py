@@ -19,6 +19,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.table import OptionError
@@ -71,16 +72,18 @@ async def test_the_first_boot_of_three() -> None:
 async def test_followers_answer_as_real_ones() -> None:
     """§ 3: 41 for writes, 6 for the quorum's own, reads answered; only the leader takes a write."""
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
-        follower, before = quorum[3002], quorum[3000].controller.log.end_offset
+        follower = quorum[3002]
+        before = quorum[3000].controller.log.end_offset
         assert await follower.retire_code(STALE) == 41
         code, text = await follower.retire(STALE)
-        assert (code, "3000" in (text or "")) == (41, True)
+        assert code == 41
+        assert "3000" in (text or "")
         assert await _code(follower, UnregisterBrokerRequest(broker_id=7)) == 41
         assert await _code(follower, build_controller_registration(5)) == 41
         assert await add_voter(follower) == 6
         assert await remove_voter(follower, 3001) == 6
-        assert (await update_voter(follower, 3001)).error_code == 6
-        assert (await describe_quorum(follower))[0].error_code == 6
+        assert (await update_voter(follower, 3001)).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert (await describe_quorum(follower))[0].error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert (await follower.api_versions()).finalized_features_epoch == 11
         with pytest.raises(NotLeaderError):
             await follower.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
@@ -104,8 +107,8 @@ async def test_a_follower_refuses_at_once_while_the_leader_waits_for_a_commit() 
         with trio.fail_after(1):
             created = await follower.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[creatable]), 5)
             deleted = await follower.ask(DeleteTopicsResponse, deletable, 5)
-        assert [one.error_code for one in created.topics] == [41]
-        assert [one.error_code for one in deleted.responses] == [3]
+        assert [one.error_code for one in created.topics] == [ErrorCode.NOT_CONTROLLER]
+        assert [one.error_code for one in deleted.responses] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
         assert follower.controller.state.committed.end_offset == quorum[3000].controller.state.committed.end_offset
         for one in committers.values():
             one.release()
@@ -150,7 +153,9 @@ async def test_an_election_on_demand() -> None:
             await quorum[3001].controller.lead()
         assert codes == [41]
         last = list(quorum[3001].controller.log)[-1]
-        assert (last.base_offset, last.epoch, last.control) == (before, 2, True)
+        assert last.base_offset == before
+        assert last.epoch == 2
+        assert last.control is True
         assert isinstance(last.records[0].message, LeaderChangeMessage)
         assert [await _named_leader(one) for one in quorum.peers.values()] == [3001] * 3
         assert [one.controller.state.epoch for one in quorum.peers.values()] == [2] * 3
@@ -191,7 +196,8 @@ async def test_the_static_list_is_the_active_nodes_own() -> None:
     async with running_quorum(nodes, register=[STALE_4_0]) as quorum:
         await quorum[3001].controller.lead()
         code, text = await quorum[3001].retire(STALE)
-        assert (code, "controller.quorum.voters" in (text or "")) == (42, True)
+        assert code == 42
+        assert "controller.quorum.voters" in (text or "")
         await quorum[3000].controller.lead()
         assert await quorum[3000].retire_code(STALE) == 0
 
@@ -311,8 +317,11 @@ def test_settings_of_nodes() -> None:
     )
     first, second, third = configs
     assert [one.node_id for one in configs] == [3001, 3000, 3002]
-    assert (second.static_voters, first.static_voters) == ((3000, 9990), ())
-    assert (second.behaviour.encoding, third.behaviour.encoding, first.behaviour.patched) == ("A+G", "A", False)
+    assert second.static_voters == (3000, 9990)
+    assert first.static_voters == ()
+    assert second.behaviour.encoding == "A+G"
+    assert third.behaviour.encoding == "A"
+    assert first.behaviour.patched is False
     assert second.behaviour.guards == frozenset()
     assert {one.metadata_version for one in configs} == {25}
     assert {one.cluster_id for one in configs} == {configs[0].cluster_id}

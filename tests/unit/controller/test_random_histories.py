@@ -17,6 +17,7 @@ import trio
 import trio.testing
 
 from kafkaproto.messages import ControllerRegistrationResponse
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import Batch
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER
@@ -25,7 +26,8 @@ from tests.seeding import SEED
 from tests.unit.controller.harness import Peer, build_controller_registration
 from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
-HISTORIES, STEPS = 3, 150
+HISTORIES = 3
+STEPS = 150
 """For each shape, in a short run."""
 FIRST_WRITE = 100_000
 """A write registers a controller, from this id on each another one."""
@@ -66,14 +68,16 @@ class Witness(trio.abc.Instrument):
 
     def __init__(self, shape: Shape, quorum: Quorum) -> None:
         self.faults: list[str] = []
-        self._shape, self._quorum = shape, quorum
+        self._shape = shape
+        self._quorum = quorum
         self._leaders: dict[int, int] = {}
         self._epochs: dict[int, int] = {}
         self._committed: list[Batch] = []
         self._high_watermark = 0
 
     def after_task_step(self, _task: trio.lowlevel.Task) -> None:
-        raft, states = self._quorum.raft, [one.controller.state for one in self._quorum.peers.values()]
+        raft = self._quorum.raft
+        states = [one.controller.state for one in self._quorum.peers.values()]
         for one in states:
             self._demand(one.epoch >= self._epochs.get(one.node_id, 0), f"the epoch fell at node {one.node_id}")
             self._epochs[one.node_id] = one.epoch
@@ -106,7 +110,10 @@ class History:
     def __init__(
         self, shape: Shape, quorum: Quorum, committers: Mapping[int, HeldCommitter], source: random.Random
     ) -> None:
-        self._shape, self._quorum, self._committers, self._random = shape, quorum, committers, source
+        self._shape = shape
+        self._quorum = quorum
+        self._committers = committers
+        self._random = source
         self._voters = set(shape.voters)
         self._killed: set[int] = set()
         self._acknowledged: set[int] = set()
@@ -130,9 +137,11 @@ class History:
 
     async def look(self) -> None:
         """What must be true once nothing is under way."""
-        raft, peers = self._quorum.raft, self._quorum.peers
+        raft = self._quorum.raft
+        peers = self._quorum.peers
         states = [one.controller.state for one in peers.values()]
-        running, alive = self._voters & peers.keys(), self._shape.alive(self._voters, self._quorum)
+        running = self._voters & peers.keys()
+        alive = self._shape.alive(self._voters, self._quorum)
         assert (raft.leader_id in alive) == (2 * len(alive) > len(self._voters)), "a majority has a leader"
         if raft.leader is None:
             assert raft.leader_id == NO_LEADER or len(running) <= 1, "one that was never started leads"
@@ -148,7 +157,8 @@ class History:
             assert {written for written in one.committed.registrations if written > FIRST_WRITE} == self._acknowledged
 
     async def _step(self, what: str) -> None:
-        running, stopped = sorted(self._quorum.peers), sorted(self._killed)
+        running = sorted(self._quorum.peers)
+        stopped = sorted(self._killed)
         if what == "start" and stopped:
             node_id = self._random.choice(stopped)
             self._killed.remove(node_id)
@@ -191,7 +201,7 @@ class History:
         self._last_write += 1
         number = self._last_write
         answer = await peer.ask(ControllerRegistrationResponse, build_controller_registration(number))
-        if answer.error_code == 0:
+        if answer.error_code == ErrorCode.NONE:
             self._acknowledged.add(number)
         return answer.error_code
 
@@ -220,7 +230,8 @@ async def _try(shape: Shape, source: random.Random) -> None:
     nodes = ",".join(f"{one}=4.4" for one in ids)
     async with running_quorum(nodes, voters=shape.voters, quorum=shape.quorum, committers=committers) as quorum:
         quorum.raft.dead.update(shape.dead)
-        witness, history = Witness(shape, quorum), History(shape, quorum, committers, source)
+        witness = Witness(shape, quorum)
+        history = History(shape, quorum, committers, source)
         trio.lowlevel.add_instrument(witness)
         try:
             for _ in range(3):

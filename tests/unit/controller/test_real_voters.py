@@ -25,7 +25,8 @@ from tests.unit.controller.quorums import (
 
 NOW_MS = int(NOW_S * 1000)
 
-assert (FOLLOWER, FOLLOWER_DIRECTORY) == (NEW_VOTER, NEW_VOTER_DIRECTORY), "add() adds the node that fetch() plays"
+assert FOLLOWER == NEW_VOTER, "add() adds the node that fetch() plays"
+assert FOLLOWER_DIRECTORY == NEW_VOTER_DIRECTORY, "add() adds the node that fetch() plays"
 
 
 def seen(replica: ReplicaState) -> tuple[int, int, int, int]:
@@ -109,7 +110,8 @@ async def test_the_voter_hears_of_the_commit_at_once(autojump_clock: trio.testin
         await trio.testing.wait_all_tasks_blocked()
         began = trio.current_time()
         found = await fetch(peer, 1, end + 1, 1, high_watermark=end, max_wait_ms=500)
-        assert (found.high_watermark, trio.current_time()) == (end + 1, began)
+        assert found.high_watermark == end + 1
+        assert trio.current_time() == began
 
 
 async def test_another_directory_of_the_same_id_is_no_voter() -> None:

@@ -83,7 +83,8 @@ async def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -
 async def image_of(count: int) -> Image:
     """What the log says of a cluster that has so many of each thing."""
     async with running(quorum="static") as peer:
-        schemas, values = peer.controller.schema_set, plausible(peer)
+        schemas = peer.controller.schema_set
+        values = plausible(peer)
         for name in THINGS:
             version = schemas.schema(name).valid_versions.highest
             records = (

@@ -44,7 +44,8 @@ def test_each_fits_the_schema_that_editors_have() -> None:
 
 def test_options_beside_a_scenario_count_more() -> None:
     with running_cluster(scenario="lost-majority", killed=[3002]) as cluster:
-        assert (cluster.active_id, sorted(cluster.nodes)) == (3000, [3000, 3001])
+        assert cluster.active_id == 3000
+        assert sorted(cluster.nodes) == [3000, 3001]
 
 
 @pytest.mark.parametrize(

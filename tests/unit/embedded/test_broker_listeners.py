@@ -25,6 +25,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
@@ -41,7 +42,7 @@ def create(server: str, name: str) -> None:
     with Client(port_of(server)) as client:
         answer = client.ask(request, 7)
     assert isinstance(answer, CreateTopicsResponse)
-    assert [one.error_code for one in answer.topics] == [0]
+    assert [one.error_code for one in answer.topics] == [ErrorCode.NONE]
 
 
 def leaders(server: str, topic: str) -> list[int]:
@@ -72,7 +73,7 @@ def test_one_node() -> None:
             assert 94 in {one.api_key for one in versions.api_keys}
             answer = client.ask(DecommissionControllerRequest(controller_id=9990), 0)
             assert isinstance(answer, DecommissionControllerResponse)
-            assert answer.error_code == 0
+            assert answer.error_code == ErrorCode.NONE
         assert 9990 not in mock.registrations
 
 
@@ -135,10 +136,11 @@ def test_without_messages_and_groups(caplog: pytest.LogCaptureFixture) -> None:
     with running(broker_listen=ANYWHERE) as mock, Client(port_of(mock.bootstrap_server)) as client:
         groups = client.ask(ListGroupsRequest(), 5)
         assert isinstance(groups, ListGroupsResponse)
-        assert (groups.error_code, groups.groups) == (0, [])
+        assert groups.error_code == ErrorCode.NONE
+        assert groups.groups == []
         for _ in range(2):
             refused = client.ask(JoinGroupRequest(group_id="g"), 7)
-            assert refused.error_code == 16  # type: ignore[attr-defined]
+            assert refused.error_code == ErrorCode.NOT_COORDINATOR  # type: ignore[attr-defined]
         bootstrap = mock.bootstrap
     (line,) = [one for one in caplog.messages if "real-kafka" in one]
     assert "--real-brokers" in line

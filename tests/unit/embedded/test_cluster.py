@@ -53,7 +53,8 @@ def test_in_a_thread(make_mock_cluster: MakeMockCluster) -> None:
 def test_a_node_that_is_killed_and_started_again(make_mock_cluster: MakeMockCluster) -> None:
     """D3: its registration and its mark stay until it comes back as another incarnation."""
     cluster = make_mock_cluster(nodes="3000=4.2,3001=4.2,3002=4.2", voters="3000,3001,3003", guards="none")
-    before, address = cluster.registrations[3001], cluster.nodes[3001].bootstrap
+    before = cluster.registrations[3001]
+    address = cluster.nodes[3001].bootstrap
     assert cluster.kill(3001) == 3000
     assert list(cluster.nodes) == [3000, 3002]
     with pytest.raises(OSError, match="refused"):
@@ -75,7 +76,8 @@ def test_a_node_that_is_killed_and_started_again(make_mock_cluster: MakeMockClus
 
 def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
-    assert (cluster.kill(3000), cluster.active_id) == (-1, -1)
+    assert cluster.kill(3000) == -1
+    assert cluster.active_id == -1
     assert _named(cluster.nodes[3002].bootstrap) == 3000
     assert cluster.wait_for(lambda: cluster.active_id == 3001)
     assert _named(cluster.nodes[3002].bootstrap) == 3001
@@ -99,7 +101,8 @@ def test_a_node_started_after_a_dead_one_was_told_to_lead_never_came_up(make_moc
     with pytest.raises(LookupError):
         cluster.fail_commits()
     cluster.start(3000)
-    assert (cluster.active_id, cluster.active.node_id) == (3000, 3000)
+    assert cluster.active_id == 3000
+    assert cluster.active.node_id == 3000
     assert [_named(one.bootstrap) for one in cluster.nodes.values()] == [3000] * 2
 
 
@@ -141,7 +144,8 @@ def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: 
     root = cluster_directory(tmp_path, dynamic=dynamic)
     before = fingerprints(root)
     cluster = make_mock_cluster(nodes="2=4.2/patched,3=4.2/vanilla", from_=root)
-    assert (cluster.cluster_id, cluster.active_id) == (CLUSTER_ID, 2)
+    assert cluster.cluster_id == CLUSTER_ID
+    assert cluster.active_id == 2
     cluster.elect(3)
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
     assert fingerprints(root) == before
@@ -152,7 +156,8 @@ def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: 
 def test_a_copy_without_a_majority_is_there_to_be_read(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
     """S3, S4"""
     cluster = make_mock_cluster(nodes="2=4.2", from_=cluster_directory(tmp_path), absent_voters="down")
-    assert (cluster.cluster_id, cluster.active_id) == (CLUSTER_ID, -1)
+    assert cluster.cluster_id == CLUSTER_ID
+    assert cluster.active_id == -1
     assert _named(cluster.bootstrap) == -1
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
 
@@ -190,7 +195,8 @@ async def test_a_write_waited_for_a_majority_that_was_dead(make_mock_cluster: As
     async with trio.open_nursery() as nursery:
         nursery.start_soon(retire)
         await cluster._cluster.committer_of(3000).held()
-        assert (await cluster.kill(3001), await cluster.kill(3002)) == (3000, -1)
+        assert await cluster.kill(3001) == 3000
+        assert await cluster.kill(3002) == -1
     await retire()
     assert codes == [41, 41]
 
@@ -218,20 +224,25 @@ def test_a_fork_goes_its_own_way(make_mock_cluster: MakeMockCluster) -> None:
     cluster.kill(3000)
     _retire(cluster, 9990)
     before = cluster.records
-    fork, renamed = cluster.fork(), cluster.fork(new_cluster_id=True)
+    fork = cluster.fork()
+    renamed = cluster.fork(new_cluster_id=True)
     assert fork.cluster_id == cluster.cluster_id != renamed.cluster_id
     assert not {*fork.bootstrap.split(",")} & {*cluster.bootstrap.split(",")}
     for one in (fork, renamed):
-        assert (list(one.nodes), one.active_id, _named(one.active.bootstrap)) == ([3001, 3002], 3001, 3001)
+        assert list(one.nodes) == [3001, 3002]
+        assert one.active_id == 3001
+        assert _named(one.active.bootstrap) == 3001
         assert one.records[: len(before)] == before
         assert {*one.registrations} == {3000, 3001, 3002, 9991}
     _retire(fork, 9991)
-    assert (9991 in fork.registrations, 9991 in cluster.registrations) == (False, True)
+    assert 9991 not in fork.registrations
+    assert 9991 in cluster.registrations
     assert cluster.records == before
     fork.start(3000)
     assert _named(fork.nodes[3000].bootstrap) == 3001
     fork.reset()
-    assert (list(fork.nodes), 9991 in fork.registrations) == ([3001, 3002], True)
+    assert list(fork.nodes) == [3001, 3002]
+    assert 9991 in fork.registrations
 
 
 def test_a_reset_takes_everything_back(make_mock_cluster: MakeMockCluster) -> None:
@@ -257,4 +268,5 @@ def test_a_copy_is_reset_and_forked_without_its_directory(make_mock_cluster: Mak
     cluster.elect(3)
     assert {*cluster.fork().registrations} == first
     cluster.reset()
-    assert ({*cluster.registrations}, cluster.active_id) == (first, 2)
+    assert {*cluster.registrations} == first
+    assert cluster.active_id == 2

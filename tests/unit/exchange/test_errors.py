@@ -98,7 +98,10 @@ def test_results_by_resource() -> None:
     assert _items(altered, 2) == [{"error_code": 41, "error_message": "text", "resource_type": 4, "resource_name": "1"}]
     described = DescribeConfigsRequest(resources=[DescribeConfigsResource(resource_type=4, resource_name="1")])
     found = _items(described, 4)[0]
-    assert (found["error_code"], found["resource_type"], found["resource_name"], found["configs"]) == (41, 4, "1", [])
+    assert found["error_code"] == 41
+    assert found["resource_type"] == 4
+    assert found["resource_name"] == "1"
+    assert found["configs"] == []
 
 
 def test_results_of_plain_names() -> None:

@@ -120,12 +120,20 @@ def test_every_damaged_message_breaks_off_where_decoding_does() -> None:
 def test_a_row_has_everything() -> None:
     found = kafkaproto.explain(ApiVersionsRequest, 3, bytes.fromhex("036162 02 31 00"))
     name, version, tags = found.rows
-    assert (name.offset, name.length, name.raw, name.head) == (0, 3, b"\x03ab", 1)
+    assert name.offset == 0
+    assert name.length == 3
+    assert name.raw == b"\x03ab"
+    assert name.head == 1
     assert (name.path, name.name, name.type, name.value, name.note) == (
         "client_software_name", "client_software_name", "compact string", "ab", "",
     )  # fmt: skip
-    assert (version.offset, version.end, version.value) == (3, 5, "1")
-    assert (tags.kind, tags.name, tags.value, tags.type) == (Kind.TAG_COUNT, "tagged fields", 0, "unsigned varint")
+    assert version.offset == 3
+    assert version.end == 5
+    assert version.value == "1"
+    assert tags.kind == Kind.TAG_COUNT
+    assert tags.name == "tagged fields"
+    assert tags.value == 0
+    assert tags.type == "unsigned varint"
 
 
 def test_structs_counts_markers_and_tags(sample: SchemaSet) -> None:
@@ -142,13 +150,16 @@ def test_structs_counts_markers_and_tags(sample: SchemaSet) -> None:
     assert row_at(found, "half").to_json()["value"] == "NaN"
     assert row_at(found, "key").value == uuid.UUID(int=1)
     assert row_at(found, "data").value is None
-    assert (row_at(found, "batches").type, row_at(found, "batches").value) == ("compact nullable records", b"\xff")
+    assert row_at(found, "batches").type == "compact nullable records"
+    assert row_at(found, "batches").value == b"\xff"
     assert (row_at(found, "inner", Kind.MARKER).value, row_at(found, "inner", Kind.MARKER).type) == (
         True, "nullable Inner",
     )  # fmt: skip
     assert row_at(found, "inner.number").depth == 1
-    assert (row_at(found, "plain", Kind.STRUCT).raw, row_at(found, "plain", Kind.STRUCT).type) == (b"", "Plain")
-    assert (row_at(found, "late", Kind.TAG).name, row_at(found, "late", Kind.TAG).value) == ("tag 0", 3)
+    assert row_at(found, "plain", Kind.STRUCT).raw == b""
+    assert row_at(found, "plain", Kind.STRUCT).type == "Plain"
+    assert row_at(found, "late", Kind.TAG).name == "tag 0"
+    assert row_at(found, "late", Kind.TAG).value == 3
     assert row_at(found, "struct", Kind.MARKER).value is True
     assert row_at(found, "struct.on").value is True
 
@@ -163,7 +174,8 @@ def test_nulls_are_visible(sample: SchemaSet) -> None:
 
 def test_null_arrays_and_empty_ones() -> None:
     null, empty = (kafkaproto.explain(MetadataRequest, 9, bytes([count, 0, 0, 0, 0])) for count in (0, 1))
-    assert (row_at(null, "topics", Kind.COUNT).value, row_at(empty, "topics", Kind.COUNT).value) == (None, 0)
+    assert row_at(null, "topics", Kind.COUNT).value is None
+    assert row_at(empty, "topics", Kind.COUNT).value == 0
     assert "null" in str(null)
     assert "0 elements" in str(empty)
 
@@ -173,7 +185,11 @@ def test_unknown_tags_are_shown_where_they_lie() -> None:
     message.topics[0].unknown_tagged_fields = [UnknownTag(9, b"\x01\x02")]  # type: ignore[index]
     found = kafkaproto.explain(MetadataRequest, 12, kafkaproto.encode(message, 12))
     tag = row_at(found, "topics[0]", Kind.UNKNOWN_TAG)
-    assert (tag.name, tag.value, tag.raw, tag.head, tag.depth) == ("tag 9", b"\x01\x02", b"\x09\x02\x01\x02", 2, 2)
+    assert tag.name == "tag 9"
+    assert tag.value == b"\x01\x02"
+    assert tag.raw == b"\x09\x02\x01\x02"
+    assert tag.head == 2
+    assert tag.depth == 2
 
 
 @pytest.mark.parametrize(
@@ -210,20 +226,23 @@ def test_a_tag_of_another_version_is_a_fault(sample: SchemaSet) -> None:
     data = bytes.fromhex(f"{start} 01 02 01 07")
     found = sample.explain("Sample", 0, data)
     assert found.fault is not None
-    assert (found.fault.reason, found.rest) == ("tag 2, which only other versions have", data[-3:])
+    assert found.fault.reason == "tag 2, which only other versions have"
+    assert found.rest == data[-3:]
     assert sample.explain("Sample", 1, data).fault is None
 
 
 def test_text_that_is_not_utf8() -> None:
     found = kafkaproto.explain(ApiVersionsRequest, 3, bytes.fromhex("03 ff61 8200 31 00"))
     name, version, _ = found.rows
-    assert (name.value, name.note) == ("�a", "not UTF-8: what is malformed reads as U+FFFD")
+    assert name.value == "�a"
+    assert name.note == "not UTF-8: what is malformed reads as U+FFFD"
     assert version.note == "the length is written back as 02"
 
 
 def test_a_null_by_another_negative_length() -> None:
     found = kafkaproto.explain("MetadataRequest", 1, bytes.fromhex("fffffffe"))
-    assert (found.rows[0].value, found.rows[0].note) == (None, "written back as ff ff ff ff")
+    assert found.rows[0].value is None
+    assert found.rows[0].note == "written back as ff ff ff ff"
 
 
 # -- the view
@@ -292,13 +311,16 @@ def test_a_request_frame_says_what_it_is(frame: bytes) -> None:
     assert row_at(found, "header.request_api_key").note == "UNREGISTER_CONTROLLER"
     assert row_at(found, "header.client_id").type == "nullable string"
     assert row_at(found, "body.controller_id").value == 9990
-    assert (found.fault, found.rest, list(gaps(found))) == (None, b"", [])
+    assert found.fault is None
+    assert found.rest == b""
+    assert list(gaps(found)) == []
 
 
 def test_bytes_behind_a_request_are_no_fault(frame: bytes) -> None:
     longer = (len(frame) - 1).to_bytes(4, "big") + frame[4:] + b"\x01\x02\x03"
     found = kafkaproto.explain_request(longer)
-    assert (found.fault, found.rest) == (None, b"\x01\x02\x03")
+    assert found.fault is None
+    assert found.rest == b"\x01\x02\x03"
     assert "after the body, from offset 22: 3 bytes" in str(found)
     assert kafkaproto.decode_request(longer).trailing == 3
 
@@ -330,9 +352,12 @@ def test_frames_that_are_broken(data: str, path: str, end: int) -> None:
     frame = bytes.fromhex(data)
     found = kafkaproto.explain_request(frame)
     assert found.fault is not None
-    assert (found.fault.path, found.end) == (path, end)
+    assert found.fault.path == path
+    assert found.end == end
     error = decode_error(lambda: kafkaproto.decode_request(frame))
-    assert (error.path, error.offset, error.reason) == (path, found.fault.offset, found.fault.reason)
+    assert error.path == path
+    assert error.offset == found.fault.offset
+    assert error.reason == found.fault.reason
 
 
 def test_the_frames_of_every_request_and_response() -> None:
@@ -347,7 +372,9 @@ def test_the_frames_of_every_request_and_response() -> None:
                 found = schemas.explain_response(frame, schema.api_key or 0, version)
             else:
                 continue
-            assert (found.fault, found.rest, list(gaps(found))) == (None, b"", []), f"{schema.name} {version}: {found}"
+            assert found.fault is None, f"{schema.name} {version}: {found}"
+            assert found.rest == b"", f"{schema.name} {version}: {found}"
+            assert list(gaps(found)) == [], f"{schema.name} {version}: {found}"
 
 
 def test_a_response_frame() -> None:
@@ -356,7 +383,8 @@ def test_a_response_frame() -> None:
     assert found.subject == "response frame of MetadataResponse, version 12, with header version 1"
     assert row_at(found, "header.correlation_id").value == -1
     assert row_at(found, "body.cluster_id").value == "c"
-    assert (found.fault, found.rest) == (None, b"")
+    assert found.fault is None
+    assert found.rest == b""
 
 
 def test_what_is_no_fault_of_the_bytes_raises() -> None:

@@ -51,7 +51,9 @@ def _leaks(text: str, secret: str = CANARY) -> bool:
 def test_a_secret_is_hidden_with_its_bytes(name: str) -> None:
     found = kafkaproto.explain_request(_alter_frame(name))
     row = row_at(found, "body.resources[0].configs[0].value")
-    assert (row.hidden, row.value, row.length) == (True, CANARY, len(CANARY) + 1)
+    assert row.hidden is True
+    assert row.value == CANARY
+    assert row.length == len(CANARY) + 1
     assert row_at(found, "body.resources[0].configs[1].value").hidden is False
     assert not _leaks(_views(found))
     assert row.to_json() == {

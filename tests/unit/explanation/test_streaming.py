@@ -78,7 +78,9 @@ def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
                 streamed = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
                 json_stream.print_json(json_stream.Members(streamed.iter_json(False, iter)))
                 assert capsys.readouterr().out == json_text(kept.to_json(), indent=1) + "\n", SEED
-                assert (str(streamed), streamed.hidden, streamed.rows) == (str(kept), kept.hidden, kept.rows), SEED
+                assert str(streamed) == str(kept), SEED
+                assert streamed.hidden == kept.hidden, SEED
+                assert streamed.rows == kept.rows, SEED
 
 
 def test_rows_are_nested_tuples_at_any_size(monkeypatch):
@@ -90,7 +92,8 @@ def test_rows_are_nested_tuples_at_any_size(monkeypatch):
     copies = [pickle.loads(pickle.dumps(explanation)), copy.copy(explanation), replace(explanation)]
     assert copies == [explanation] * 3
     assert {type(explanation.rows), *(type(row.inside) for row in explanation.rows)} == {tuple}
-    assert (len(stream), stream[0]) == (len(explanation.rows), explanation.rows[0])
+    assert len(stream) == len(explanation.rows)
+    assert stream[0] == explanation.rows[0]
 
 
 @pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
@@ -100,7 +103,9 @@ def test_the_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
     assert explanation.end == 304
     visited = []
     monkeypatch.setattr(streams.Summary, "add", lambda _, row: visited.append(row))
-    assert (explanation.end, explanation.rest, explanation.open_rest) == (304, b"rest", b"rest")
+    assert explanation.end == 304
+    assert explanation.rest == b"rest"
+    assert explanation.open_rest == b"rest"
     assert visited == []
 
 
@@ -116,7 +121,9 @@ def test_one_pass_finds_the_error_and_the_summary_of_a_stream(monkeypatch):
 
     stream, error = streams.gather_until_error(produce)
     assert isinstance(stream, RowStream)
-    assert (len(stream), error.reason, len(passes)) == (len(rows), "invalid", 1)
+    assert len(stream) == len(rows)
+    assert error.reason == "invalid"
+    assert len(passes) == 1
 
 
 def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):

@@ -1,5 +1,6 @@
 """The faults of ``broker-errors``."""
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest, Point, build_cases, sample_pairs
@@ -12,8 +13,11 @@ from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_o
 def test_each_request_gets_the_error_that_fits():
     def read(mock):
         coordinator = send(get_server(mock), "FindCoordinator", 3, key="g")
-        assert coordinator.error_code == 0
-        assert send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None).error_code == 0
+        assert coordinator.error_code == ErrorCode.NONE
+        assert (
+            send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None).error_code
+            == ErrorCode.NONE
+        )
         assert list_offset(mock) == 0
 
     report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKERS)

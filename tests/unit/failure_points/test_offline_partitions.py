@@ -20,7 +20,9 @@ from tests.unit.failure_points.broker_clients import (
 def test_a_failure_at_an_offline_partition_is_not_counted(tmp_path):
     report = every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKERS)
     (case,) = report.as_json()["cases"]
-    assert (case["outcome"], case["right"], case["offline"]) == ("clean-failure", True, ["t-0", "t-1"])
+    assert case["outcome"] == "clean-failure"
+    assert case["right"] is True
+    assert case["offline"] == ["t-0", "t-1"]
     assert "none wrong, 1 offline" in str(report)
     write_page(report, tmp_path / "page.html", "", {report.results[0].name: ""})
     assert 'class="badge untested" href="#case-0">offline<' in (tmp_path / "page.html").read_text()
@@ -52,7 +54,8 @@ def test_a_client_may_wait_for_a_leader(topics):
         assert response.topics[0].partitions[0].leader_id in mock.nodes
 
     (result,) = every_fault(require_leader, faults="kill", topic=["t"], **BROKERS).results
-    assert (result.right, result.offline) == (True, ["t-0"])
+    assert result.right is True
+    assert result.offline == ["t-0"]
 
 
 @pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
@@ -70,7 +73,8 @@ def test_a_client_that_needs_the_original_placement_is_not_blamed():
         assert 3000 in mock.nodes
 
     (result,) = every_fault(require_first_broker, faults="kill", topic=["t"], **BROKERS).results
-    assert (result.right, result.offline) == (True, ["t-0"])
+    assert result.right is True
+    assert result.offline == ["t-0"]
 
 
 def test_a_partition_that_the_client_created_excuses_it():
@@ -80,7 +84,8 @@ def test_a_partition_that_the_client_created_excuses_it():
         list_offset(mock)
 
     (result,) = every_fault(create_and_read, faults="kill@ListOffsets", **BROKERS).results
-    assert (result.right, result.offline) == (True, ["t-0"])
+    assert result.right is True
+    assert result.offline == ["t-0"]
 
 
 def test_a_partition_that_the_client_moves_to_the_killed_broker_excuses_it():
@@ -91,7 +96,8 @@ def test_a_partition_that_the_client_moves_to_the_killed_broker_excuses_it():
         list_offset(mock)
 
     (result,) = every_fault(move_and_read, faults="kill@ListOffsets", topic=["t"], **BROKERS).results
-    assert (result.right, result.offline) == (True, ["t-0"])
+    assert result.right is True
+    assert result.offline == ["t-0"]
 
 
 def test_success_without_the_change_still_counts():
@@ -113,4 +119,6 @@ def test_a_reassignment_from_a_dead_broker_is_not_counted():
         send(get_server(mock), "AlterPartitionReassignments", 0, topics=topics)
 
     (result,) = every_fault(reassign, faults="kill@Metadata", topic=["t"], **BROKERS).results
-    assert (result.outcome, result.right, result.offline) == (Outcome.FALSE_SUCCESS, True, ["t-0"])
+    assert result.outcome == Outcome.FALSE_SUCCESS
+    assert result.right is True
+    assert result.offline == ["t-0"]

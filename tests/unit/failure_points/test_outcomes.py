@@ -115,7 +115,8 @@ async def test_two_faults_at_once(autojump_clock: trio.testing.MockClock) -> Non
     options = {"register": BOTH, "seed": 7}
     said = "drop=before@UnregisterController#1+drop=after@UnregisterController#2"
     (one,) = (await aevery_fault(patient, faults=said, **options)).results  # type: ignore[arg-type]
-    assert (one.name, one.outcome) == (said, Outcome.SAME)
+    assert one.name == said
+    assert one.outcome == Outcome.SAME
     found = [await aevery_fault(patient, faults="elect,drop=after", pairs=5, **options) for _ in range(2)]  # type: ignore[arg-type]
     names = [[one.name for one in report.results] for report in found]
     assert names[0] == names[1]
@@ -126,7 +127,9 @@ async def test_two_faults_at_once(autojump_clock: trio.testing.MockClock) -> Non
 async def test_a_request_that_never_comes(autojump_clock: trio.testing.MockClock) -> None:
     faults = "drop=before@UnregisterController#1+elect@UnregisterController#9"
     (one,) = (await aevery_fault(patient, register=BOTH, faults=faults)).results
-    assert (one.outcome, one.right, one.tries) == (Outcome.NOT_MET, True, 3)
+    assert one.outcome == Outcome.NOT_MET
+    assert one.right is True
+    assert one.tries == 3
 
 
 async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: trio.testing.MockClock) -> None:

@@ -1,5 +1,6 @@
 """Placement counts only where the client chose it."""
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from tests.unit.broker_role.requests import send
@@ -19,7 +20,10 @@ def judge_creation(describe_topic):
         wait_until_dead_brokers_are_fenced(mock)
         brokers = sorted(broker.node_id for broker in read_metadata(mock).brokers)
         topics = [{"name": "t", **describe_topic(brokers)}]
-        assert send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000).topics[0].error_code == 0
+        assert (
+            send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000).topics[0].error_code
+            == ErrorCode.NONE
+        )
 
     (result,) = every_fault(create, faults="kill@Metadata#1", **BROKERS).results
     return result
@@ -27,7 +31,8 @@ def judge_creation(describe_topic):
 
 def test_the_brokers_that_the_controller_chose_do_not_count():
     result = judge_creation(lambda _: {"num_partitions": 3, "replication_factor": 2})
-    assert (result.outcome, result.difference) == (Outcome.SAME, [])
+    assert result.outcome == Outcome.SAME
+    assert result.difference == []
 
 
 def test_the_replica_count_counts():

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
@@ -19,10 +20,14 @@ def test_the_setup_runs_once_and_every_run_sees_its_group():
         send(mock.bootstrap_server, "OffsetCommit", 8, group_id="g", topics=[{"name": "t", "partitions": [{}]}])
 
     def delete(mock):
-        assert send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"]).results[0].error_code == 0
+        assert (
+            send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"]).results[0].error_code == ErrorCode.NONE
+        )
 
     report = every_fault(delete, setup=commit, faults="delay=0.001", **ONE_BROKER)
-    assert (len(calls), len(report.results), report.wrong) == (1, 1, [])
+    assert len(calls) == 1
+    assert len(report.results) == 1
+    assert report.wrong == []
 
 
 def test_a_failing_setup_ends_the_run():

@@ -110,14 +110,16 @@ async def client_of(
 async def answered(cluster: AsyncMockCluster) -> AsyncGenerator[Asked, None]:
     """Each api of each kind of listener in its last version, and what is answered without a fault."""
     controller = cluster._cluster.nodes[3000].controller
-    codec, values = controller.schema_set, {**plausible(Peer(controller)), **WRITING}
+    codec = controller.schema_set
+    values = {**plausible(Peer(controller)), **WRITING}
     for listener in LISTENER_KINDS:
         for key, (_, version) in controller.gates[listener].items():
             body = large_message(codec, codec.request(key), version, 1, values, nested=True)
             frame = codec.encode_request(body, version, correlation_id=7, client_id="test")
             async with client_of(cluster, listener) as client:
                 await client.send(frame)
-                answer, written = await client.answer(), client.written
+                answer = await client.answer()
+                written = client.written
             if written:
                 await cluster.reset()
             yield Asked(listener, key, version, frame, answer, written)

@@ -27,7 +27,9 @@ def test_a_wrong_one_is_one_line() -> None:
         (["UnregisterController kill=3009"], "the nodes are 3000"),
     ):
         ended = run("--fault", *options)
-        assert (ended.returncode, ended.stdout, ended.stderr.count("\n")) == (2, "", 1)
+        assert ended.returncode == 2
+        assert ended.stdout == ""
+        assert ended.stderr.count("\n") == 1
         assert reason in ended.stderr
 
 

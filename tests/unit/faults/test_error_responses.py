@@ -97,7 +97,8 @@ def test_the_other_topics_of_a_group_are_handled():
 
 def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgements():
     request = build_request(ApiKey.SHARE_FETCH, 1, max_records=500)
-    pattern, code = {"partitions": [{"partitionIndex": 1}]}, ErrorCode.NOT_LEADER_OR_FOLLOWER
+    pattern = {"partitions": [{"partitionIndex": 1}]}
+    code = ErrorCode.NOT_LEADER_OR_FOLLOWER
     errors = ItemErrors(CODEC, request, pattern, code, "text", proxied=True)
     forwarded = errors.remainder.body
     assert [len(partition.acknowledgement_batches) for partition in forwarded.topics[0].partitions] == [2, 0]

@@ -54,7 +54,8 @@ async def by_the_next_leader(one: Asked, client: Client) -> None:
 
 async def by_nobody(one: Asked, client: Client) -> None:
     assert await client.answer() == b""
-    assert (client.cluster.active_id, client.written) == (-1, [])
+    assert client.cluster.active_id == -1
+    assert client.written == []
     assert await client.cluster.wait_for(lambda: client.cluster.active_id == 3001)
 
 
@@ -98,7 +99,8 @@ async def cut_off_within(one: Asked, client: Client) -> None:
 
 async def throttled(one: Asked, client: Client) -> None:
     """It is told where the answer has a field for it. What comes next is read only afterwards."""
-    body, usual = one.body(await client.answer()), one.body(one.answer)
+    body = one.body(await client.answer())
+    usual = one.body(one.answer)
     if body != usual:
         assert body.throttle_time_ms == 7000  # type: ignore[attr-defined]
         body.throttle_time_ms = usual.throttle_time_ms  # type: ignore[attr-defined]

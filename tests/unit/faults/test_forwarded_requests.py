@@ -6,6 +6,7 @@ import trio
 from kafkaproto import SchemaSet, messages
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller import arunning_cluster
 from tests.unit.faults.sample_requests import client_of
@@ -53,18 +54,21 @@ def list_topics(cluster):
 
 async def test_an_error_rejects_the_request_inside_the_envelope(cluster):
     cluster.fault("CreateTopics error=POLICY_VIOLATION")
-    assert (await create_topics(cluster, "a"), list_topics(cluster)) == ({"a": 44}, [])
+    assert await create_topics(cluster, "a") == {"a": 44}
+    assert list_topics(cluster) == []
     assert await create_topics(cluster, "a") == {"a": 0}
 
 
 async def test_one_item_fails_and_the_others_are_created(cluster):
     cluster.fault("CreateTopics item=b error=POLICY_VIOLATION")
-    assert (await create_topics(cluster, "a", "b"), list_topics(cluster)) == ({"a": 0, "b": 44}, ["a"])
+    assert await create_topics(cluster, "a", "b") == {"a": 0, "b": 44}
+    assert list_topics(cluster) == ["a"]
 
 
 async def test_an_edit_changes_the_inner_response(cluster):
     cluster.fault("CreateTopics", edit={"topics": {"errorCode": 7}})
-    assert (await create_topics(cluster, "a"), list_topics(cluster)) == ({"a": 7}, ["a"])
+    assert await create_topics(cluster, "a") == {"a": 7}
+    assert list_topics(cluster) == ["a"]
 
 
 @pytest.mark.parametrize("selector", ["principal=User:alice", "client_id=c", "version=7", 'where={"timeoutMs": 1000}'])
@@ -77,13 +81,16 @@ async def test_selectors_see_the_client_and_not_the_broker(cluster, selector):
 async def test_a_lost_leadership_is_reported_to_the_broker(cluster, action):
     cluster.fault(f"CreateTopics {action}")
     envelope = await send_envelope(cluster, "a")
-    assert (envelope.error_code, envelope.response_data, list_topics(cluster)) == (41, None, [])
+    assert envelope.error_code == ErrorCode.NOT_CONTROLLER
+    assert envelope.response_data is None
+    assert list_topics(cluster) == []
 
 
 @pytest.mark.parametrize(("when", "topics"), [("before", []), ("after", ["a"])])
 async def test_a_drop_closes_the_connection_of_the_broker(cluster, when, topics):
     cluster.fault("CreateTopics", drop=when)
-    assert (await send_envelope(cluster, "a"), list_topics(cluster)) == (None, topics)
+    assert await send_envelope(cluster, "a") is None
+    assert list_topics(cluster) == topics
 
 
 async def test_a_truncated_response_arrives_in_an_intact_envelope(cluster):
@@ -116,7 +123,11 @@ async def test_a_held_request_is_handled_after_its_release(cluster):
 
 async def test_a_fault_without_an_api_counts_an_envelope_once(cluster):
     cluster.fault("skip=1 error=REQUEST_TIMED_OUT")
-    assert [(await send_envelope(cluster, name)).error_code for name in "abc"] == [0, 7, 0]
+    assert [(await send_envelope(cluster, name)).error_code for name in "abc"] == [
+        ErrorCode.NONE,
+        ErrorCode.REQUEST_TIMED_OUT,
+        ErrorCode.NONE,
+    ]
 
 
 async def test_a_request_that_the_mock_forwards_itself_triggers_once(cluster):
@@ -125,18 +136,23 @@ async def test_a_request_that_the_mock_forwards_itself_triggers_once(cluster):
     async with client_of(cluster, "broker") as client:
         await client.send(CODEC.encode_request(build_creation("a"), VERSION))
         await client.answer()
-    assert (fault.hits, list_topics(cluster)) == (1, ["a"])
+    assert fault.hits == 1
+    assert list_topics(cluster) == ["a"]
 
 
 async def test_an_invalid_envelope_triggers_no_fault_of_its_content(cluster):
     fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
-    assert ((await send_envelope(cluster, "a", request_principal=b"")).error_code, fault.hits) == (97, 0)
+    assert (
+        await send_envelope(cluster, "a", request_principal=b"")
+    ).error_code == ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE
+    assert fault.hits == 0
 
 
 async def test_an_envelope_without_permission_triggers_no_fault_of_its_content():
     async with arunning_cluster(nodes="3000=4.4", authorizer="standard") as cluster:
         fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
-        assert ((await send_envelope(cluster, "a")).error_code, fault.hits) == (31, 0)
+        assert (await send_envelope(cluster, "a")).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        assert fault.hits == 0
 
 
 async def test_the_history_shows_a_forwarded_request_with_its_own_principal(cluster):

@@ -100,7 +100,8 @@ def test_a_fault_of_one_node() -> None:
         cluster.elect(3001)
         with pytest.raises(ClientError, match="CONTROLLER_ID_NOT_REGISTERED"):
             trio.run(unregister, cluster.bootstrap)
-        assert (there.hits, elsewhere.hits) == (1, 0)
+        assert there.hits == 1
+        assert elsewhere.hits == 0
         with pytest.raises(OptionError, match="kill=3009: the nodes are 3000, 3001, 3002"):
             cluster.fault("DescribeCluster", kill=3009)
 

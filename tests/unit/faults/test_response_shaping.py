@@ -6,6 +6,7 @@ import pytest
 
 from kafkaproto import messages
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning_cluster, running
 from mockcontroller.embedded.handle import FaultFailedError
 from mockcontroller.options.table import OptionError
@@ -46,7 +47,7 @@ async def test_one_partition_fails_below_a_top_level_error_code(cluster):
     topics = [{"topic": "a", "partitions": [0, 1, 2]}]
     response = await call(cluster, "ElectLeaders", 2, electionType=0, topicPartitions=topics, timeoutMs=1000)
     [topic] = response.replica_election_results
-    assert response.error_code == 0
+    assert response.error_code == ErrorCode.NONE
     assert {result.partition_id: result.error_code for result in topic.partition_result} == {0: 84, 1: 44, 2: 84}
 
 
@@ -55,7 +56,11 @@ async def test_results_without_names_keep_their_positions(cluster):
     acl = {"resourceType": 2, "resourcePatternType": 3, "principal": "User:a", "host": "*", "operation": 3}
     creations = [{**acl, "permissionType": 3, "resourceName": name} for name in ("first", "second", "third")]
     response = await call(cluster, "CreateAcls", 3, creations=creations)
-    assert [result.error_code for result in response.results] == [54, 44, 54]
+    assert [result.error_code for result in response.results] == [
+        ErrorCode.SECURITY_DISABLED,
+        ErrorCode.POLICY_VIOLATION,
+        ErrorCode.SECURITY_DISABLED,
+    ]
 
 
 async def test_failing_the_only_item_does_not_describe_all_items(cluster):
@@ -89,7 +94,7 @@ async def test_an_edit_affects_only_its_own_response(cluster, edit):
 async def test_a_failing_edit_is_reported(cluster, edit, reason, caplog):
     cluster.fault("DescribeCluster", edit=edit)
     response = await call(cluster, "DescribeCluster", 2, **DESCRIBE_BROKERS)
-    assert response.error_code == -1
+    assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
     assert reason in response.error_message
     assert reason in caplog.text
     with pytest.raises(FaultFailedError, match=reason):
@@ -109,7 +114,10 @@ async def test_a_failed_edit_is_reported_after_its_removal_unless_it_is_optional
 async def test_an_edit_accepts_error_names(cluster):
     cluster.fault("Metadata", edit={"topics": {"where": {"errorCode": "NONE"}, "errorCode": "LEADER_NOT_AVAILABLE"}})
     response = await call(cluster, "Metadata", 4, topics=None, allowAutoTopicCreation=False)
-    assert [topic.error_code for topic in response.topics] == [5, 5]
+    assert [topic.error_code for topic in response.topics] == [
+        ErrorCode.LEADER_NOT_AVAILABLE,
+        ErrorCode.LEADER_NOT_AVAILABLE,
+    ]
 
 
 async def test_every_real_response_is_a_valid_edit(cluster):
@@ -156,7 +164,8 @@ async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
 
 async def test_narrowed_versions_are_advertised_and_enforced(cluster):
     apis = {api.api_key: (api.min_version, api.max_version) for api in (await call(cluster, "ApiVersions", 0)).api_keys}
-    assert (apis[3], apis.get(29)) == ((4, 8), None)
+    assert apis[3] == (4, 8)
+    assert apis.get(29) is None
     assert await exchange(cluster, messages.MetadataRequest(), 9) == b""
     assert await exchange(cluster, messages.DescribeAclsRequest(), 3) == b""
 
@@ -201,11 +210,13 @@ async def test_failing_the_only_topic_leaves_no_cursor_to_others(cluster):
     cluster.fault("DescribeTopicPartitions item=b error=TOPIC_AUTHORIZATION_FAILED")
     fields = {"topics": [{"name": "b"}], "responsePartitionLimit": 1, "cursor": None}
     response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
-    assert ([topic.error_code for topic in response.topics], response.next_cursor) == ([29], None)
+    assert [topic.error_code for topic in response.topics] == [ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+    assert response.next_cursor is None
 
 
 async def test_an_error_at_a_mock_broker_keeps_its_released_form(cluster):
     cluster.fault("error=CLUSTER_AUTHORIZATION_FAILED times=2")
     quotas = await call(cluster, "DescribeClientQuotas", 1, components=[], strict=False)
     credentials = await call(cluster, "DescribeUserScramCredentials", 0, users=[{"name": "alice"}])
-    assert (quotas.entries, credentials.results) == ([], [])
+    assert quotas.entries == []
+    assert credentials.results == []

@@ -20,6 +20,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_acls_request import AclCreation
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.listener.connection import Closed, Connection
 from mockcontroller.metadata.acls import Acls
 from mockcontroller.metadata.image import Image
@@ -49,7 +50,7 @@ async def described(peer: Peer, version: int = 3, **more: Any) -> DescribeAclsRe
 
 async def names(peer: Peer, **more: Any) -> list[str]:
     response = await described(peer, **more)
-    assert response.error_code == 0
+    assert response.error_code == ErrorCode.NONE
     return [one.resource_name for one in response.resources for _ in one.acls]
 
 
@@ -303,7 +304,7 @@ async def test_without_an_authorizer() -> None:
         for _ in range(2):
             assert await create_acls(peer, build_acl(), build_acl()) == [(54, True)] * 2
             assert await delete_acls(peer, build_delete_filter(), build_delete_filter()) == [(54, [])] * 2
-            assert (await described(peer)).error_code == 54
+            assert (await described(peer)).error_code == ErrorCode.SECURITY_DISABLED
             peer.controller.resign(3001)
 
 

@@ -18,7 +18,8 @@ from tests.unit.controller.harness import Peer, dispatch_request, running
 
 _FILE = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
 _CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-_REGISTRATION, _HEARTBEAT = 62, 63
+_REGISTRATION = 62
+_HEARTBEAT = 63
 
 
 def _exchanges(*scenarios: str) -> Iterator[tuple[Message, int, Message]]:

@@ -59,7 +59,10 @@ async def test_the_epoch_is_the_offset_of_the_record() -> None:
         assert await register_broker(peer, build_broker_registration(7, rack="r")) == (0, end)
         record = peer.records[-1]
         assert isinstance(record, RegisterBrokerRecord)
-        assert (record.broker_id, record.broker_epoch, record.rack, record.fenced) == (7, end, "r", True)
+        assert record.broker_id == 7
+        assert record.broker_epoch == end
+        assert record.rack == "r"
+        assert record.fenced is True
         assert [one.host for one in record.end_points] == ["b.example"]
 
 
@@ -156,7 +159,9 @@ async def test_another_incarnation_while_the_broker_lives() -> None:
         assert await register_broker(peer, first) == (0, epoch)
         record = peer.records[-1]
         assert isinstance(record, RegisterBrokerRecord)
-        assert (record.broker_epoch, record.fenced, record.rack) == (epoch, False, "other")
+        assert record.broker_epoch == epoch
+        assert record.fenced is False
+        assert record.rack == "other"
 
 
 async def test_f1_brokers_block_features_fenced_or_not() -> None:
@@ -198,7 +203,8 @@ async def test_the_way_in_and_out() -> None:
 
 async def test_log_directories() -> None:
     """Offline ones where they were online, cordoned ones where they changed; each in its own record."""
-    one, two = draw_uuid(), draw_uuid()
+    one = draw_uuid()
+    two = draw_uuid()
     async with running(CLUSTER_OPTIONS) as peer:
         _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one, two]))
         await send_heartbeat(peer, 1, epoch)
@@ -210,7 +216,8 @@ async def test_log_directories() -> None:
         written = [record for batch in peer.controller.log for record in batch.records][before:]
         assert [record.version for record in written] == [2, 3, 3]
         broker = peer.controller.state.committed.brokers[1]
-        assert (broker.log_dirs, broker.cordoned_log_dirs) == ((one,), ())
+        assert broker.log_dirs == (one,)
+        assert broker.cordoned_log_dirs == ()
     async with running(CLUSTER_OPTIONS, metadata_version=29) as peer:
         _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one]))
         await send_heartbeat(peer, 1, epoch)
@@ -226,10 +233,11 @@ async def test_unregister() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
         _, epoch = await register_broker(peer, build_broker_registration(7))
         response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
-        assert (response.error_code, response.error_message) == (0, "")
+        assert response.error_code == ErrorCode.NONE
+        assert response.error_message == ""
         assert peer.records[-1] == UnregisterBrokerRecord(broker_id=7, broker_epoch=epoch)
         response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
-        assert response.error_code == 102
+        assert response.error_code == ErrorCode.BROKER_ID_NOT_REGISTERED
         assert "7" in (response.error_message or "")
         assert (await send_heartbeat(peer, 7, epoch))[0] == 77
 
@@ -241,13 +249,15 @@ async def test_producer_ids() -> None:
             block = await peer.ask(
                 AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
             )
-            assert (block.error_code, block.producer_id_start, block.producer_id_len) == (0, first, 1000)
+            assert block.error_code == ErrorCode.NONE
+            assert block.producer_id_start == first
+            assert block.producer_id_len == 1000
             assert peer.records[-1] == ProducerIdsRecord(broker_id=1, broker_epoch=epoch, next_producer_id=first + 1000)
         stale = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch - 1)
-        assert (await peer.ask(AllocateProducerIdsResponse, stale)).error_code == 77
+        assert (await peer.ask(AllocateProducerIdsResponse, stale)).error_code == ErrorCode.STALE_BROKER_EPOCH
         await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - 1000)))
         last = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
-        assert (await peer.ask(AllocateProducerIdsResponse, last)).error_code == -1
+        assert (await peer.ask(AllocateProducerIdsResponse, last)).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
 
 
 # -- sessions

@@ -106,7 +106,8 @@ async def test_what_is_no_list_there() -> None:
 
 async def test_values_together() -> None:
     """A topic's lags of compaction, whichever is altered; and storage that the node has not got."""
-    least, most = "min.compaction.lag.ms", "max.compaction.lag.ms"
+    least = "min.compaction.lag.ms"
+    most = "max.compaction.lag.ms"
     async with running(topic="t") as peer:
         assert await alter_configs(peer, BROKER, "", ("log.cleaner.max.compaction.lag.ms", "5", SET)) == ErrorCode.NONE
         assert await alter_configs(peer, TOPIC, "t", (least, "500", SET)) == ErrorCode.NONE
@@ -140,7 +141,10 @@ async def test_records_of_groups() -> None:
             assert await alter_configs(peer, kind, "g", (name, value, SET)) == ErrorCode.NONE
             found = peer.records[-1]
             assert isinstance(found, ConfigRecord)
-            assert (found.resource_type, found.resource_name, found.name, found.value) == (kind, "g", name, value)
+            assert found.resource_type == kind
+            assert found.resource_name == "g"
+            assert found.name == name
+            assert found.value == value
             assert await alter_configs(peer, kind, "g", (name, value, SET)) == ErrorCode.NONE
             assert peer.records[-1] is found
             assert await alter_configs(peer, kind, "", (name, value, SET)) == ErrorCode.INVALID_REQUEST
@@ -229,7 +233,9 @@ async def test_loggers() -> None:
             assert logging.getLogger("mockcontroller").level == number
             found = {one.name: one for one in (await describe_configs(peer, LOGGER, SELF)).configs}
             assert {found["root"].value, found["mockcontroller.server"].value} == {level}
-            assert (found["root"].config_source, found["root"].read_only, found["root"].documentation) == (6, False, "")
+            assert found["root"].config_source == 6
+            assert found["root"].read_only is False
+            assert found["root"].documentation == ""
         assert await alter_configs(peer, LOGGER, "+3000", ("mockcontroller.server", "WARN", SET)) == ErrorCode.NONE
         assert logging.getLogger("mockcontroller.server").level == logging.WARNING
         assert await alter_configs(peer, LOGGER, SELF, ("mockcontroller.server", None, DELETE)) == ErrorCode.NONE
@@ -268,7 +274,8 @@ async def test_synonyms_by_another_name() -> None:
     """What stands in front of a config's own name among those that say the same is left out."""
     async with running(topic="t", metadata_version="3.9") as peer:
         found = {one.name: one for one in (await describe_configs(peer, TOPIC, "t")).configs}
-        assert (found["retention.ms"].value, found["retention.ms"].synonyms) == ("604800000", [])
+        assert found["retention.ms"].value == "604800000"
+        assert found["retention.ms"].synonyms == []
         assert (
             await alter_configs(peer, BROKER, "", ("log.retention.ms", " 3000 ", SET), ("log.roll.ms", "77", SET))
             == ErrorCode.NONE
@@ -284,7 +291,9 @@ async def test_synonyms_by_another_name() -> None:
         for name, synonyms in wanted.items():
             assert [(one.name, one.value, one.source) for one in found[name].synonyms] == synonyms
         (one,) = (await describe_configs(peer, TOPIC, "t", ["retention.ms"])).configs
-        assert (one.value, one.config_source, len(one.synonyms)) == ("2000", 2, 3)
+        assert one.value == "2000"
+        assert one.config_source == 2
+        assert len(one.synonyms) == 3
 
 
 async def test_what_a_running_node_takes() -> None:
@@ -306,11 +315,14 @@ async def test_what_a_running_node_takes() -> None:
         assert [(it.name, it.value, it.source) for it in one.synonyms] == [
             ("listener.name.x.max.connections", "5", 3), ("max.connections", "2147483647", 5),
         ]  # fmt: skip
-        assert (one.config_type, one.is_sensitive) == (3, False)
+        assert one.config_type == 3
+        assert one.is_sensitive is False
         name = "listener.name.x.ssl.key.password"
         assert await alter_configs(peer, BROKER, SELF, (name, CANARY, SET)) == ErrorCode.NONE
         (one,) = (await describe_configs(peer, BROKER, SELF, [name])).configs
-        assert (one.value, one.is_sensitive, [it.value for it in one.synonyms]) == (None, True, [None])
+        assert one.value is None
+        assert one.is_sensitive is True
+        assert [it.value for it in one.synonyms] == [None]
 
 
 async def test_no_names_are_all() -> None:

@@ -200,7 +200,8 @@ async def test_lists_that_only_the_file_knows(own: Path) -> None:
         assert await alter_configs(peer, BROKER, "", ("acme.zones", "west,south", APPEND)) == ErrorCode.NONE
         assert get_configs(peer)["acme.zones"] == "south,west"
         ((code, text),) = await alter_resources(peer, build_resource(BROKER, "", ("acme.zones", "north,east", APPEND)))
-        assert (code, str(text).count("acme.zones=south,west,north,east")) == (ErrorCode.INVALID_CONFIG, 1)
+        assert code == ErrorCode.INVALID_CONFIG
+        assert str(text).count("acme.zones=south,west,north,east") == 1
         assert await alter_configs(peer, TOPIC, "t", ("acme.tags", "a,b", APPEND)) == ErrorCode.NONE
         assert get_configs(peer, Resource(TOPIC, "t")) == {"acme.tags": "a,b"}
         # One resource's config is not another's, what is no list is none, nor what stands for one at a listener.
@@ -309,12 +310,17 @@ async def test_describing() -> None:
         assert CANARY not in repr([(one.value, [s.value for s in one.synonyms]) for one in found.configs])
         (one,) = (await describe_configs(peer, BROKER, "3000", ["log.segment.bytes"])).configs
         assert [(s.value, s.source) for s in one.synonyms] == [("3000000", 2), ("2000000", 3), ("1073741824", 5)]
-        assert (one.value, one.config_source, one.read_only, one.config_type) == ("3000000", 2, False, 3)
+        assert one.value == "3000000"
+        assert one.config_source == 2
+        assert one.read_only is False
+        assert one.config_type == 3
         whole = await describe_configs(peer, BROKER, "3000")
         # A real 4.4.0 controller lists these 350, and here one unknown config is set besides.
         assert len(whole.configs) == 351
         (one,) = (await describe_configs(peer, TOPIC, "t", ["segment.bytes"])).configs
-        assert (one.value, one.config_source, one.synonyms[0].name) == ("3000000", 2, "log.segment.bytes")
+        assert one.value == "3000000"
+        assert one.config_source == 2
+        assert one.synonyms[0].name == "log.segment.bytes"
         assert len((await describe_configs(peer, TOPIC, "t")).configs) == 37
         for kind, name, code in (
             (TOPIC, "nope", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),

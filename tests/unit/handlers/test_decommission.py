@@ -17,7 +17,8 @@ from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import MV_3_7, STALE, STALE_4_0, Peer, build_controller_registration, running
 
 OLD_RELEASES = ("4.0", "4.1", "4.2", "4.3")
-UNKNOWN, SELF = 7777, 3000
+UNKNOWN = 7777
+SELF = 3000
 
 
 def _voters(*ids: int) -> PendingBatch:
@@ -157,7 +158,8 @@ async def test_d9_static_quorum() -> None:
     options = {"quorum": "static", "voters": [SELF, STALE], "register": [STALE_4_0]}
     async with running(options, release="4.2") as peer:
         code, text = await peer.retire(STALE)
-        assert (code, "controller.quorum.voters" in (text or "")) == (42, True)
+        assert code == 42
+        assert "controller.quorum.voters" in (text or "")
     async with running(options, release="4.2", guards="live") as peer:
         assert await peer.retire_code(STALE) == 42
     async with running(options, release="4.2", guards="none") as peer:
@@ -168,7 +170,8 @@ async def test_d9_an_unregistered_id_of_the_static_list() -> None:
     """D11: 136, and the message names the list."""
     async with running(release="4.2", static_voters=[SELF, UNKNOWN]) as peer:
         code, text = await peer.retire(UNKNOWN)
-        assert (code, "controller.quorum.voters" in (text or "")) == (136, True)
+        assert code == 136
+        assert "controller.quorum.voters" in (text or "")
 
 
 @pytest.mark.parametrize("level", [29, 33])
@@ -176,7 +179,8 @@ async def test_d10_not_a_live_voter(level: int) -> None:
     """D10: and the message names the command that removes one."""
     async with running(metadata_version=level, voters=[SELF, STALE], register=[STALE_4_0]) as peer:
         code, text = await peer.retire(STALE)
-        assert (code, "kafka-metadata-quorum remove-controller" in (text or "")) == (42, True)
+        assert code == 42
+        assert "kafka-metadata-quorum remove-controller" in (text or "")
 
 
 async def test_d10_neither_voter_nor_listed() -> None:

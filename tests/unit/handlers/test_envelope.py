@@ -16,6 +16,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, running
@@ -25,7 +26,8 @@ from tests.unit.handlers.envelopes import build_envelope
 async def forward(peer: Peer, message: Message, version: int = 0) -> Message:
     """The answer to the client."""
     answer = await peer.ask(EnvelopeResponse, build_envelope(message, version))
-    assert (answer.error_code, answer.response_data is None) == (0, False)
+    assert answer.error_code == ErrorCode.NONE
+    assert answer.response_data is not None
     key = message.schema().api_key
     assert key is not None
     inner = kafkaproto.decode_response(with_length(answer.response_data or b""), key, version)
@@ -43,7 +45,7 @@ async def test_the_client_is_answered_as_if_it_had_asked_itself() -> None:
 
     async with running(register=STALE_4_0, behaviour="vanilla", authorizer=rule) as peer:
         answer = await forward(peer, UnregisterControllerRequest(controller_id=STALE))
-        assert answer.error_code == 0  # type: ignore[attr-defined]
+        assert answer.error_code == ErrorCode.NONE  # type: ignore[attr-defined]
         assert STALE not in peer.controller.state.committed.registrations
         assert seen == [("User:ANONYMOUS", 9), ("User:alice", 7)]
 
@@ -61,7 +63,8 @@ async def test_the_answer_waits_for_the_commit() -> None:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ask)
             await committer.held()
-            assert (STALE in peer.controller.state.committed.registrations, codes) == (True, [])
+            assert STALE in peer.controller.state.committed.registrations
+            assert codes == []
             committer.release()
         assert codes == [0]
 
@@ -88,4 +91,5 @@ async def test_a_node_that_is_not_active_says_so_outside() -> None:
     async with running(behaviour="vanilla") as peer:
         peer.controller.resign(3001)
         answer = await peer.ask(EnvelopeResponse, build_envelope(UnregisterControllerRequest(controller_id=STALE)))
-        assert (answer.error_code, answer.response_data) == (41, None)
+        assert answer.error_code == ErrorCode.NOT_CONTROLLER
+        assert answer.response_data is None

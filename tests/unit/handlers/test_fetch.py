@@ -11,6 +11,7 @@ import trio.testing
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.messages.fetch_response import PartitionData
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import read_entries
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
@@ -31,8 +32,12 @@ async def test_a_node_that_knows_nothing_is_told_who_leads() -> None:
         answer = await peer.ask(FetchResponse, build_fetch_request(0), 18)
         assert [(one.node_id, one.host, one.port) for one in answer.node_endpoints] == [(3000, HOST, PORT)]
         (found,) = answer.responses[0].partitions
-        assert (found.error_code, found.high_watermark, found.log_start_offset, found.records) == (74, -1, 0, b"")
-        assert (found.current_leader.leader_id, found.current_leader.leader_epoch) == (3000, 1)
+        assert found.error_code == ErrorCode.FENCED_LEADER_EPOCH
+        assert found.high_watermark == -1
+        assert found.log_start_offset == 0
+        assert found.records == b""
+        assert found.current_leader.leader_id == 3000
+        assert found.current_leader.leader_epoch == 1
 
 
 async def test_the_whole_log_is_fetched() -> None:
@@ -43,7 +48,9 @@ async def test_the_whole_log_is_fetched() -> None:
         assert [entry.message for batch in batches for entry in read_entries(batch)] == peer.records
         assert [batch.is_valid for batch in batches] == [True] * len(batches)
         assert found.high_watermark == batches[-1].last_offset + 1 == peer.controller.log.end_offset
-        assert (found.last_stable_offset, found.preferred_read_replica, found.aborted_transactions) == (-1, -1, [])
+        assert found.last_stable_offset == -1
+        assert found.preferred_read_replica == -1
+        assert found.aborted_transactions == []
 
 
 async def led_twice(peer: Peer) -> int:
@@ -72,7 +79,9 @@ async def test_refusals(epoch: int, offset: int, last_epoch: int, error: int) ->
         await led_twice(peer)
         assert peer.controller.state.epoch == 3
         found = await fetch(peer, epoch, offset, last_epoch, **WAITS)
-        assert (found.error_code, found.high_watermark, found.records) == (error, -1, b"")
+        assert found.error_code == error
+        assert found.high_watermark == -1
+        assert found.records == b""
 
 
 async def test_a_log_that_is_no_beginning_of_this_one() -> None:
@@ -82,7 +91,9 @@ async def test_a_log_that_is_no_beginning_of_this_one() -> None:
 
         async def diverging(offset: int, last_epoch: int) -> tuple[int, int]:
             found = await fetch(peer, 3, offset, last_epoch, **WAITS)
-            assert (found.error_code, found.high_watermark, found.records) == (0, end, b"")
+            assert found.error_code == ErrorCode.NONE
+            assert found.high_watermark == end
+            assert found.records == b""
             return found.diverging_epoch.epoch, found.diverging_epoch.end_offset
 
         assert await diverging(first_end + 1, 1) == (1, first_end)
@@ -98,7 +109,9 @@ async def test_a_node_that_starts_with_a_lost_log_gets_a_snapshot() -> None:
     async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
         end = peer.controller.log.end_offset
         found = await fetch(peer, 100, 500, 50)
-        assert (found.snapshot_id.end_offset, found.snapshot_id.epoch, found.records) == (end, 100, b"")
+        assert found.snapshot_id.end_offset == end
+        assert found.snapshot_id.epoch == 100
+        assert found.records == b""
         await register(peer, 1)
         assert (await fetch(peer, 100, 500, 50)).snapshot_id.end_offset == end + 1
         assert decode_batches(await fetch(peer, 100, end, 100))[0].base_offset == end
@@ -127,12 +140,15 @@ async def test_a_node_that_knows_a_lost_log_is_told_of_in_the_log(caplog: pytest
 async def test_refusals_of_the_whole_request(fields: dict[str, Any], error: int) -> None:
     async with running() as peer:
         answer = await peer.ask(FetchResponse, build_fetch_request(1, **fields), 18)
-        assert (answer.error_code, answer.responses) == (error, [])
+        assert answer.error_code == error
+        assert answer.responses == []
 
 
 async def test_without_the_right_it_is_refused() -> None:
     async with running(authorizer=lambda principal, operation: False) as peer:
-        assert (await peer.ask(FetchResponse, build_fetch_request(1), 18)).error_code == 31
+        assert (
+            await peer.ask(FetchResponse, build_fetch_request(1), 18)
+        ).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_an_offset_within_a_batch_and_too_few_bytes_get_the_whole_batch() -> None:
@@ -140,7 +156,8 @@ async def test_an_offset_within_a_batch_and_too_few_bytes_get_the_whole_batch() 
         second = list(peer.controller.log)[1]
         assert len(second.records) > 1
         (batch,) = decode_batches(await fetch(peer, 1, second.last_offset, 1, max_bytes=1))
-        assert (batch.base_offset, batch.last_offset) == (second.base_offset, second.last_offset)
+        assert batch.base_offset == second.base_offset
+        assert batch.last_offset == second.last_offset
 
 
 class Fetching:
@@ -166,13 +183,15 @@ async def test_a_node_that_has_everything_waits(autojump_clock: trio.testing.Moc
         idle = Fetching(nursery, peer, 1, end, 1, **known)
         await trio.sleep(1)
         assert idle.found is not None
-        assert (idle.seconds, idle.found.records) == (0.5, b"")
+        assert idle.seconds == 0.5
+        assert idle.found.records == b""
         woken = Fetching(nursery, peer, 1, end, 1, **known)
         await trio.testing.wait_all_tasks_blocked()
         await register(peer, 1)
         await trio.testing.wait_all_tasks_blocked()
         assert woken.found is not None
-        assert (woken.seconds, woken.found.high_watermark) == (0, end + 1)
+        assert woken.seconds == 0
+        assert woken.found.high_watermark == end + 1
         assert [one.base_offset for one in decode_batches(woken.found)] == [end]
 
 
@@ -203,15 +222,19 @@ async def test_whoever_waits_hears_of_a_new_leader(autojump_clock: trio.testing.
         peer.controller.state.raft.vacate()
         await trio.testing.wait_all_tasks_blocked()
         assert waiting.found is not None
-        assert (waiting.seconds, waiting.found.error_code) == (0, 6)
+        assert waiting.seconds == 0
+        assert waiting.found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         leader = waiting.found.current_leader
-        assert (leader.leader_id, leader.leader_epoch) == (3000, 1)
+        assert leader.leader_id == 3000
+        assert leader.leader_epoch == 1
 
 
 async def test_a_follower_names_the_leader() -> None:
     async with running_quorum("3000=4.4,3001=4.4") as quorum:
         found = await fetch(quorum[3001], 1)
-        assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (6, 3000, 1)
+        assert found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert found.current_leader.leader_id == 3000
+        assert found.current_leader.leader_epoch == 1
 
 
 async def test_the_high_watermark_never_falls() -> None:
@@ -223,7 +246,8 @@ async def test_the_high_watermark_never_falls() -> None:
         nursery.start_soon(register, peer, 1)
         await committer.held()
         found = await fetch(peer, 1, end, 1)
-        assert (found.records, found.high_watermark) == (b"", end)
+        assert found.records == b""
+        assert found.high_watermark == end
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
         epoch = peer.controller.state.epoch

@@ -11,6 +11,7 @@ import pytest
 
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, SnapshotId, TopicSnapshot
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
@@ -50,13 +51,18 @@ async def test_a_copied_cluster_is_fetched(tmp_path: Path, onto_disk: bool) -> N
     """
     async with copied(tmp_path, onto_disk=onto_disk) as peer:
         found = await fetch(peer, 6)
-        assert (found.snapshot_id.end_offset, found.snapshot_id.epoch, found.records) == (LOG_END, 3, b"")
+        assert found.snapshot_id.end_offset == LOG_END
+        assert found.snapshot_id.epoch == 3
+        assert found.records == b""
         data = b""
         while True:
             answer = await peer.ask(FetchSnapshotResponse, request(position=len(data), max_bytes=100), 1)
             (part,) = answer.topics[0].partitions
-            assert (answer.error_code, part.error_code, part.position) == (0, 0, len(data))
-            assert (part.current_leader.leader_id, answer.node_endpoints[0].host) == (1, HOST)
+            assert answer.error_code == ErrorCode.NONE
+            assert part.error_code == ErrorCode.NONE
+            assert part.position == len(data)
+            assert part.current_leader.leader_id == 1
+            assert answer.node_endpoints[0].host == HOST
             data += part.unaligned_records or b""
             if len(data) == part.size:
                 break
@@ -68,7 +74,8 @@ async def test_a_copied_cluster_is_fetched(tmp_path: Path, onto_disk: bool) -> N
             ]  # fmt: skip
         assert b"there.example" not in data
         following = decode_batches(await fetch(peer, 6, LOG_END, 3))
-        assert (following[0].base_offset, following[0].leader_epoch) == (LOG_END, 6)
+        assert following[0].base_offset == LOG_END
+        assert following[0].leader_epoch == 6
 
 
 async def test_who_ended_before_the_log_begins_gets_the_snapshot(tmp_path: Path) -> None:
@@ -97,13 +104,15 @@ async def test_refusals(tmp_path: Path, wrong: dict[str, Any], onto_disk: bool) 
     """All as real controllers of 4.2.1 and 4.4.0 answer them."""
     async with copied(tmp_path, onto_disk=onto_disk) as peer:
         answer = await peer.ask(FetchSnapshotResponse, request(**wrong), 1)
-        assert (answer.error_code, answer.topics) == (-1, [])
+        assert answer.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+        assert answer.topics == []
 
 
 async def test_another_cluster(tmp_path: Path) -> None:
     async with copied(tmp_path, onto_disk=False) as peer:
         answer = await peer.ask(FetchSnapshotResponse, request(cluster_id="another"), 1)
-        assert (answer.error_code, answer.topics) == (104, [])
+        assert answer.error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
+        assert answer.topics == []
 
 
 async def test_a_snapshot_is_read_to_its_end_although_it_is_removed(tmp_path: Path) -> None:

@@ -19,7 +19,8 @@ from tests.unit.handlers.history_steps import BROKERS, NO_LEADER, list_directori
 from .broker_requests import CLUSTER_OPTIONS
 from .partitions import Cluster
 
-HISTORIES, STEPS = 4, 150
+HISTORIES = 4
+STEPS = 150
 LEVELS = {"with eligible leader replicas": None, "without them": 25, "without directories": 14}
 """The metadata.version by what the records then have."""
 
@@ -62,7 +63,8 @@ async def test_n2_partitions_stay_sound(level: str, autojump_clock: trio.testing
             for one in BROKERS:
                 await cluster.start(one, log_dirs=list_directories(one))
             await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
-            witness, alive = Witness(cluster), set(BROKERS)
+            witness = Witness(cluster)
+            alive = set(BROKERS)
             for _ in range(STEPS):
                 await take_step(cluster, source, alive)
                 witness.look()

@@ -6,6 +6,7 @@ import pytest
 
 from kafkaproto.messages import ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse
 from kafkaproto.messages.list_partition_reassignments_request import ListPartitionReassignmentsTopics
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import running
 
 KNOWN = ListPartitionReassignmentsTopics(name="known", partition_indexes=[0, 5])
@@ -29,4 +30,5 @@ async def test_nothing_is_being_moved(topics: list[ListPartitionReassignmentsTop
 async def test_without_describe_on_the_cluster_it_is_refused() -> None:
     async with running(authorizer=lambda principal, operation: False) as peer:
         answer = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest())
-        assert (answer.error_code, answer.topics) == (31, [])
+        assert answer.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        assert answer.topics == []

@@ -20,8 +20,12 @@ from tests.unit.controller.harness import running
 from tests.unit.controller.quorums import running_quorum
 from tests.unit.handlers.election_requests import build_begin_epoch, build_end_epoch, build_vote
 
-LEADER, FOLLOWER = 1, 2
-PAST_EPOCH, EPOCH, FUTURE_EPOCH, MAX_EPOCH = 0, 1, 2, 2**31 - 1
+LEADER = 1
+FOLLOWER = 2
+PAST_EPOCH = 0
+EPOCH = 1
+FUTURE_EPOCH = 2
+MAX_EPOCH = 2**31 - 1
 FETCH_ERROR_CODE_VERSION = 7
 FETCH_TOPIC_ID_VERSION = 13
 FIRST_VERSION_WITH_ENDPOINTS = {
@@ -90,8 +94,10 @@ def assert_partition_error(api, responses, error):
         else:
             (partition,) = response.topics[0].partitions
             leader = partition
-        assert (response.error_code, partition.error_code) == (ErrorCode.NONE, error), version
-        assert (leader.leader_id, leader.leader_epoch) == (LEADER, EPOCH), version
+        assert response.error_code == ErrorCode.NONE, version
+        assert partition.error_code == error, version
+        assert leader.leader_id == LEADER, version
+        assert leader.leader_epoch == EPOCH, version
         expected_hosts = ["node-1"] if version >= FIRST_VERSION_WITH_ENDPOINTS[api] else []
         assert [endpoint.host for endpoint in response.node_endpoints] == expected_hosts, version
 
@@ -139,7 +145,8 @@ async def test_fetch_without_topic_ids_is_invalid(peer):
     for version in range(versions.start, FETCH_TOPIC_ID_VERSION):
         response = await peer.ask(Message, request, version)
         expected = ErrorCode.INVALID_REQUEST if version >= FETCH_ERROR_CODE_VERSION else ErrorCode.NONE
-        assert (response.error_code, response.responses) == (expected, []), version
+        assert response.error_code == expected, version
+        assert response.responses == [], version
 
 
 @pytest.mark.parametrize("api", REQUEST_BUILDERS)

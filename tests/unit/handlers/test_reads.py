@@ -19,6 +19,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.messages.voters_record import Voter
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE, STALE_4_0, Peer, dispatch_request, running
@@ -45,7 +46,8 @@ async def test_no_features_below_version_3() -> None:
     async with running() as peer:
         for version in (0, 1, 2):
             answer = await peer.api_versions(version)
-            assert (answer.supported_features, answer.finalized_features) == ([], [])
+            assert answer.supported_features == []
+            assert answer.finalized_features == []
             assert answer.finalized_features_epoch == -1
 
 
@@ -65,7 +67,8 @@ async def test_a_version_it_lacks(version: int) -> None:
         context = peer.context(ApiVersionsRequest(), 0, unsupported_version=True)
         context.request.header.request_api_version = version
         reply = await dispatch_request(peer.controller, context)
-        assert (reply.version, reply.outcome) == (0, "UNSUPPORTED_VERSION")
+        assert reply.version == 0
+        assert reply.outcome == "UNSUPPORTED_VERSION"
         assert reply.body == ApiVersionsResponse(
             error_code=35, api_keys=[ApiVersion(api_key=18, min_version=0, max_version=5)]
         )
@@ -135,8 +138,11 @@ async def _describe(peer: Peer, version: int = 2, **request: object) -> Describe
 async def test_describe_cluster() -> None:
     async with running(cluster_id="zbYBjy6jQsecZuWVTQWD4g", register=["2=4.4@there.example:9095"]) as peer:
         answer = await _describe(peer)
-        assert (answer.error_code, answer.error_message) == (0, None)
-        assert (answer.cluster_id, answer.controller_id, answer.endpoint_type) == ("zbYBjy6jQsecZuWVTQWD4g", 3000, 2)
+        assert answer.error_code == ErrorCode.NONE
+        assert answer.error_message is None
+        assert answer.cluster_id == "zbYBjy6jQsecZuWVTQWD4g"
+        assert answer.controller_id == 3000
+        assert answer.endpoint_type == 2
         assert [(one.broker_id, one.host, one.port, one.rack, one.is_fenced) for one in answer.brokers] == [
             (2, "there.example", 9095, None, False),
             (3000, HOST, PORT, None, False),
@@ -152,19 +158,22 @@ async def test_other_endpoint_types(version: int, endpoint_type: int, code: int)
     async with running() as peer:
         answer = await _describe(peer, version, endpoint_type=endpoint_type)
         assert answer.error_code == code
-        assert (answer.cluster_id, answer.controller_id, answer.brokers, answer.endpoint_type) == ("", -1, [], 1)
+        assert answer.cluster_id == ""
+        assert answer.controller_id == -1
+        assert answer.brokers == []
+        assert answer.endpoint_type == 1
 
 
 async def test_d8_below_level_15_describe_cluster_is_35() -> None:
     """D8: before rights are asked for."""
     async with running(release="4.0", metadata_version=14, authorizer=lambda principal, operation: False) as peer:
-        assert (await _describe(peer)).error_code == 35
+        assert (await _describe(peer)).error_code == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_describe_cluster_needs_alter() -> None:
     """31, before the endpoint type is looked at."""
     async with running(authorizer=lambda principal, operation: False) as peer:
-        assert (await _describe(peer, endpoint_type=9)).error_code == 31
+        assert (await _describe(peer, endpoint_type=9)).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 def _has(allowed: set[AclOperation], principal: str, operation: AclOperation) -> bool:
@@ -190,7 +199,8 @@ async def test_the_listener_that_was_asked_decides() -> None:
         asked = DescribeClusterRequest(endpoint_type=2)
         nobody = await peer.ask(DescribeClusterResponse, asked, 2)
         # As real nodes: the active controller is named only where it is listed.
-        assert (nobody.brokers, nobody.controller_id) == ([], -1)
+        assert nobody.brokers == []
+        assert nobody.controller_id == -1
         found = await peer.ask(DescribeClusterResponse, asked, 2, listener="INTERNAL")
         assert [one.broker_id for one in found.brokers] == [3000]
 
@@ -206,24 +216,25 @@ async def test_describe_quorum() -> None:
     """Voters that are named but not run have -1 for offset and times; version 2 tells addresses."""
     async with running(voters=[3000, 3001], register=["3001=4.4@there.example:9095"]) as peer:
         answer = await _quorum(peer)
-        assert (answer.error_code, answer.error_message) == (0, "")
+        assert answer.error_code == ErrorCode.NONE
+        assert answer.error_message == ""
         partition = answer.topics[0].partitions[0]
-        assert (partition.error_code, partition.error_message, partition.observers) == (0, "", [])
-        assert (partition.leader_id, partition.leader_epoch, partition.high_watermark) == (3000, 1, 14)
+        assert partition.error_code == ErrorCode.NONE
+        assert partition.error_message == ""
+        assert partition.observers == []
+        assert partition.leader_id == 3000
+        assert partition.leader_epoch == 1
+        assert partition.high_watermark == 14
         own, other = partition.current_voters
         now = int(NOW_S * 1000)
-        assert (own.replica_id, own.log_end_offset, own.last_fetch_timestamp, own.last_caught_up_timestamp) == (
-            3000,
-            14,
-            now,
-            now,
-        )
-        assert (other.replica_id, other.log_end_offset, other.last_fetch_timestamp, other.last_caught_up_timestamp) == (
-            3001,
-            -1,
-            -1,
-            -1,
-        )
+        assert own.replica_id == 3000
+        assert own.log_end_offset == 14
+        assert own.last_fetch_timestamp == now
+        assert own.last_caught_up_timestamp == now
+        assert other.replica_id == 3001
+        assert other.log_end_offset == -1
+        assert other.last_fetch_timestamp == -1
+        assert other.last_caught_up_timestamp == -1
         assert own.replica_directory_id != other.replica_directory_id
         assert [(one.node_id, [(at.name, at.host, at.port) for at in one.listeners]) for one in answer.nodes] == [
             (3000, [("CONTROLLER", HOST, PORT)]),
@@ -251,7 +262,8 @@ async def test_a_static_quorum_has_no_directory_ids() -> None:
 async def test_another_partition_is_unknown(topics: list[TopicData]) -> None:
     async with running() as peer:
         answer = await _quorum(peer, 2, *topics)
-        assert (answer.error_code, answer.nodes) == (0, [])
+        assert answer.error_code == ErrorCode.NONE
+        assert answer.nodes == []
         found = [
             (topic.topic_name, one.partition_index, one.error_code)
             for topic in answer.topics
@@ -265,7 +277,10 @@ async def test_where_it_does_not_lead() -> None:
     async with running() as peer:
         peer.controller.resign(3001)
         answer = await _quorum(peer)
-        assert (answer.error_code, answer.topics[0].partitions[0].error_code) == (0, 6)
+        assert answer.error_code == ErrorCode.NONE
+        assert answer.topics[0].partitions[0].error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     async with running(authorizer=lambda principal, operation: False) as peer:
         answer = await _quorum(peer)
-        assert (answer.error_code, answer.topics, answer.nodes) == (31, [], [])
+        assert answer.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        assert answer.topics == []
+        assert answer.nodes == []

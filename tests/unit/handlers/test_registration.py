@@ -8,6 +8,7 @@ import pytest
 
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse, RegisterControllerRecord
 from kafkaproto.messages.controller_registration_request import Listener
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration, running
 
@@ -31,7 +32,8 @@ async def test_features_are_taken_as_they_come(features: list[tuple[str, int, in
     """E2, E8, F1: and they come back from the image byte for byte."""
     async with running() as peer:
         response = await _register(peer, build_controller_registration(STALE, *features))
-        assert (response.error_code, response.error_message) == (0, "")
+        assert response.error_code == ErrorCode.NONE
+        assert response.error_message == ""
         found = peer.registration(STALE).features
         assert [(one.name, one.min_supported_version, one.max_supported_version) for one in found] == features
 
@@ -48,7 +50,8 @@ async def test_without_a_listener_it_is_not_listed_but_registered() -> None:
 @pytest.mark.parametrize("fresh", [True, False])
 async def test_d3_whoever_registers_anew_counts_again(fresh: bool) -> None:
     """D3: marker and permissive ranges are gone, with a new incarnation or the same one."""
-    first, second = uuid.UUID(int=1), uuid.UUID(int=2 if fresh else 1)
+    first = uuid.UUID(int=1)
+    second = uuid.UUID(int=2 if fresh else 1)
     async with running(release="4.2") as peer:
         request = build_controller_registration(STALE, ("metadata.version", 7, 25))
         request.incarnation_id = first
@@ -88,7 +91,7 @@ async def test_a_security_protocol_that_is_none(security_protocol: int) -> None:
     async with running() as peer:
         before = len(peer.records)
         response = await _register(peer, build_controller_registration(STALE, security_protocol=security_protocol))
-        assert response.error_code == -1
+        assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
         assert len(peer.records) == before
         assert peer.controller.state.is_active
 
@@ -97,12 +100,12 @@ async def test_refusals_in_their_order() -> None:
     """31, then 41, then 35 below level 15."""
     request = build_controller_registration(STALE, security_protocol=9)
     async with running(release="4.0", metadata_version=14) as peer:
-        assert (await _register(peer, request)).error_code == 35
+        assert (await _register(peer, request)).error_code == ErrorCode.UNSUPPORTED_VERSION
         peer.controller.resign()
-        assert (await _register(peer, request)).error_code == 41
+        assert (await _register(peer, request)).error_code == ErrorCode.NOT_CONTROLLER
     async with running(authorizer=lambda principal, operation: False) as peer:
         peer.controller.resign()
-        assert (await _register(peer, request)).error_code == 31
+        assert (await _register(peer, request)).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_d17_what_is_marked_is_still_found() -> None:

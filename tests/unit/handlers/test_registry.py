@@ -63,10 +63,12 @@ def _own_registry() -> Iterator[None]:
 @pytest.fixture
 def folder(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Path]:
     """A folder whose modules count as handlers, before those that are there."""
-    name, known = "mockcontroller.handlers.begin_quorum_epoch", HANDLERS["controller"]
+    name = "mockcontroller.handlers.begin_quorum_epoch"
+    known = HANDLERS["controller"]
     monkeypatch.setattr(handlers, "__path__", [str(tmp_path), *handlers.__path__])
     monkeypatch.setattr(registry, "_import_module_of", registry._import_module_of.__wrapped__)
-    module, before = sys.modules.pop(name, None), known.pop(ApiKey.BEGIN_QUORUM_EPOCH, None)
+    module = sys.modules.pop(name, None)
+    before = known.pop(ApiKey.BEGIN_QUORUM_EPOCH, None)
     yield tmp_path
     sys.modules.pop(name, None)
     known.pop(ApiKey.BEGIN_QUORUM_EPOCH, None)
@@ -111,7 +113,8 @@ def test_handlers_are_found_in_a_zipped_package(tmp_path: Path) -> None:
 
 def test_a_handler_is_for_one_kind_of_listener() -> None:
     """One key may have a handler for each."""
-    at_brokers, at_controllers = handler_of(60, "broker"), handler_of(60)
+    at_brokers = handler_of(60, "broker")
+    at_controllers = handler_of(60)
     assert at_brokers is not None
     assert at_controllers is not None
     assert at_brokers.function is not at_controllers.function
@@ -120,7 +123,8 @@ def test_a_handler_is_for_one_kind_of_listener() -> None:
 
 def test_brokers_forward_what_has_no_handler_for_them() -> None:
     """L1: such an api needs nothing more than its handler for controllers, and has the same checks."""
-    at_brokers, at_controllers = handler_of(ApiKey.CREATE_ACLS, "broker"), handler_of(ApiKey.CREATE_ACLS)
+    at_brokers = handler_of(ApiKey.CREATE_ACLS, "broker")
+    at_controllers = handler_of(ApiKey.CREATE_ACLS)
     assert at_brokers is not None
     assert at_controllers is not None
     assert at_brokers.function is forward_to_leader

@@ -30,8 +30,20 @@ from tests.unit.handlers.broker_requests import (
 from tests.unit.handlers.config_requests import TOPIC
 from tests.unit.handlers.topic_requests import build_assigned_topic, build_topic, create_topics
 
-NONE, UNKNOWN, INVALID_TOPIC, DENIED, EXISTS, PARTITIONS, REPLICATION, ASSIGNMENT = 0, 3, 17, 29, 36, 37, 38, 39
-INVALID_CONFIG, NOT_CONTROLLER, INVALID_REQUEST, UNKNOWN_ID, POLICY, TIMED_OUT = 40, 41, 42, 100, 44, 7
+NONE = 0
+UNKNOWN = 3
+INVALID_TOPIC = 17
+DENIED = 29
+EXISTS = 36
+PARTITIONS = 37
+REPLICATION = 38
+ASSIGNMENT = 39
+INVALID_CONFIG = 40
+NOT_CONTROLLER = 41
+INVALID_REQUEST = 42
+UNKNOWN_ID = 100
+POLICY = 44
+TIMED_OUT = 7
 NOBODY = uuid.UUID(int=0)
 
 
@@ -152,12 +164,10 @@ async def test_records() -> None:
         created, config, *partitions = peer.records[before:]
         assert isinstance(created, TopicRecord)
         assert isinstance(config, ConfigRecord)
-        assert (config.resource_type, config.resource_name, config.name, config.value) == (
-            2,
-            "t",
-            "retention.ms",
-            "5000",
-        )
+        assert config.resource_type == 2
+        assert config.resource_name == "t"
+        assert config.name == "retention.ms"
+        assert config.value == "5000"
         found = [one for one in partitions if isinstance(one, PartitionRecord)]
         assert [(one.replicas, one.isr, one.leader) for one in found] == [([1, 2], [1, 2], 1), ([2, 1], [2, 1], 2)]
         assert found[0].directories == [directories[1], directories[2]]
@@ -165,7 +175,8 @@ async def test_records() -> None:
         assert await create_topics(peer, build_topic("u", 1, 3), build_assigned_topic("w", [3])) == [NONE, ASSIGNMENT]
         partition = peer.records[before + 1]
         assert isinstance(partition, PartitionRecord)
-        assert (partition.replicas, partition.isr) == ([1, 2, 3], [1, 2])
+        assert partition.replicas == [1, 2, 3]
+        assert partition.isr == [1, 2]
 
 
 async def test_the_answer_lists_configs() -> None:
@@ -174,7 +185,9 @@ async def test_the_answer_lists_configs() -> None:
         await add_broker(peer, 1)
         body = CreateTopicsRequest(topics=[build_topic("t", 3, 1, retention_ms="5000")])
         (found,) = (await peer.ask(CreateTopicsResponse, body, 7)).topics
-        assert (found.num_partitions, found.replication_factor, len(found.configs or ())) == (3, 1, 37)
+        assert found.num_partitions == 3
+        assert found.replication_factor == 1
+        assert len(found.configs or ()) == 37
         sources = {one.name: (one.value, one.config_source) for one in found.configs or ()}
         assert sources["retention.ms"] == ("5000", 1)
         assert sources["min.insync.replicas"] == ("1", 3)

@@ -9,7 +9,8 @@ from kafkaproto.messages.decommission import DecommissionControllerRequest, Deco
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES
 from tests.unit.controller.harness import STALE, STALE_4_0, build_controller_registration, running
 
-SELF, UNKNOWN = 3000, 7777
+SELF = 3000
+UNKNOWN = 7777
 
 
 @pytest.mark.parametrize(
@@ -43,11 +44,13 @@ async def test_u1_u2_one_record_and_gone() -> None:
     async with running(behaviour="vanilla", register=[STALE_4_0]) as peer:
         reply = await peer.reply(UnregisterControllerRequest(controller_id=STALE))
         assert reply.body == UnregisterControllerResponse(error_code=0, error_message="")
-        assert (reply.outcome, reply.records) == ("NONE", (UnregisterControllerRecord(controller_id=STALE),))
+        assert reply.outcome == "NONE"
+        assert reply.records == (UnregisterControllerRecord(controller_id=STALE),)
         assert await peer.list_controller_ids() == [SELF]
         assert not peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
         again = await peer.reply(UnregisterControllerRequest(controller_id=STALE))
-        assert (again.outcome, again.records) == ("CONTROLLER_ID_NOT_REGISTERED", ())
+        assert again.outcome == "CONTROLLER_ID_NOT_REGISTERED"
+        assert again.records == ()
 
 
 async def test_u3_registers_again() -> None:
@@ -72,7 +75,8 @@ async def test_success_bytes() -> None:
 async def test_d14_gate_and_classes(release: str, behaviour: str) -> None:
     """D14, D16: vanilla below 4.4 has no key 94; patched below 4.4 has it under the fork's name."""
     async with running(release=release, behaviour=behaviour) as peer:
-        gate, schema_set = peer.controller.gates["controller"], peer.controller.schema_set
+        gate = peer.controller.gates["controller"]
+        schema_set = peer.controller.schema_set
         assert (94 in gate) is (behaviour == "patched" or release == "4.4")
         assert gate.get(94, (0, 0)) == (0, 0)
         fork = behaviour == "patched" and release != "4.4"

@@ -42,7 +42,8 @@ async def test_finalized_levels_and_their_epoch_follow() -> None:
         before, levels = await finalized(peer)
         assert levels == {"metadata.version": 21, "kraft.version": 1}
         response = await send_feature_update(peer, build_feature_update(("metadata.version", 25), ("group.version", 1)))
-        assert (response.error_code, response.error_message) == (0, None)
+        assert response.error_code == ErrorCode.NONE
+        assert response.error_message is None
         epoch, levels = await finalized(peer)
         assert levels == {"metadata.version": 25, "group.version": 1, "kraft.version": 1}
         assert epoch == peer.controller.log.end_offset - 1 > before
@@ -79,7 +80,8 @@ async def test_results_of_old_versions(version: int) -> None:
             ("group.version", 0), ("transaction.version", 0),
         ]  # fmt: skip
         refused = await send_feature_update(peer, build_feature_update(("group.version", 9)), version)
-        assert (refused.error_code, refused.results) == (ErrorCode.INVALID_UPDATE_VERSION, [])
+        assert refused.error_code == ErrorCode.INVALID_UPDATE_VERSION
+        assert refused.results == []
         if version == 0:
             down = UpdateFeaturesRequest(
                 feature_updates=[FeatureUpdateKey(feature="group.version", allow_downgrade=True)]
@@ -227,7 +229,7 @@ async def test_without_rights_and_without_leadership() -> None:
     async with running() as peer:
         peer.controller.resign(3001)
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
-        assert response.error_code == 41
+        assert response.error_code == ErrorCode.NOT_CONTROLLER
         assert "3001" in (response.error_message or "")
 
 
@@ -236,7 +238,8 @@ async def test_3_9_decides_on_each_feature_separately() -> None:
         response = await send_feature_update(
             peer, build_feature_update(("metadata.version", 21), ("group.version", 1)), 1
         )
-        assert (response.error_code, [result.error_code for result in response.results]) == (0, [95, 0])
+        assert response.error_code == ErrorCode.NONE
+        assert [result.error_code for result in response.results] == [ErrorCode.INVALID_UPDATE_VERSION, ErrorCode.NONE]
         assert (await finalized(peer))[1]["metadata.version"] == 21
 
 
@@ -245,6 +248,6 @@ async def test_a_static_quorum_becomes_dynamic_from_4_1_on(release, reported, ef
     async with running(release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]) as peer:
         assert (await send_feature_update(peer, build_feature_update(("kraft.version", 1)), 1)).results[
             0
-        ].error_code == 0
+        ].error_code == ErrorCode.NONE
         assert (await finalized(peer))[1].get("kraft.version") == reported
         assert peer.controller.state.committed.quorum.kraft_version == effective

@@ -28,9 +28,11 @@ from kafkaproto.messages import (
 from kafkaproto.messages.alter_client_quotas_request import EntityData, EntryData, OpData
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialDeletion, ScramCredentialUpsertion
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import Peer, running
 
-INVALID, ALICE = 42, ("user", "alice")
+INVALID = 42
+ALICE = ("user", "alice")
 
 
 async def limit(peer: Peer, *entity: tuple[str, str | None], **quotas: float | None) -> int:
@@ -152,5 +154,7 @@ async def test_what_is_always_refused(request_: Message, version: int, code: int
 async def test_a_token_that_is_refused_names_who_asked(version: int, requester: str) -> None:
     async with running() as peer:
         answer = await peer.ask(CreateDelegationTokenResponse, CreateDelegationTokenRequest(), version)
-        assert (answer.error_code, answer.principal_name, answer.expiry_timestamp_ms) == (64, "ANONYMOUS", -1)
+        assert answer.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
+        assert answer.principal_name == "ANONYMOUS"
+        assert answer.expiry_timestamp_ms == -1
         assert answer.token_requester_principal_name == requester

@@ -18,6 +18,7 @@ from kafkaproto.messages import ApiVersionsResponse, VotersRecord
 from kafkaproto.messages.add_raft_voter_request import Listener
 from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import Peer, running
 from tests.unit.controller.quorums import (
@@ -33,7 +34,8 @@ from tests.unit.controller.quorums import (
     update_voter,
 )
 
-SELF, OTHER = 3000, 3001
+SELF = 3000
+OTHER = 3001
 NOBODY = uuid.UUID(int=0)
 TWO: dict[str, Any] = {"behaviour": "vanilla", "voters": (SELF, OTHER), "register": [f"{OTHER}=4.4"]}
 STATIC: dict[str, Any] = {**TWO, "quorum": "static"}
@@ -61,7 +63,9 @@ async def test_add_writes_the_larger_set() -> None:
         before = peer.controller.log.end_offset
         assert await add_voter(peer) == 0
         batch = list(peer.controller.log)[-1]
-        assert (batch.control, batch.base_offset, len(batch.records)) == (True, before, 1)
+        assert batch.control is True
+        assert batch.base_offset == before
+        assert len(batch.records) == 1
         record = batch.records[0].message
         assert isinstance(record, VotersRecord)
         assert [one.voter_id for one in record.voters] == [SELF, OTHER, NEW_VOTER]
@@ -121,12 +125,13 @@ async def test_nobody_there_is_a_time_out(autojump_clock: trio.testing.MockClock
         await trio.sleep(seconds)
 
     async with running(TWO, dial=dial) as peer, trio.open_nursery() as nursery:
-        start, codes = trio.current_time(), Codes(nursery)
+        start = trio.current_time()
+        codes = Codes(nursery)
         await codes.send(add_voter, peer, timeout_ms=500)
         assert await peer.list_controller_ids() == [SELF, OTHER]
         assert await add_voter(peer) == 7, "one change at a time"
         assert await remove_voter(peer, OTHER) == 7
-        assert (await update_voter(peer, OTHER)).error_code == 7
+        assert (await update_voter(peer, OTHER)).error_code == ErrorCode.REQUEST_TIMED_OUT
         assert codes.seen == []
         await trio.sleep(1)
         assert codes.seen == [7]
@@ -170,7 +175,8 @@ async def test_remove_waits_for_its_commit_and_an_uncommitted_removal_frees() ->
     patched = {**TWO, "behaviour": "patched", "release": "4.2", "register": [f"{OTHER}=4.2"]}
     async with running(patched, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         assert await peer.retire_code(OTHER) == 42
-        codes, directory = Codes(nursery), get_directory_id(peer, OTHER)
+        codes = Codes(nursery)
+        directory = get_directory_id(peer, OTHER)
         committer.hold()
         await codes.send(remove_voter, peer, OTHER)
         await codes.send(peer.retire_code, OTHER)
@@ -194,7 +200,8 @@ async def test_an_uncommitted_addition_counts() -> None:
         committer.hold()
         await codes.send(add_voter, peer)
         code, text = await peer.retire(NEW_VOTER)
-        assert (code, "remove-controller" in (text or "")) == (42, True)
+        assert code == 42
+        assert "remove-controller" in (text or "")
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
         assert codes.seen == [6], "leadership was lost"
@@ -233,11 +240,15 @@ async def test_a_static_quorum_has_no_such_changes() -> None:
         assert await add_voter(peer, listeners=[]) == 42
         assert await remove_voter(peer, OTHER, NEW_VOTER_DIRECTORY) == 35
         assert await remove_voter(peer, OTHER, NOBODY) == 42
-        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 0
-        assert (await update_voter(peer, 9990, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 127
+        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == ErrorCode.NONE
+        assert (
+            await update_voter(peer, 9990, voter_directory_id=NEW_VOTER_DIRECTORY)
+        ).error_code == ErrorCode.VOTER_NOT_FOUND
         assert list(peer.controller.log) == before
     async with running({**STATIC, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
-        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 35
+        assert (
+            await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)
+        ).error_code == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_update_replaces_endpoints_and_range() -> None:
@@ -246,21 +257,22 @@ async def test_update_replaces_endpoints_and_range() -> None:
         directory = get_directory_id(peer, OTHER)
         committer.hold()
         answer = await update_voter(peer, OTHER)
-        assert answer.error_code == 0, "before the commit"
+        assert answer.error_code == ErrorCode.NONE, "before the commit"
         leader = answer.current_leader
-        assert (leader.leader_id, leader.leader_epoch, leader.host, leader.port) == (SELF, 1, "mock.example", 9093)
-        assert (await update_voter(peer, OTHER)).error_code == 7
+        assert leader.leader_id == SELF
+        assert leader.leader_epoch == 1
+        assert leader.host == "mock.example"
+        assert leader.port == 9093
+        assert (await update_voter(peer, OTHER)).error_code == ErrorCode.REQUEST_TIMED_OUT
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
         record = peer.records[-1]
         assert isinstance(record, VotersRecord)
         voter = record.voters[1]
-        assert (voter.voter_id, voter.voter_directory_id, voter.endpoints[0].host) == (
-            OTHER,
-            directory,
-            "moved.example",
-        )
-        assert (await update_voter(peer, SELF)).error_code == 0, "where a real leader stops with a fault"
+        assert voter.voter_id == OTHER
+        assert voter.voter_directory_id == directory
+        assert voter.endpoints[0].host == "moved.example"
+        assert (await update_voter(peer, SELF)).error_code == ErrorCode.NONE, "where a real leader stops with a fault"
 
 
 def _range(lowest: int, highest: int) -> KRaftVersionFeature:
@@ -290,7 +302,8 @@ async def test_update_is_refused(fields: dict[str, Any], code: int) -> None:
     async with running(TWO) as peer:
         given = {"voter_directory_id": get_directory_id(peer, OTHER), **fields}
         answer = await update_voter(peer, given.pop("voter_id", OTHER), **given)
-        assert (answer.error_code, answer.current_leader.leader_id) == (code, SELF)
+        assert answer.error_code == code
+        assert answer.current_leader.leader_id == SELF
 
 
 @pytest.mark.parametrize("leader_id", [-1, OTHER])
@@ -303,10 +316,11 @@ async def test_a_node_that_does_not_lead(leader_id: int) -> None:
         assert await add_voter(peer, cluster_id="x") == 104
         assert await remove_voter(peer, OTHER) == 6
         answer = await update_voter(peer, OTHER)
-        assert (answer.error_code, answer.current_leader.leader_id) == (6, leader_id)
-        assert (await update_voter(peer, OTHER, current_leader_epoch=0)).error_code == 74
+        assert answer.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert answer.current_leader.leader_id == leader_id
+        assert (await update_voter(peer, OTHER, current_leader_epoch=0)).error_code == ErrorCode.FENCED_LEADER_EPOCH
         partition, _ = await describe_quorum(peer)
-        assert partition.error_code == 6
+        assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 async def test_leadership_lost_while_the_new_voter_is_dialled() -> None:
@@ -358,7 +372,8 @@ async def test_the_active_controller_removes_itself(autojump_clock: trio.testing
         assert peer.controller.state.is_active
         await trio.sleep(1)
         state = peer.controller.state
-        assert (state.is_active, state.leader_id) == (False, OTHER)
+        assert state.is_active is False
+        assert state.leader_id == OTHER
         assert await peer.list_controller_ids() == [SELF, OTHER]
         assert await peer.retire_code(SELF) == 41
 
@@ -374,5 +389,6 @@ async def test_resigning_waits_for_the_commit(autojump_clock: trio.testing.MockC
         assert peer.controller.state.is_active
         committer.fail()
         await trio.sleep(10)
-        assert (codes.seen, peer.controller.state.is_active) == ([6], True)
+        assert codes.seen == [6]
+        assert peer.controller.state.is_active is True
         assert list_voter_ids(peer) == [SELF, OTHER]

@@ -12,6 +12,7 @@ from kafkaproto.messages import (
     EndQuorumEpochResponse,
     VoteResponse,
 )
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import HOST, PORT, Peer, running
 from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
 
@@ -23,7 +24,7 @@ Found = tuple[int, int, int, bool, list[tuple[int, str, int]]]
 async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found:
     """Error, leader, its epoch, whether the vote is granted, and where the leader is."""
     answer = await peer.ask(VoteResponse, build_vote(candidate_id, epoch, **fields), 2)
-    assert answer.error_code == 0
+    assert answer.error_code == ErrorCode.NONE
     (found,) = answer.topics[0].partitions
     at = [(one.node_id, one.host, one.port) for one in answer.node_endpoints]
     return found.error_code, found.leader_id, found.leader_epoch, found.vote_granted, at
@@ -103,7 +104,9 @@ async def test_the_end_of_an_epoch_is_noted() -> None:
         for epoch, code in ((1, 0), (0, 74), (2, 75)):
             answer = await peer.ask(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), 1)
             (found,) = answer.topics[0].partitions
-            assert (found.error_code, found.leader_id, found.leader_epoch) == (code, SELF, 1)
+            assert found.error_code == code
+            assert found.leader_id == SELF
+            assert found.leader_epoch == 1
             assert [one.host for one in answer.node_endpoints] == [HOST]
 
 
@@ -120,12 +123,12 @@ async def test_refusals_of_the_whole_request(request_: Any, response: Any) -> No
     async with running(THREE) as peer:
         version = 1
         request_.cluster_id = "another"
-        assert (await peer.ask(response, request_, version)).error_code == 104
+        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
         request_.cluster_id = None
         request_.topics[0].topic_name = "another"
-        assert (await peer.ask(response, request_, version)).error_code == 42
+        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.INVALID_REQUEST
     async with running(THREE, authorizer=lambda principal, operation: False) as peer:
-        assert (await peer.ask(response, request_, version)).error_code == 31
+        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_where_nobody_wins_the_node_leads_again(autojump_clock: trio.testing.MockClock) -> None:
@@ -134,4 +137,5 @@ async def test_where_nobody_wins_the_node_leads_again(autojump_clock: trio.testi
         assert await ask(peer, 9999, 7) == (0, -1, 7, True, [])
         await trio.sleep(2)
         state = peer.controller.state
-        assert (state.is_active, state.epoch) == (True, 8)
+        assert state.is_active is True
+        assert state.epoch == 8

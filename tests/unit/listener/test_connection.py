@@ -42,7 +42,8 @@ def test_one_request_is_out_at_a_time_and_its_answer_lets_the_next_one_out() -> 
     made.receive(unregister(9990, 1) + DESCRIBE_CLUSTER + unregister(9990, 2))
     assert made.state is ConnectionState.READING
     first = request_out(made)
-    assert (first.api_key, first.correlation_id) == (94, 1)
+    assert first.api_key == 94
+    assert first.correlation_id == 1
     assert made.state.name == "MUTED"
     with pytest.raises(LocalProtocolError):
         made.next_request()
@@ -186,7 +187,9 @@ def test_the_answer_to_an_unsupported_api_versions_is_in_v0_with_header_v0() -> 
     made = connection()
     made.receive(bytes.fromhex("0000001300120063000000070003726177000278023100"))
     event = request_out(made)
-    assert (event.client_id, event.header_version, event.trailing) == ("raw", 2, 5)
+    assert event.client_id == "raw"
+    assert event.header_version == 2
+    assert event.trailing == 5
     body = ApiVersionsResponse(error_code=35, api_keys=[ApiVersion(api_key=18, min_version=0, max_version=5)])
     assert made.send_response(body, 0).hex() == "0000001000000007002300000001001200000005"
 

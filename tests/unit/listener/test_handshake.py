@@ -25,7 +25,8 @@ from tests.unit.listener.stand_ins import API_VERSIONS_99, CONTROLLER, answers, 
 from tests.unit.listener.witness import Witness
 
 PASSWORD = "secret-of-alice-17d0"
-GOOD, BAD = b"\0alice\0" + PASSWORD.encode(), b"\0alice\0wrong"
+GOOD = b"\0alice\0" + PASSWORD.encode()
+BAD = b"\0alice\0wrong"
 
 
 def server_of(controller: Witness, **settings: str) -> Server:
@@ -104,7 +105,8 @@ async def test_a_login_of_version_0_in_any_pieces(size: int | None) -> None:
 
 async def test_each_wrong_password_is_answered_after_the_same_time(autojump_clock: trio.testing.MockClock) -> None:
     del autojump_clock
-    server, times = server_of(Witness(), connection_failed_authentication_delay_ms="250"), []
+    server = server_of(Witness(), connection_failed_authentication_delay_ms="250")
+    times = []
 
     async def fail() -> None:
         async with client_of(server) as client:

@@ -160,7 +160,9 @@ async def test_whoever_only_tries_the_port_is_not_worth_a_line(
 
 async def test_one_handshake_at_each_turn_of_the_event_loop(certificates: Certificates) -> None:
     """So that clients that are connected don't wait until the handshakes of all others are over."""
-    context, turns, turn = ssl_context(certificates.key("localhost"), server_side=True), list[int](), 0
+    context = ssl_context(certificates.key("localhost"), server_side=True)
+    turns = list[int]()
+    turn = 0
 
     class Spy:
         def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO, **options: Any) -> None:

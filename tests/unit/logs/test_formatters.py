@@ -188,7 +188,9 @@ def test_json_of_other_messages_with_a_traceback() -> None:
     fail("failed\nbadly")
     (line,) = stream.getvalue().splitlines()
     facts = json.loads(line)
-    assert (facts["event"], facts["level"], facts["message"]) == ("log", "error", "failed\nbadly")
+    assert facts["event"] == "log"
+    assert facts["level"] == "error"
+    assert facts["message"] == "failed\nbadly"
     assert facts["traceback"].endswith("ValueError: badly formed hexadecimal UUID string")
 
 

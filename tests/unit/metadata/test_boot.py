@@ -12,6 +12,7 @@ from kafkaproto.messages import (
     VotersRecord,
 )
 from kafkaproto.messages.leader_change_message import Voter
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES
 from tests.unit.controller.harness import HOST, PORT, STALE_4_0, Peer, running
 
@@ -104,9 +105,10 @@ async def test_before_it_leads_it_answers_as_a_node_without_a_leader() -> None:
     """As recorded: ApiVersions without finalized features, DescribeCluster 35, writes 41."""
     async with running(registered=False) as peer:
         answer = await peer.api_versions()
-        assert (answer.finalized_features_epoch, answer.finalized_features) == (-1, [])
+        assert answer.finalized_features_epoch == -1
+        assert answer.finalized_features == []
         described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert described.error_code == 35
+        assert described.error_code == ErrorCode.UNSUPPORTED_VERSION
         assert await peer.retire_code(9990) == 41
         assert len(peer.controller.log) == 0
 

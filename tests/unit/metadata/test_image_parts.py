@@ -41,8 +41,10 @@ from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.metadata.topics import Topics
 
-TOPIC, OTHER = uuid.UUID(int=1), uuid.UUID(int=2)
-ONE, TWO = uuid.UUID(int=101), uuid.UUID(int=102)
+TOPIC = uuid.UUID(int=1)
+OTHER = uuid.UUID(int=2)
+ONE = uuid.UUID(int=101)
+TWO = uuid.UUID(int=102)
 
 
 def replayed(*records: Message, level: int = 33) -> Image:
@@ -162,12 +164,15 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     before = PartitionRecord()
     for number, name in enumerate(PartitionRecord.FIELDS, 10):
         setattr(before, name, [number] if name in ("isr", "replicas") else number)
-    before.topic_id, before.partition_id, before.directories = TOPIC, 0, [TOPIC]
+    before.topic_id = TOPIC
+    before.partition_id = 0
+    before.directories = [TOPIC]
 
     def changed(change: PartitionChangeRecord) -> dict[str, object]:
         topics = Topics()
         topics.set_partition(before)
-        change.topic_id, change.partition_id = TOPIC, 0
+        change.topic_id = TOPIC
+        change.partition_id = 0
         topics.change_partition(change)
         after = topics.partitions(TOPIC)[0]
         return {name: getattr(after, name) for name in after.FIELDS}
@@ -256,11 +261,13 @@ def test_clones_share_nothing_that_changes(seed: int) -> None:
             epoch=1,
             timestamp=0,
         )
-    batches, cut = list(log), source.randrange(80)
+    batches = list(log)
+    cut = source.randrange(80)
     original = Image()
     for batch in batches[:cut]:
         original.replay(batch)
-    before, copy = list(map(repr, original.records())), original.clone()
+    before = list(map(repr, original.records()))
+    copy = original.clone()
     assert copy == original
     for batch in batches[cut:]:
         copy.replay(batch)

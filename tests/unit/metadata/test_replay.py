@@ -123,7 +123,8 @@ def test_features_and_their_epoch() -> None:
         PendingBatch.data(NoOpRecord()),
     )
     image = _image(log)
-    assert (dict(image.features), image.features.epoch) == ({"metadata.version": 15}, 6)
+    assert dict(image.features) == {"metadata.version": 15}
+    assert image.features.epoch == 6
 
 
 def test_a_config_goes_away_with_null() -> None:
@@ -191,11 +192,13 @@ def test_a_clone_goes_its_own_way(seed: int) -> None:
             )
         )
     log = _log(*drafts)
-    batches, cut = list(log), source.randrange(60)
+    batches = list(log)
+    cut = source.randrange(60)
     original = Image()
     for batch in batches[:cut]:
         original.replay(batch)
-    before, copy = _bytes(list(original.records())), original.clone()
+    before = _bytes(list(original.records()))
+    copy = original.clone()
     assert copy == original
     for batch in batches[cut:]:
         copy.replay(batch)

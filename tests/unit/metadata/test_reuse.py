@@ -37,7 +37,8 @@ def replay(peer, end_offset):
 
 
 async def change(cluster, source, alive):
-    peer, name = cluster.peer, source.choice(NAMES)
+    peer = cluster.peer
+    name = source.choice(NAMES)
     match source.randrange(10):
         case 0 | 1:
             await create_topics(peer, build_topic(name, source.randint(1, 3)))
@@ -58,9 +59,12 @@ async def change(cluster, source, alive):
 
 @pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER])
 async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
-    source, clones = random.Random(SEED), []
+    source = random.Random(SEED)
+    clones = []
     async with running({**CLUSTER_OPTIONS, **options}) as peer:
-        cluster, state, alive = Cluster(peer), peer.controller.state, set(BROKERS)
+        cluster = Cluster(peer)
+        state = peer.controller.state
+        alive = set(BROKERS)
         for broker_id in BROKERS:
             await cluster.start(broker_id, log_dirs=list_directories(broker_id))
         await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])

@@ -31,7 +31,8 @@ from tests.unit.client.scripted import read_frame
 SET = SchemaSet.bundled("static-configs")
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 EPOCH = 537
-ONE, OTHER = Address("one.example", 9093), Address("other.example", 9093)
+ONE = Address("one.example", 9093)
+OTHER = Address("other.example", 9093)
 
 
 @dataclass

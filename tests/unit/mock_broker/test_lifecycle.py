@@ -123,7 +123,8 @@ async def test_a_shutdown_is_asked_for_until_it_is_granted(autojump_clock: trio.
     async with living(cluster) as life:
         await trio.sleep(1)
     times = [round(at) for at, _, one in cluster.heartbeats() if one.want_shut_down]
-    assert (times, life.ended) == ([1, 3, 5], [ShutdownResult.LET_GO])
+    assert times == [1, 3, 5]
+    assert life.ended == [ShutdownResult.LET_GO]
 
 
 async def test_a_shutdown_has_its_time(autojump_clock: trio.testing.MockClock) -> None:

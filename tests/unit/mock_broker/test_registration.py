@@ -45,7 +45,9 @@ def test_the_registration_is_that_of_a_real_broker() -> None:
         registration_request(settings, CLUSTER_ID, 4), 4, correlation_id=request.correlation_id, client_id="1"
     )
     ours = SchemaSet.bundled().decode_request(sent)
-    assert (ours.header, ours.header_version, len(sent)) == (request.header, request.header_version, len(frame))
+    assert ours.header == request.header
+    assert ours.header_version == request.header_version
+    assert len(sent) == len(frame)
     theirs, own = (SchemaSet.bundled().to_json(one.body, 4) for one in (request, ours))
     assert isinstance(theirs, dict)
     assert isinstance(own, dict)
@@ -61,7 +63,8 @@ def test_heartbeats_of_a_real_broker() -> None:
     bodies = [SchemaSet.bundled().decode_request(frame).body for frame in recorded(63)]
     wishes = [one.want_fence for one in bodies if isinstance(one, BrokerHeartbeatRequest)]
     assert wishes == sorted(wishes, reverse=True)
-    assert (wishes[0], wishes[-1]) == (True, False)
+    assert wishes[0] is True
+    assert wishes[-1] is False
 
 
 @pytest.mark.parametrize("version", range(7))
@@ -92,16 +95,15 @@ def test_defaults_are_told_too() -> None:
     """C7."""
     told = static()
     assert told["node.id"] == "1"
-    assert (told["log.segment.bytes"], told["num.io.threads"], told["compression.type"]) == (
-        "1073741824",
-        "8",
-        "producer",
-    )
+    assert told["log.segment.bytes"] == "1073741824"
+    assert told["num.io.threads"] == "8"
+    assert told["compression.type"] == "producer"
 
 
 def test_one_override_is_one_difference() -> None:
     """C7."""
-    plain, changed = static(), static("log.segment.bytes=20000000")
+    plain = static()
+    changed = static("log.segment.bytes=20000000")
     assert dict(changed.items() - plain.items()) == {"log.segment.bytes": "20000000"}
     assert plain.keys() == changed.keys()
 

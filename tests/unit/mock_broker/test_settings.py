@@ -28,10 +28,16 @@ def of_file(tmp_path: Path, text: str, **options: Any) -> BrokerSettings:
 
 def test_the_least_that_is_said() -> None:
     made = BrokerSettings.of(**C, broker_id=1)
-    assert (made.broker_id, made.controllers) == (1, (Address("127.0.0.1", 9093),))
+    assert made.broker_id == 1
+    assert made.controllers == (Address("127.0.0.1", 9093),)
     assert made.listeners == (Endpoint("PLAINTEXT", "127.0.0.1", 9092, 0),)
-    assert (made.cluster_id, made.rack, made.max_version, made.stay_fenced) == (None, None, 6, False)
-    assert (made.heartbeat_interval_ms, made.session_timeout_ms, made.registration_timeout_ms) == (2000, 9000, 60000)
+    assert made.cluster_id is None
+    assert made.rack is None
+    assert made.max_version == 6
+    assert made.stay_fenced is False
+    assert made.heartbeat_interval_ms == 2000
+    assert made.session_timeout_ms == 9000
+    assert made.registration_timeout_ms == 60000
     assert ("node.id", "1") in made.static_configs
     assert made.features["metadata.version"] == (7, 33)
 
@@ -49,7 +55,9 @@ def test_a_file_says_it_all(tmp_path: Path) -> None:
         "broker.heartbeat.interval.ms=500\n",
         **C,
     )
-    assert (made.broker_id, made.rack, made.heartbeat_interval_ms) == (7, "a", 500)
+    assert made.broker_id == 7
+    assert made.rack == "a"
+    assert made.heartbeat_interval_ms == 500
     assert made.controllers == (Address("127.0.0.1", 9093),)
     assert made.listeners == (Endpoint("INSIDE", "h1", 9092, 0), Endpoint("OUTSIDE", "::1", 9094, 3))
 
@@ -78,11 +86,14 @@ def test_options_go_before_the_file(tmp_path: Path) -> None:
         listener=["x:2", "SSL://y:3"],
         release="4.0",
     )
-    assert (made.broker_id, made.rack, made.features["metadata.version"]) == (8, "b", (7, 25))
+    assert made.broker_id == 8
+    assert made.rack == "b"
+    assert made.features["metadata.version"] == (7, 25)
     assert [(one.name, one.host, one.port) for one in made.listeners] == [("PLAINTEXT", "x", 2), ("SSL", "y", 3)]
     # The static configs are those of the broker that registers.
     told = dict(made.static_configs)
-    assert (told["node.id"], told["log.segment.bytes"]) == ("8", "6")
+    assert told["node.id"] == "8"
+    assert told["log.segment.bytes"] == "6"
     assert told["advertised.listeners"] == "PLAINTEXT://x:2,SSL://y:3"
 
 
@@ -98,7 +109,9 @@ def test_formatted_directories_are_known(tmp_path: Path) -> None:
         ids.append(BrokerSettings.of(**C, broker_id=1).log_dirs[0])
         write_meta_properties(tmp_path / name / "meta.properties", MetaProperties(CLUSTER_ID, 1, ids[-1]))
     made = of_file(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **C)
-    assert (made.cluster_id, made.log_dirs[:2], len(made.log_dirs)) == (CLUSTER_ID, tuple(ids), 3)
+    assert made.cluster_id == CLUSTER_ID
+    assert made.log_dirs[:2] == tuple(ids)
+    assert len(made.log_dirs) == 3
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,8 @@ MESSAGES: list[tuple[Message, int]] = [
 
 
 def programs(*messages: tuple[Message, int]) -> Programs:
-    codec, found = SchemaSet.bundled(), {}
+    codec = SchemaSet.bundled()
+    found = {}
     for message, version in messages:
         program = codec.program(type(message), version)
         assert program is not None
@@ -53,7 +54,9 @@ def test_all_at_once_or_not_at_all() -> None:
 
 def test_changed_bytes_are_read_alike_or_refused() -> None:
     good = metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
-    known, source, agreed = programs(*MESSAGES), random.Random(1), 0
+    known = programs(*MESSAGES)
+    source = random.Random(1)
+    agreed = 0
     for at in range(HEADER.size, len(good)):
         for _ in range(20):
             data = bytearray(good)

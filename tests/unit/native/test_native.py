@@ -170,7 +170,8 @@ def test_threads_that_change_a_message_while_others_write_it() -> None:
     """Each writes the message as it was at one moment: all its topics, or none."""
     topics = [MetadataRequestTopic(name=f"topic-{number}") for number in range(50)]
     message = MetadataRequest(topics=topics[:])
-    whole, empty = write_in_c(message, 12), write_in_c(MetadataRequest(topics=[]), 12)
+    whole = write_in_c(message, 12)
+    empty = write_in_c(MetadataRequest(topics=[]), 12)
     written: set[bytes] = set()
     done = threading.Event()
 
@@ -310,7 +311,8 @@ def test_requests_are_read_by_the_method_of_the_set_if_c_refuses_them() -> None:
     frame = codec.encode_request(UnregisterControllerRequest(controller_id=5), 0, correlation_id=7, client_id="me")
     for one in (frame, frame, bytearray(frame), memoryview(frame)):
         request = codec.decode_request(one)  # type: ignore[arg-type]
-        assert (request.body, request.correlation_id) == (UnregisterControllerRequest(controller_id=5), 7)
+        assert request.body == UnregisterControllerRequest(controller_id=5)
+        assert request.correlation_id == 7
     for broken in (b"", frame[:7], frame[:-1], frame[:4] + b"\x7f\xff" + frame[6:]):
         with pytest.raises(DecodeError):
             codec.decode_request(broken)

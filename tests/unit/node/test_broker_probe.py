@@ -38,7 +38,8 @@ async def test_a_broker_must_have_the_offset_and_serve_its_partitions(monkeypatc
 
     monkeypatch.setattr(broker_probe, "probe_api_versions", respond_to_api_versions)
     monkeypatch.setattr(broker_probe, "send_request", respond_to_list_offsets)
-    topics, topic_id = Topics(), uuid.UUID(int=7)
+    topics = Topics()
+    topic_id = uuid.UUID(int=7)
     topics.add_topic(TopicRecord(name="orders", topic_id=topic_id))
     topics.set_partition(PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1, 2], isr=[1, 2], leader=leader))
     assert await broker_probe.has_applied({}, BROKER, OFFSET, topics) == applied

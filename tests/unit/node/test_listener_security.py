@@ -21,6 +21,7 @@ from kafkaproto.client import Address, AdminClient, AdminError, AuthenticationEr
 from kafkaproto.config.static import read_properties
 from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.security.jaas import build_sasl_properties
 from mockcontroller import AsyncMockController, arunning
 from mockcontroller.embedded.start import arunning_cluster
@@ -158,7 +159,7 @@ async def test_passwords_in_the_log_count_from_their_commit_on() -> None:
             )
             request = AlterUserScramCredentialsRequest(upsertions=[entry])
             answer = await client.request(request, AlterUserScramCredentialsResponse)
-            assert [one.error_code for one in answer.results] == [0]
+            assert [one.error_code for one in answer.results] == [ErrorCode.NONE]
         assert await principal_of(mock, new) == "User:alice"
         with pytest.raises(AuthenticationError):
             await principal_of(mock, old)

@@ -12,6 +12,7 @@ import pytest
 
 from kafkaproto import SchemaSet
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from mockcontroller.options.table import OptionError
 from tests.unit.docs.console import ROOT, Session
@@ -46,7 +47,7 @@ def ask(port: int, codec: SchemaSet, name: str, version: int, **fields: object) 
 def test_old_versions_and_other_requests_are_as_before(folder: Path) -> None:
     kafka = SchemaSet.bundled()
     with running(overlay=folder, register=["9990=4.0"]) as mock:
-        assert ask(mock.port, kafka, "UnregisterControllerRequest", 0, controller_id=9990).error_code == 0
+        assert ask(mock.port, kafka, "UnregisterControllerRequest", 0, controller_id=9990).error_code == ErrorCode.NONE
         listed = ask(mock.port, kafka, "DescribeClusterRequest", 1, endpoint_type=2)
         assert [one.broker_id for one in listed.brokers] == [3000]
 
@@ -55,7 +56,10 @@ def test_a_fault_refuses_in_the_form_of_the_proposal(folder: Path) -> None:
     proposal = SchemaSet.bundled().overlaid(folder)
     with running(overlay=folder, register=["9990=4.0"]) as mock:
         mock.fault("UnregisterController", error="NOT_CONTROLLER")
-        assert ask(mock.port, proposal, "UnregisterControllerRequest", 1, controller_id=9990).error_code == 41
+        assert (
+            ask(mock.port, proposal, "UnregisterControllerRequest", 1, controller_id=9990).error_code
+            == ErrorCode.NOT_CONTROLLER
+        )
         assert 9990 in mock.registrations
 
 

@@ -78,11 +78,13 @@ def test_every_fault_rejects_them():
 def test_brokers_fit_the_cluster():
     options = {"real_brokers": 4, "nodes": "1=4.4,3=4.0", "register": "4=4.0", "sasl_user": "alice=wonderland"}
     config = Plan.of(options).real_brokers
-    assert (config.version[:4], config.node_ids) == ("4.0.", (2, 5, 6, 7))
+    assert config.version[:4] == "4.0."
+    assert config.node_ids == (2, 5, 6, 7)
     assert config.properties["offsets.topic.replication.factor"] == "3"
     assert "wonderland" not in repr(config)
     config = Plan.of({"real_brokers": 2, "real_broker_property": ["node.id=0", "num.partitions=7"]}).real_brokers
-    assert (config.node_ids, config.properties["num.partitions"]) == ((0, 1), "7")
+    assert config.node_ids == (0, 1)
+    assert config.properties["num.partitions"] == "7"
 
 
 def test_a_taken_proxy_port_is_reported_before_java_is_needed(install_java):
@@ -106,7 +108,8 @@ def test_proxy_ports_are_closed_after_a_failed_start(install_java):
 
 def test_missing_java(install_java):
     result = subprocess.run(COMMAND, capture_output=True, text=True, timeout=60, check=False)
-    assert (result.returncode, result.stdout) == (1, "")
+    assert result.returncode == 1
+    assert result.stdout == ""
     assert result.stderr.splitlines()[-1].startswith("mock-controller: cannot start real brokers: java: JAVA_HOME")
     with control_port() as port:
         assert port.ask("POST", "/clusters", {"real_brokers": 1}).status == 409

@@ -52,7 +52,8 @@ async def test_nothing_is_written_without_a_login(kind: str) -> None:
         sasl_user="alice=secret", broker_listen="127.0.0.1:0", register="9990=4.0", max_connections=AT_ONCE + 1
     ) as mock:
         port = int((mock.bootstrap if kind == "controller" else mock.bootstrap_server).rpartition(":")[2])
-        before, limiter = len(mock.records), trio.CapacityLimiter(AT_ONCE)
+        before = len(mock.records)
+        limiter = trio.CapacityLimiter(AT_ONCE)
 
         async def attempt(data: bytes) -> None:
             async with limiter, await trio.open_tcp_stream("127.0.0.1", port) as stream:

@@ -22,8 +22,13 @@ from mockcontroller.options.typed import NodeOptions
 def test_defaults() -> None:
     """A patched 4.4 at its latest level, alone in a dynamic quorum."""
     config = NodeConfig.of()
-    assert (config.node_id, config.release, config.metadata_version, config.quorum) == (3000, "4.4", 33, "dynamic")
-    assert (config.voters, config.static_voters, config.registrations) == ((3000,), (), ())
+    assert config.node_id == 3000
+    assert config.release == "4.4"
+    assert config.metadata_version == 33
+    assert config.quorum == "dynamic"
+    assert config.voters == (3000,)
+    assert config.static_voters == ()
+    assert config.registrations == ()
     assert config.behaviour == Behaviour(True, "A+G", frozenset({"static", "live"}), escalate=True)
 
 
@@ -44,7 +49,8 @@ def test_a_static_list_is_the_voter_set_of_a_static_quorum() -> None:
     with pytest.raises(OptionError, match="--static-voters 3001: this node"):
         NodeConfig.of(quorum="static", voters="3000", static_voters="3001")
     config = NodeConfig.of(voters="3000,9990", static_voters="3001")
-    assert (config.voters, config.static_voters) == ((3000, 9990), (3001,))
+    assert config.voters == (3000, 9990)
+    assert config.static_voters == (3001,)
 
 
 @pytest.mark.parametrize(("text", "level"), [("15", 15), ("3.7-IV0", 15), ("3.7", 19), (15, 15)])
@@ -73,7 +79,8 @@ def test_one_text_is_one_entry() -> None:
         "register",
         "topic",
     }
-    alone, listed = NodeOptions(register="9990=4.0", topic="a:3"), NodeOptions(register=["9990=4.0"], topic=["a:3"])
+    alone = NodeOptions(register="9990=4.0", topic="a:3")
+    listed = NodeOptions(register=["9990=4.0"], topic=["a:3"])
     assert understood(NodeConfig.of(**alone)) == understood(NodeConfig.of(**listed))
     nodes = "3000=4.4,3001=4.4"
     one_text, entries = (node_configs(nodes=nodes, seed=1, **dict[str, Any](one)) for one in (alone, listed))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.table import OptionError
@@ -10,8 +11,11 @@ from tests.unit.broker_role.requests import create, send
 ANY_PORT = "127.0.0.1:0"
 MIN_ISR = "min.insync.replicas"
 SECRET = "hunter2"
-TOPIC, BROKER = 2, 4
-CLUSTER_DEFAULT, STATIC, DEFAULT = 3, 4, 5
+TOPIC = 2
+BROKER = 4
+CLUSTER_DEFAULT = 3
+STATIC = 4
+DEFAULT = 5
 
 
 def list_synonyms(server, resource_type, name, config=MIN_ISR):
@@ -25,7 +29,7 @@ def test_metadata_creates_a_topic_only_if_the_broker_allows_it(value, created):
     with running(broker_listen=ANY_PORT, override=f"auto.create.topics.enable={value}") as mock:
         server = mock.bootstrap_server
         response = send(server, "Metadata", 12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
-        assert response.topics[0].error_code == 3
+        assert response.topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         create(server, [3000])  # Commits after the automatic creation, if there is one.
         assert [topic.name for topic in send(server, "Metadata", 12, topics=None).topics] == [*created, "t"]
         assert list_synonyms(server, BROKER, "3000", "auto.create.topics.enable")[0] == (value.lower(), STATIC)
@@ -45,7 +49,7 @@ def test_enabling_elr_makes_the_static_min_isr_the_cluster_default():
     with running(metadata_version="4.0", override=f"{MIN_ISR}=2") as mock:
         assert list_synonyms(mock.bootstrap, BROKER, "") == []
         update = {"feature": "eligible.leader.replicas.version", "max_version_level": 1, "upgrade_type": 1}
-        assert send(mock.bootstrap, "UpdateFeatures", 1, feature_updates=[update]).error_code == 0
+        assert send(mock.bootstrap, "UpdateFeatures", 1, feature_updates=[update]).error_code == ErrorCode.NONE
         assert list_synonyms(mock.bootstrap, BROKER, "") == [("2", CLUSTER_DEFAULT)]
 
 

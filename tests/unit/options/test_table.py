@@ -27,7 +27,8 @@ def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str
     with pytest.raises(SystemExit) as caught:
         main([word for name, value in options.items() for word in (flag(name), str(value))])
     assert caught.value.code == 2
-    head, tail = "mock-controller: ", " (see mock-controller --help)\n"
+    head = "mock-controller: "
+    tail = " (see mock-controller --help)\n"
     line = capsys.readouterr().err
     assert line.startswith(head)
     assert line.endswith(tail)

@@ -28,7 +28,9 @@ def java_home(tmp_path, monkeypatch):
 
 def read_error(options):
     code, out, err = run_line(f"kafka-upgrade check --from . {options}")
-    assert (code, out, err.count("\n")) == (2, "", 1)
+    assert code == 2
+    assert out == ""
+    assert err.count("\n") == 1
     return err
 
 

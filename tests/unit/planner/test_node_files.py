@@ -42,23 +42,29 @@ def list_reasons(file: NodeFile) -> list[str]:
 
 def test_a_properties_file_gives_its_id_and_stripped_values() -> None:
     file = read(f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix="")
-    assert (file.path, file.node_id, file.declared_node_id) == (Path("node.conf"), 3, 3)
+    assert file.path == Path("node.conf")
+    assert file.node_id == 3
+    assert file.declared_node_id == 3
     assert file.properties == {"broker.id": "3", "log.dirs": "/a,/b", "acme.tier": "gold", "ssl.key.password": SECRET}
-    assert (file.cluster_id, file.is_meta_properties, file.not_understood) == (None, False, ())
+    assert file.cluster_id is None
+    assert file.is_meta_properties is False
+    assert file.not_understood == ()
     assert SECRET not in repr(file)
 
 
 @pytest.mark.parametrize("text", ["node.id=3", "KAFKA_NODE_ID=3", "KAFKA_CFG_BROKER_ID=3"])
 def test_the_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
     file = read(text)
-    assert (file.node_id, file.declared_node_id) == (0, 3)
+    assert file.node_id == 0
+    assert file.declared_node_id == 3
 
 
 def test_an_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NODE", "4")
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     file = read(f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix="")
-    assert (file.node_id, file.declared_node_id) == (4, None)
+    assert file.node_id == 4
+    assert file.declared_node_id is None
 
 
 @pytest.mark.parametrize(
@@ -200,7 +206,9 @@ def test_an_environment_file_gives_configs_and_the_cluster_id(encoding: str, new
         "PATH=$PATH:/opt/kafka/bin",
     ]
     file = read(newline.join(lines), prefix="", encoding=encoding)
-    assert (file.node_id, file.cluster_id, file.not_understood) == (7, "abc", ())
+    assert file.node_id == 7
+    assert file.cluster_id == "abc"
+    assert file.not_understood == ()
     assert file.properties == {
         "node.id": "7",
         "min.insync.replicas": "2",
@@ -215,7 +223,8 @@ def test_bitnamis_own_variables_are_no_configs() -> None:
         "KAFKA_KRAFT_CLUSTER_ID=abc\nKAFKA_CLIENT_USERS=a\nKAFKA_LOG_DIR=/opt/bitnami/kafka/logs\n"
     )
     assert file.properties == {"node.id": "0", "listener.name.sasl_ssl.ssl.client.auth": "none"}
-    assert (file.cluster_id, file.not_understood) == ("abc", ())
+    assert file.cluster_id == "abc"
+    assert file.not_understood == ()
 
 
 @pytest.mark.parametrize(("usual", "stray"), [("KAFKA_", "KAFKA_CFG_"), ("KAFKA_CFG_", "KAFKA_")])
@@ -254,8 +263,11 @@ def test_a_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: 
     Path("meta").write_text(META.replace("abc", cluster_id))
     Path("a=b").write_text("node.id=0")
     meta, configuration = read_node_files(["meta", "a=b"])
-    assert (meta.node_id, meta.cluster_id, meta.is_meta_properties) == (0, cluster_id, True)
-    assert (configuration.node_id, configuration.is_meta_properties) == (0, False)
+    assert meta.node_id == 0
+    assert meta.cluster_id == cluster_id
+    assert meta.is_meta_properties is True
+    assert configuration.node_id == 0
+    assert configuration.is_meta_properties is False
 
 
 @pytest.mark.parametrize(("first", "second"), [(META, META), ("node.id=0", "KAFKA_NODE_ID=0")])

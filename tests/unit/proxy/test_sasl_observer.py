@@ -3,6 +3,7 @@
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from tests.unit.proxy.harness import CODEC, run_proxy
 
@@ -78,5 +79,8 @@ async def test_an_injected_authentication_failure_closes_the_connection():
         proxy.mock.fault("SaslAuthenticate error=SASL_AUTHENTICATION_FAILED")
         await send_handshake(link, "PLAIN", 1)
         await link.client.send(CODEC.encode_request(messages.SaslAuthenticateRequest(), 2))
-        assert CODEC.decode_response(await link.client.read(), 36, 2).body.error_code == 58
+        assert (
+            CODEC.decode_response(await link.client.read(), 36, 2).body.error_code
+            == ErrorCode.SASL_AUTHENTICATION_FAILED
+        )
         assert await link.client.read() is None

@@ -52,7 +52,9 @@ def append_bytes(frame):
 async def test_frames_pass_with_their_original_bytes(proxy, link):
     await link.exchange(append_bytes(build_heartbeat()), append_bytes(build_heartbeat_response(error_code=27)))
     (request,) = proxy.received
-    assert (request.api, request.node_id, request.listener) == ("Heartbeat", BROKER_ID, "broker")
+    assert request.api == "Heartbeat"
+    assert request.node_id == BROKER_ID
+    assert request.listener == "broker"
     assert request.completion.outcome == "REBALANCE_IN_PROGRESS"
 
 
@@ -97,7 +99,8 @@ async def test_acks_0_requests_are_forwarded_although_the_client_closes_at_once(
 async def test_an_error_with_acks_0_closes_the_connection(proxy, link):
     proxy.mock.fault("Produce error=NOT_LEADER_OR_FOLLOWER")
     await link.client.send(build_produce("orders", acks=0))
-    assert (await link.client.read(), await link.broker.read()) == (None, None)
+    assert await link.client.read() is None
+    assert await link.broker.read() is None
 
 
 async def test_an_item_error_with_acks_0_forwards_the_other_items_and_closes(proxy, link):
@@ -120,7 +123,8 @@ async def test_altering_the_response_of_acks_0_fails_the_fault(proxy, link, acti
 async def test_drop_before_keeps_the_request_from_the_broker(proxy, link):
     proxy.mock.fault("Heartbeat drop=before")
     await link.client.send(build_heartbeat())
-    assert (await link.client.read(), await link.broker.read()) == (None, None)
+    assert await link.client.read() is None
+    assert await link.broker.read() is None
     assert [request.completion.outcome for request in proxy.received] == [None]
 
 
@@ -177,7 +181,8 @@ async def test_the_broker_decides_about_an_unreadable_request(proxy, link, paylo
 
 async def test_tls_is_named_and_never_reaches_the_broker(link, caplog):
     await link.client.send(b"\x16\x03\x01\x02\x00")
-    assert (await link.client.read(), await link.broker.read()) == (None, None)
+    assert await link.client.read() is None
+    assert await link.broker.read() is None
     assert "it looks like TLS" in caplog.text
 
 
@@ -256,4 +261,5 @@ async def test_a_failed_partition_ends_the_long_poll(proxy, link):
     topics = [{"topic": name, "partitions": [{}]} for name in "ab"]
     await link.client.send(CODEC.encode_request(build_request("Fetch", topics=topics, max_wait_ms=30_000), 12))
     remainder = CODEC.decode_request(await link.broker.read()).body
-    assert ([topic.topic for topic in remainder.topics], remainder.max_wait_ms) == (["b"], 0)
+    assert [topic.topic for topic in remainder.topics] == ["b"]
+    assert remainder.max_wait_ms == 0

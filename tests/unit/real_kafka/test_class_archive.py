@@ -53,7 +53,8 @@ def test_a_damaged_archive_is_ignored_and_replaced(archive, content):
 
 @pytest.mark.parametrize("changed", ["lib/a.jar", "jdk/bin/java", "jdk/lib/server/classes.jsa"])
 def test_the_key_changes_with_the_jars_and_the_jvm(tmp_path, changed):
-    jars, java = [tmp_path / "lib/a.jar", tmp_path / "lib/b.jar"], tmp_path / "jdk/bin/java"
+    jars = [tmp_path / "lib/a.jar", tmp_path / "lib/b.jar"]
+    java = tmp_path / "jdk/bin/java"
     for path in (*jars, java, tmp_path / changed):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()

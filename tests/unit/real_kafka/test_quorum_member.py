@@ -27,7 +27,8 @@ def test_a_dynamic_quorum_is_found_by_its_addresses() -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4") as cluster:
         bootstrap = f"127.0.0.1:{free_port()},{cluster.nodes[3001].bootstrap}"
         found = find_quorum(bootstrap)
-        assert (found.cluster_id, found.listener) == (cluster.cluster_id, "CONTROLLER")
+        assert found.cluster_id == cluster.cluster_id
+        assert found.listener == "CONTROLLER"
         assert str(found.active) == cluster.active.bootstrap
         assert found.found_by == ("controller.quorum.bootstrap.servers", bootstrap)
 
@@ -82,7 +83,8 @@ def test_what_a_file_from_elsewhere_says_of_the_cluster_is_replaced(tmp_path: Pa
     with running() as mock:
         node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), 1, properties=given, data_dirs=[tmp_path])
     found = node.properties()
-    assert (found["log.retention.ms"], found["log.dirs.of.something.else"]) == ("1000", "kept")
+    assert found["log.retention.ms"] == "1000"
+    assert found["log.dirs.of.something.else"] == "kept"
     assert found["log.dirs"] == str(tmp_path)
     assert not [name for name, value in found.items() if "real" in value or "/real" in value]
 
@@ -139,7 +141,8 @@ def test_wrong_options(words: str, told: str, capsys: pytest.CaptureFixture[str]
     with pytest.raises(SystemExit) as ended:
         command.main(words.split())
     out, err = capsys.readouterr()
-    assert (ended.value.code, out) == (2, "")
+    assert ended.value.code == 2
+    assert out == ""
     assert err.startswith(f"real-kafka: {told}")
 
 

@@ -252,7 +252,8 @@ def test_run_hands_back_all_that_happened(tools: KafkaTools) -> None:
     done = tools.configs("--describe", "a b", stdin="typed\n", env={"MINE": "set"})
     assert isinstance(done, Completed)
     assert done.args == ("kafka.admin.ConfigCommand", "--describe", "a b")
-    assert (done.returncode, done.stderr) == (3, "err\n")
+    assert done.returncode == 3
+    assert done.stderr == "err\n"
     assert done.stdout.endswith("|kafka.admin.ConfigCommand|--describe|a b|typed\nset\n")
     assert f"-cp|{tools.distribution.classpath}|" in done.stdout
     assert done.seconds > 0

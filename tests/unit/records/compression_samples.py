@@ -12,7 +12,8 @@ from tests.unit.records.samples import RECORDS_AT, sealed
 
 RECORDS = [Record(b"value" * 4)]
 PLAIN = encode_batch(RECORDS)[RECORDS_AT:]
-HEAD, TAIL = PLAIN[:5], PLAIN[5:]
+HEAD = PLAIN[:5]
+TAIL = PLAIN[5:]
 SKIPPABLE = b"\x50\x2a\x4d\x18\2\0\0\0hi"
 EMPTY_LZ4_BLOCK = b"\1\0\0\0\0"
 
@@ -58,7 +59,9 @@ def legacy_message(value, magic=1, compression=Compression.NONE):
     return struct.pack(">qiI", 0, len(body) + 4, zlib.crc32(body)) + body
 
 
-_WHOLE, _FIRST, _SECOND = lz4_block(PLAIN), lz4_block(HEAD), lz4_block(TAIL)
+_WHOLE = lz4_block(PLAIN)
+_FIRST = lz4_block(HEAD)
+_SECOND = lz4_block(TAIL)
 _SNAPPY = snappy_header() + snappy_block(PLAIN)
 _SNAPPY_HEAD = snappy_header() + snappy_block(HEAD)
 _OPTIONS = {

@@ -4,7 +4,8 @@ import struct
 
 from crc32c import crc32c
 
-SNAPSHOT_NAME, INDEX_NAME = f"{5:020}.snapshot", f"{0:020}.txnindex"
+SNAPSHOT_NAME = f"{5:020}.snapshot"
+INDEX_NAME = f"{0:020}.txnindex"
 
 BROKER_SNAPSHOT = bytes.fromhex(
     "0001 1107cd13 00000001 0000000000000000 0000 00000002 0000000000000003 00000000 000001a2ac7adda5 00000000"
@@ -30,7 +31,8 @@ def random_producer(source):
     offset = source.randrange(2**40)
     last_batch = (source.choice([0, 1, 7, 2**31 - 1]), offset, source.choice([0, 3, 500]))
     first_offset = source.choice([-1, 0, offset])
-    timestamp, coordinator_epoch = source.choice([-1, 2**40]), source.choice([-1, 9])
+    timestamp = source.choice([-1, 2**40])
+    coordinator_epoch = source.choice([-1, 9])
     identity = source.randrange(2**62), source.randrange(2**15)
     return (*identity, *source.choice([last_batch, (-1, -1, 0)]), timestamp, coordinator_epoch, first_offset)
 

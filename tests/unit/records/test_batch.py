@@ -39,7 +39,10 @@ SMALL = encode_batch([Record(b"value", key=b"key", offset=40 + number, timestamp
 def test_sample_of_1000_records_is_read_and_written_back() -> None:
     data = BATCH_1000.read_bytes()
     batch = decode_batch(data)
-    assert (batch.count, batch.size, batch.last_offset, batch.max_timestamp) == (1000, 47_997, 999, 1_700_000_000_000)
+    assert batch.count == 1000
+    assert batch.size == 47_997
+    assert batch.last_offset == 999
+    assert batch.max_timestamp == 1_700_000_000_000
     records = batch.records()
     assert records[999] == Record(b"value-00999-" + b"x" * 20, key=b"key00999", offset=999, timestamp=1_700_000_000_000)
     assert encode_batch(records, leader_epoch=0) == data
@@ -52,11 +55,20 @@ def test_header_facts() -> None:
         producer_epoch=2, base_sequence=2**31 - 2,
     )  # fmt: skip
     batch = decode_batch(data)
-    assert (batch.base_offset, batch.last_offset, batch.count, batch.leader_epoch) == (7, 9, 2, 3)
-    assert (batch.is_transactional, batch.is_control, batch.delete_horizon_ms) == (True, True, 30)
-    assert (batch.base_timestamp, batch.max_timestamp) == (30, 50)
+    assert batch.base_offset == 7
+    assert batch.last_offset == 9
+    assert batch.count == 2
+    assert batch.leader_epoch == 3
+    assert batch.is_transactional is True
+    assert batch.is_control is True
+    assert batch.delete_horizon_ms == 30
+    assert batch.base_timestamp == 30
+    assert batch.max_timestamp == 50
     # Sequences go on at 0 behind the largest.
-    assert (batch.producer_id, batch.producer_epoch, batch.base_sequence, batch.last_sequence) == (5, 2, 2**31 - 2, 0)
+    assert batch.producer_id == 5
+    assert batch.producer_epoch == 2
+    assert batch.base_sequence == 2**31 - 2
+    assert batch.last_sequence == 0
     assert batch.raw == data
     assert batch.records() == records
 
@@ -75,12 +87,16 @@ def test_log_append_time_stands_for_every_records_own() -> None:
 
 def test_an_empty_batch_is_what_compaction_leaves() -> None:
     batch = decode_batch(encode_batch([], base_offset=12))
-    assert (batch.base_offset, batch.count, list(batch)) == (12, 0, [])
+    assert batch.base_offset == 12
+    assert batch.count == 0
+    assert list(batch) == []
 
 
 def test_restamp_moves_a_batch_and_keeps_its_checksum() -> None:
     batch = decode_batch(restamp(SMALL, 1000, 8))
-    assert (batch.base_offset, batch.leader_epoch, batch.is_valid) == (1000, 8, True)
+    assert batch.base_offset == 1000
+    assert batch.leader_epoch == 8
+    assert batch.is_valid is True
     assert [record.offset for record in batch] == [1000, 1001, 1002]
 
 
@@ -114,8 +130,10 @@ def _field_by_field(data: bytes, count: int) -> tuple[list[Record], int]:
         length = fields.varint("length")
         end = fields.pos + length
         fields.pos += 1
-        timestamp, offset = fields.varint("timestampDelta", LONG_VARINT), fields.varint("offsetDelta")
-        key, value = fields.sized("key"), fields.sized("value")
+        timestamp = fields.varint("timestampDelta", LONG_VARINT)
+        offset = fields.varint("offsetDelta")
+        key = fields.sized("key")
+        value = fields.sized("value")
         headers = fields.headers(end)
         records.append(Record(value, key=key, headers=headers, offset=offset, timestamp=timestamp))
         pos = fields.pos
@@ -140,7 +158,8 @@ def test_the_fast_reader_and_the_one_field_by_field_agree_on_mutants(seed: int) 
             body[at] = source.choice([source.randrange(256), body[at] ^ 1, body[at] ^ 128, 0, 255])
         if source.random() < 0.2:
             del body[source.randrange(len(body)) :]
-        data, count = bytes(body), len(records)
+        data = bytes(body)
+        count = len(records)
         fast = _outcome(lambda data=data, count=count: read_records(data, 0, 0, count, 0, 0))
         slow = _outcome(lambda data=data, count=count: _field_by_field(data, count))
         assert fast == slow
@@ -169,7 +188,8 @@ def test_work_stays_in_proportion_where_runs_begin_and_end_all_the_time() -> Non
             sys.settrace(before)
         return executed
 
-    few, many = lines(2_000), lines(20_000)
+    few = lines(2_000)
+    many = lines(20_000)
     assert few > 2_000
     assert many < 15 * few, (few, many)
 
@@ -179,7 +199,8 @@ def test_bad_checksum() -> None:
     data[-1] ^= 1
     with pytest.raises(ChecksumError) as caught:
         decode_batch(bytes(data))
-    assert (caught.value.path, caught.value.offset) == ("crc", 17)
+    assert caught.value.path == "crc"
+    assert caught.value.offset == 17
     assert not decode_batch(bytes(data), verify=False).is_valid
 
 
@@ -208,7 +229,8 @@ def test_a_negative_count_with_a_good_checksum(count: int) -> None:
     data = broken(SMALL, lambda batch: struct.pack_into(">i", batch, COUNT_AT, count))
     with pytest.raises(BatchError) as caught:
         decode_batch(b"abc" + data, 3)
-    assert (caught.value.path, caught.value.offset) == ("count", 3 + COUNT_AT)
+    assert caught.value.path == "count"
+    assert caught.value.offset == 3 + COUNT_AT
 
 
 @pytest.mark.parametrize("codec", Compression)
@@ -217,7 +239,8 @@ def test_a_count_that_nothing_can_hold_costs_nothing(codec: Compression) -> None
     batch = decode_batch(broken(data, lambda batch: struct.pack_into(">i", batch, COUNT_AT, 2**31 - 1)))
     with pytest.raises(BatchError, match="2147483647 records, but there are") as caught:
         batch.records()
-    assert (caught.value.path, caught.value.offset) == ("count", COUNT_AT)
+    assert caught.value.path == "count"
+    assert caught.value.offset == COUNT_AT
     with pytest.raises(BatchError):
         next(iter(batch))
 
@@ -227,7 +250,8 @@ def test_a_count_that_is_one_too_many_or_too_few() -> None:
     records = iter(more)
     with pytest.raises(BatchError) as caught:
         list(records)
-    assert (caught.value.path, caught.value.offset) == ("records[3].length", len(SMALL))
+    assert caught.value.path == "records[3].length"
+    assert caught.value.offset == len(SMALL)
     fewer = decode_batch(broken(SMALL, lambda batch: struct.pack_into(">i", batch, COUNT_AT, 2)))
     with pytest.raises(BatchError, match="left over after 2 records"):
         fewer.records()
@@ -267,7 +291,8 @@ def test_broken_records_say_where(record: bytes, path: str, offset: int, reason:
     batch = decode_batch(data)
     with pytest.raises(BatchError, match=reason) as caught:
         batch.records()
-    assert (caught.value.path, caught.value.offset) == (f"records[1].{path}", RECORDS_AT + len(good) + offset)
+    assert caught.value.path == f"records[1].{path}"
+    assert caught.value.offset == RECORDS_AT + len(good) + offset
 
 
 def test_negative_lengths_are_null_and_odd_header_counts_are_read() -> None:

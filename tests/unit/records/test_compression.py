@@ -124,7 +124,8 @@ def test_the_limit_is_the_callers() -> None:
     assert len(decode_batch(data, limit=6000).records()) == 1
     with pytest.raises(DecompressedSizeError) as caught:
         decode_batch(data, limit=4000).records()
-    assert (caught.value.path, caught.value.offset) == ("records", 61)
+    assert caught.value.path == "records"
+    assert caught.value.offset == 61
 
 
 @pytest.mark.parametrize("number", [5, 6, 7])
@@ -133,4 +134,5 @@ def test_a_compression_that_there_is_not(number: int) -> None:
     data[22] = number
     with pytest.raises(BatchError, match=f"unknown compression codec {number}") as caught:
         decode_batch(sealed(data)).records()
-    assert (caught.value.path, caught.value.offset) == ("attributes", 21)
+    assert caught.value.path == "attributes"
+    assert caught.value.offset == 21

@@ -72,8 +72,10 @@ def test_json_has_the_first_offset_of_an_open_transaction(dump):
     snapshot = build_snapshot([(7, 1, 1, 100, 3, 555, 2, 90), (8, 0, -1, -1, 0, 5, -1, -1)])
     _, (_, *lines), _ = dump({SNAPSHOT_NAME: snapshot}, "--format", "json", SNAPSHOT_NAME)
     is_open, is_idle = (json.loads(line)["entry"] for line in lines)
-    assert (is_open["currentTxnFirstOffset"], is_open["firstSequence"]) == (90, 2**31 - 2)
-    assert (is_idle["currentTxnFirstOffset"], "lastOffset" in is_idle) == (None, False)
+    assert is_open["currentTxnFirstOffset"] == 90
+    assert is_open["firstSequence"] == 2**31 - 2
+    assert is_idle["currentTxnFirstOffset"] is None
+    assert "lastOffset" not in is_idle
 
 
 @pytest.mark.parametrize(("name", "data", "error"), DAMAGED.values(), ids=DAMAGED)
@@ -85,7 +87,8 @@ def test_a_damaged_producer_file_is_an_error(dump, name, data, error):
 
 def test_bytes_after_the_last_producer_are_counted(dump):
     exit_code, _, err = dump({SNAPSHOT_NAME: build_snapshot([], trailing=b"xx")})
-    assert (exit_code, "skipped 2 bytes" in err) == (0, True)
+    assert exit_code == 0
+    assert "skipped 2 bytes" in err
 
 
 @pytest.mark.parametrize(
@@ -93,7 +96,9 @@ def test_bytes_after_the_last_producer_are_counted(dump):
 )
 def test_a_missing_path_is_an_error(dump, name):
     exit_code, lines, err = dump({}, f"missing/{name}")
-    assert (exit_code, lines, name in err) == (1, [], True)
+    assert exit_code == 1
+    assert lines == []
+    assert name in err
 
 
 def test_skipped_arguments_are_named_and_counted(dump):
@@ -121,12 +126,14 @@ def test_an_empty_directory_is_reported(dump):
 
 def test_bytes_beyond_the_limit_are_counted(dump):
     exit_code, _, err = dump({segment_name(0): BATCH * 2}, "--max-bytes", str(len(BATCH) + 5), segment_name(0))
-    assert (exit_code, f"skipped {len(BATCH)} bytes from byte {len(BATCH)} on" in err) == (0, True)
+    assert exit_code == 0
+    assert f"skipped {len(BATCH)} bytes from byte {len(BATCH)} on" in err
 
 
 def test_a_negative_limit_skips_the_file_with_its_released_exit_code(dump):
     exit_code, _, err = dump({"0.log": BATCH}, "--max-bytes", "-5", "0.log")
-    assert (exit_code, err) == (0, f"dump-log: 0.log: skipped {len(BATCH)} bytes from byte 0 on (--max-bytes)\n")
+    assert exit_code == 0
+    assert err == f"dump-log: 0.log: skipped {len(BATCH)} bytes from byte 0 on (--max-bytes)\n"
 
 
 @pytest.mark.parametrize("place", ["key", "value", "subscription"])
@@ -137,33 +144,38 @@ def test_bytes_after_the_messages_of_a_coordinator_record_are_counted(place, dum
     key = encode_coordinator_key(BUNDLED, GroupMetadataKey(group="g")) + extra["key"]
     value = encode_versioned(BUNDLED, group, 3) + extra["value"]
     exit_code, _, err = dump({"0.log": encode_batch([Record(value, key=key)]) * 2}, "--offsets-decoder", "0.log")
-    assert (exit_code, err) == (0, "dump-log: 0.log: skipped 6 bytes after the messages in records\n")
+    assert exit_code == 0
+    assert err == "dump-log: 0.log: skipped 6 bytes after the messages in records\n"
 
 
 def test_bytes_after_the_message_of_a_control_record_are_counted(dump):
     footer = encode_control_record(SnapshotFooterRecord())
     batch = encode_batch([Record(footer.value + b"new", key=footer.key)], control=True)
     exit_code, _, err = dump({"0.log": batch}, "--deep-iteration", "0.log")
-    assert (exit_code, err) == (0, "dump-log: 0.log: skipped 3 bytes after the messages in records\n")
+    assert exit_code == 0
+    assert err == "dump-log: 0.log: skipped 3 bytes after the messages in records\n"
 
 
 def test_a_limit_beyond_the_end_does_not_hide_a_truncated_batch(dump):
     exit_code, _, err = dump({segment_name(0): BATCH[:-1]}, "--max-bytes", "1000", segment_name(0))
-    assert (exit_code, "at byte 0" in err) == (1, True)
+    assert exit_code == 1
+    assert "at byte 0" in err
 
 
 @pytest.mark.parametrize("zeros", [8, 8 * 10_000])
 def test_an_index_entry_after_zeros_is_an_error(dump, zeros):
     entry = struct.pack(">ii", 5, 800)
     exit_code, _, err = dump({"0.index": entry + bytes(zeros) + entry})
-    assert (exit_code, f"at byte {8 + zeros}: an entry after" in err) == (1, True)
+    assert exit_code == 1
+    assert f"at byte {8 + zeros}: an entry after" in err
 
 
 def test_an_invalid_checksum_in_a_compressed_legacy_message_is_an_error(dump):
     inner = legacy_message(b"value").replace(b"value", b"vague")
     wrapper = legacy_message(compress(Compression.GZIP, inner), compression=Compression.GZIP)
     exit_code, _, err = dump({segment_name(0): wrapper}, "--deep-iteration", segment_name(0))
-    assert (exit_code, "the record with offset 0: the checksum" in err) == (1, True)
+    assert exit_code == 1
+    assert "the record with offset 0: the checksum" in err
 
 
 def test_unknown_tagged_fields_are_counted(dump):
@@ -175,4 +187,5 @@ def test_unknown_tagged_fields_are_counted(dump):
     # Only the first batch takes the slow path.
     segment = encode_batch([Record(value, offset=offset) for offset, value in enumerate(values)]) * 3
     exit_code, _, err = dump({segment_name(0): segment}, "--cluster-metadata-decoder", segment_name(0))
-    assert (exit_code, "skipped 9 tagged fields" in err) == (0, True)
+    assert exit_code == 0
+    assert "skipped 9 tagged fields" in err

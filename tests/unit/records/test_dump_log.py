@@ -77,7 +77,8 @@ def test_a_metadata_log_as_text(tmp_path: Path, dump: Dump) -> None:
     leader = control_batch([LeaderChangeMessage(leader_id=3000)], base_offset=0, leader_epoch=0, timestamp=NOW)
     path = log_of(tmp_path, leader, metadata(FEATURE))
     code, lines, err = dump(path)
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert lines[:2] == [f"Dumping {path}", "Log starting offset: 0"]
     batch = (
         "baseOffset: 0 lastOffset: 0 count: 1 baseSequence: -1 lastSequence: -1 producerId: -1 producerEpoch: -1 "
@@ -173,7 +174,9 @@ def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> N
         text = "\n".join(lines)
         assert code == 0
         assert "hidden-" not in text
-        assert (text.count("[hidden]"), text.count('"shown"'), text.count('"value":null')) == (5, 4, 1)
+        assert text.count("[hidden]") == 5
+        assert text.count('"shown"') == 4
+        assert text.count('"value":null') == 1
 
 
 def test_data_logs_show_contents_only_when_asked(tmp_path: Path, dump: Dump) -> None:
@@ -223,10 +226,13 @@ def test_a_cut_tail(tmp_path: Path, dump: Dump) -> None:
     drops = f"drops the {size // 2 - 1} bytes from byte {size // 2} on"
     assert err.splitlines()[1] == f"dump-log: {path}: a crash can leave this; a node that starts {drops}"
     end = json.loads(dump(path, "--format", "json")[1][-1])["end"]
-    assert (end["validBytes"], end["invalidBytes"], len(end["faults"])) == (size // 2, size // 2 - 1, 1)
+    assert end["validBytes"] == size // 2
+    assert end["invalidBytes"] == size // 2 - 1
+    assert len(end["faults"]) == 1
     # Whoever asks for a part doesn't get the rest as a fault.
     code, lines, err = dump(path, "--max-bytes", size // 2 + 5)
-    assert (code, len(lines)) == (0, 4)
+    assert code == 0
+    assert len(lines) == 4
     assert err == f"dump-log: {path}: skipped {size // 2 - 1} bytes from byte {size // 2} on (--max-bytes)\n"
 
 
@@ -263,11 +269,13 @@ def test_broken_files_say_where_and_what(tmp_path: Path, dump: Dump, change: Any
 
 def test_files_that_are_none(tmp_path: Path, dump: Dump) -> None:
     code, lines, err = dump(tmp_path / segment_name(0))
-    assert (code, lines) == (1, [])
+    assert code == 1
+    assert lines == []
     assert "No such file" in err
     (tmp_path / "leader-epoch-checkpoint").write_text("0\n0\n")
     code, lines, err = dump(tmp_path / "leader-epoch-checkpoint")
-    assert (code, lines) == (0, [])
+    assert code == 0
+    assert lines == []
     assert "skipped" in err
     with pytest.raises(SystemExit) as caught:
         dump_log.main([])

@@ -51,14 +51,18 @@ def test_control_records_both_ways() -> None:
 @pytest.mark.parametrize("kind", [ControlRecordType.ABORT, ControlRecordType.COMMIT])
 def test_transaction_markers(kind: ControlRecordType) -> None:
     record = encode_control_record(EndTxnMarker(coordinator_epoch=7), kind=kind)
-    assert (record.key, record.value) == (struct.pack(">hh", 0, kind), struct.pack(">hi", 0, 7))
+    assert record.key == struct.pack(">hh", 0, kind)
+    assert record.value == struct.pack(">hi", 0, 7)
     found = decode_control_record(record)
-    assert (found.kind, found.message) == (kind, EndTxnMarker(coordinator_epoch=7))
+    assert found.kind == kind
+    assert found.message == EndTxnMarker(coordinator_epoch=7)
 
 
 def test_a_type_of_a_later_release_is_kept() -> None:
     found = decode_control_record(Record(b"anything", key=struct.pack(">hh", 0, 99)))
-    assert (found.type, found.kind, found.message) == (99, ControlRecordType.UNKNOWN, None)
+    assert found.type == 99
+    assert found.kind == ControlRecordType.UNKNOWN
+    assert found.message is None
 
 
 @pytest.mark.parametrize(
@@ -95,7 +99,8 @@ def test_metadata_records_both_ways() -> None:
     message = UnregisterControllerRecord(controller_id=9990)
     data = metadata_batch([(message, 0), (NoOpRecord(), 0)], base_offset=11, leader_epoch=3, timestamp=8)
     batch = decode_batch(data)
-    assert (batch.is_control, batch.leader_epoch) == (False, 3)
+    assert batch.is_control is False
+    assert batch.leader_epoch == 3
     # kafka-behaviour § 7
     assert [record.value for record in batch] == [bytes.fromhex("011d000000270600"), bytes.fromhex("01140000")]
     assert list(read_entries(batch)) == [Entry(11, 8, message, 0), Entry(12, 8, NoOpRecord(), 0)]

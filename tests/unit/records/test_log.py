@@ -78,10 +78,13 @@ def test_a_cut_tail_is_dropped_and_reported(tmp_path: Path, cut: int) -> None:
     index.write_bytes(b"")
     with pytest.raises(LogError) as caught:
         offsets(tmp_path)
-    assert (caught.value.file, caught.value.position) == (path, len(whole))
+    assert caught.value.file == path
+    assert caught.value.position == len(whole)
     tail: list[Recovery] = []
     assert [batch.base_offset for batch in read_log(tmp_path, tail=tail)] == [0, 2, 4]
-    assert (tail[0].valid_bytes, tail[0].dropped_bytes, tail[0].next_offset) == (len(whole), cut, 6)
+    assert tail[0].valid_bytes == len(whole)
+    assert tail[0].dropped_bytes == cut
+    assert tail[0].next_offset == 6
     # Reading changes nothing.
     assert path.stat().st_size == len(whole) + cut
     with LogWriter(tmp_path) as log:
@@ -95,7 +98,9 @@ def test_a_cut_tail_is_dropped_and_reported(tmp_path: Path, cut: int) -> None:
 
 def random_log(source: random.Random, base_offset: int, batches: int) -> tuple[bytes, list[int]]:
     """The bytes of a segment, and where its batches begin; some are longer than a page."""
-    data, starts, offset = bytearray(), [], base_offset
+    data = bytearray()
+    starts = []
+    offset = base_offset
     for _ in range(batches):
         starts.append(len(data))
         values = [source.randbytes(source.choice([0, 20, 300])), bytes(source.choice([0, 20, 300]))]
@@ -127,7 +132,8 @@ def test_a_flipped_bit_is_no_crash(tmp_path: Path, seed: int) -> None:
             continue
         with pytest.raises(LogError) as caught:
             list(read_log(tmp_path, tail=[], gapless=True))
-        assert (caught.value.file, caught.value.position) == (path, batch)
+        assert caught.value.file == path
+        assert caught.value.position == batch
         assert "there are valid batches" in str(caught.value)
         with pytest.raises(LogError):
             LogWriter(tmp_path)
@@ -163,13 +169,16 @@ def test_a_broken_last_batch_is_dropped(tmp_path: Path) -> None:
     path = tmp_path / segment_name(0)
     path.write_bytes(path.read_bytes()[:-1] + b"?")
     found = recover_segment(path, truncate=False)
-    assert (found.valid_bytes, found.dropped_bytes, found.next_offset) == (2 * len(TWO), len(TWO), 4)
+    assert found.valid_bytes == 2 * len(TWO)
+    assert found.dropped_bytes == len(TWO)
+    assert found.next_offset == 4
     assert "checksum" in found.reason
     assert path.stat().st_size == 3 * len(TWO)
     assert recover_segment(path).dropped_bytes == len(TWO)
     assert path.stat().st_size == 2 * len(TWO)
     again = recover_segment(path)
-    assert (again.dropped_bytes, str(again)) == (0, f"{path}: all {2 * len(TWO)} bytes are valid")
+    assert again.dropped_bytes == 0
+    assert str(again) == f"{path}: all {2 * len(TWO)} bytes are valid"
 
 
 class CountingFile(io.BytesIO):

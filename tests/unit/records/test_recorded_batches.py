@@ -14,7 +14,8 @@ from kafkaproto.records import encode_batch, iter_batches
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
 
 _SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
-_FETCH, _FETCH_SNAPSHOT = 1, 59
+_FETCH = 1
+_FETCH_SNAPSHOT = 59
 
 
 def _recorded() -> Iterator[bytes]:
@@ -37,7 +38,9 @@ def test_recorded_batches_are_made_again() -> None:
     for data in _recorded():
         for batch in iter_batches(data):
             records = batch.records()
-            base_offset, leader_epoch, now = batch.base_offset, batch.leader_epoch, batch.base_timestamp
+            base_offset = batch.base_offset
+            leader_epoch = batch.leader_epoch
+            now = batch.base_timestamp
             assert (
                 encode_batch(records, base_offset=base_offset, leader_epoch=leader_epoch, control=batch.is_control)
                 == batch.raw

@@ -48,7 +48,8 @@ def test_names() -> None:
 def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
     marker = ControllerFeature(name=DECOMMISSION_MARKER, min_supported_version=1, max_supported_version=1)
     marked = RegisterControllerRecord(controller_id=9990, features=[marker])
-    version, voters = KRaftVersionRecord(kraft_version=1), VotersRecord()
+    version = KRaftVersionRecord(kraft_version=1)
+    voters = VotersRecord()
     with SnapshotWriter(
         tmp_path, end_offset=42, epoch=7, timestamp=9, last_contained_timestamp=5, kraft_version=version, voters=voters
     ) as snapshot:

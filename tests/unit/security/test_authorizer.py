@@ -15,7 +15,8 @@ from mockcontroller.security import Requester, StandardAuthorizer, authorizer_of
 ALICE = Requester("User:alice", "10.0.0.1")
 CLUSTER = AclPattern(AclResourceType.CLUSTER, CLUSTER_NAME)
 ORDERS = AclPattern(AclResourceType.TOPIC, "orders")
-ALLOW, DENY = AclPermission.ALLOW, AclPermission.DENY
+ALLOW = AclPermission.ALLOW
+DENY = AclPermission.DENY
 
 
 def acls(*given: Acl) -> Acls:

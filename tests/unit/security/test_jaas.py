@@ -33,7 +33,8 @@ def test_options(text: str, options: dict[str, str] | None) -> None:
             parse_jaas(line)
         return
     login = parse_jaas(line)
-    assert (login.module, login.options) == (PLAIN, options)
+    assert login.module == PLAIN
+    assert login.options == options
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,8 @@ def test_every_key_is_loaded_with_its_chain(store):
 def test_an_invalid_certificate_version_is_a_config_error(tmp_path):
     [identity] = load_identities(use_key_store("alice.p12"))
     data = pkcs12.serialize_key_and_certificates(None, identity.key, identity.chain[0], None, NoEncryption())
-    version_3, version_9 = bytes.fromhex("a003020102"), bytes.fromhex("a003020108")
+    version_3 = bytes.fromhex("a003020102")
+    version_9 = bytes.fromhex("a003020108")
     store = Pfx.load(data.replace(version_3, version_9))
     del store["mac_data"]
     file = tmp_path / "damaged.p12"

@@ -16,7 +16,8 @@ from kafkaproto.config import ConfigError
 from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED, TokenRules
 from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
-RSA, EC = rsa.generate_private_key(65537, 2048), ec.generate_private_key(ec.SECP256R1())
+RSA = rsa.generate_private_key(65537, 2048)
+EC = ec.generate_private_key(ec.SECP256R1())
 SHARED = b"a secret that both sides know, 0c1f"
 URL = "sasl.oauthbearer.jwks.endpoint.url"
 ANYBODY = {"sasl.oauthbearer.allow.unverified.audience": "true", "sasl.oauthbearer.allow.unverified.issuer": "true"}

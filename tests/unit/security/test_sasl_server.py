@@ -21,6 +21,7 @@ from kafkaproto.messages import (
     SaslHandshakeResponse,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from mockcontroller.security.sasl_mechanisms import (
@@ -98,7 +99,7 @@ def refusal_of(made: SaslServer, data: bytes) -> tuple[str, SaslAuthenticateResp
     assert PASSWORD not in str(refused.value)
     answer = refused.value.answer
     assert isinstance(answer, SaslAuthenticateResponse)
-    assert answer.error_code == 58
+    assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
     assert "alice" not in str(answer.error_message)
     return str(refused.value), answer
 
@@ -120,7 +121,7 @@ def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
         made.answer(request(body, 1))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse | DescribeClusterResponse)
-    assert answer.error_code == 34
+    assert answer.error_code == ErrorCode.ILLEGAL_SASL_STATE
 
 
 def test_an_unknown_mechanism_is_answered_with_those_there_are() -> None:
@@ -128,7 +129,8 @@ def test_an_unknown_mechanism_is_answered_with_those_there_are() -> None:
         login().answer(handshake("GSSAPI"))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse)
-    assert (answer.error_code, len(answer.mechanisms)) == (33, 4)
+    assert answer.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
+    assert len(answer.mechanisms) == 4
 
 
 @pytest.mark.parametrize("data", [ALICE, b"alice" + ALICE])
@@ -179,7 +181,8 @@ def say(made: SaslServer, text: str) -> str:
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
 def test_scram(mechanism: str) -> None:
-    made, client = begun(mechanism), scramp.ScramClient([mechanism], "alice", PASSWORD)
+    made = begun(mechanism)
+    client = scramp.ScramClient([mechanism], "alice", PASSWORD)
     client.set_server_first(say(made, client.get_client_first()))
     assert made.session is None
     client.set_server_final(say(made, client.get_client_final()))
@@ -187,7 +190,8 @@ def test_scram(mechanism: str) -> None:
 
 
 def test_scram_refused() -> None:
-    made, client = begun("SCRAM-SHA-512"), scramp.ScramClient(["SCRAM-SHA-512"], "alice", "wrong")
+    made = begun("SCRAM-SHA-512")
+    client = scramp.ScramClient(["SCRAM-SHA-512"], "alice", "wrong")
     client.set_server_first(say(made, client.get_client_first()))
     assert "'alice' sent an invalid password" in refusal_of(made, client.get_client_final().encode())[0]
     for data, reason in {

@@ -34,7 +34,8 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 
 def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> tuple[ssl.SSLObject, ssl.SSLObject]:
     """Both sides after a handshake. Raises what the first side to refuse raises."""
-    to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
+    to_server = ssl.MemoryBIO()
+    to_client = ssl.MemoryBIO()
     sides = (
         ssl_context(client, server_side=False).wrap_bio(to_client, to_server, server_hostname=host),
         ssl_context(server, server_side=True).wrap_bio(to_server, to_client, server_side=True),
@@ -125,7 +126,8 @@ def test_whatever_is_in_a_trust_store_is_trusted(certificates: Certificates) -> 
 
 
 def test_a_client_compares_the_name(certificates: Certificates) -> None:
-    server, client = certificates.key("elsewhere.example"), certificates.trust()
+    server = certificates.key("elsewhere.example")
+    client = certificates.trust()
     with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
         shake_hands(client, server)
     shake_hands(client | {"ssl.endpoint.identification.algorithm": ""}, server)

@@ -19,7 +19,8 @@ from tests.unit.storage.samples import CLUSTER_ID, cluster_directory, fingerprin
 def refused(*options: str | Path, code: int) -> str:
     """The one line on stderr, without the program's name; logs of level info may come before it."""
     ended = run("--listen", "127.0.0.1:0", "--log-level", "error", *map(str, options))
-    assert (ended.returncode, ended.stdout) == (code, "")
+    assert ended.returncode == code
+    assert ended.stdout == ""
     (line,) = ended.stderr.splitlines()
     return line.removeprefix("mock-controller: ")
 
@@ -42,7 +43,8 @@ def test_a_process_goes_on_where_another_ended(tmp_path: Path) -> None:
             assert client.register(5, 55) == 0
         assert mock.end().returncode == 0
     with MockProcess("--data-dir", str(tmp_path)) as again:
-        assert (again.ready["cluster_id"], again.ready["node_id"]) == (cluster_id, 7)
+        assert again.ready["cluster_id"] == cluster_id
+        assert again.ready["node_id"] == 7
         with Client(again.port) as client:
             assert client.listed() == {7: again.port, 9990: 1, 5: 55}
         ended = again.end()
@@ -55,7 +57,8 @@ def test_a_rehearsal(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path)
     before = fingerprints(root)
     with MockProcess("--from", str(root), "--release", "4.2") as mock:
-        assert (mock.ready["cluster_id"], mock.ready["node_id"]) == (CLUSTER_ID, 1)
+        assert mock.ready["cluster_id"] == CLUSTER_ID
+        assert mock.ready["node_id"] == 1
         with Client(mock.port) as client:
             assert client.retire(9990) == 0
             assert set(client.listed()) == {1, 2, 3, 9990, 9991}
@@ -65,7 +68,8 @@ def test_a_rehearsal(tmp_path: Path) -> None:
 def test_a_rehearsal_with_several_nodes(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path)
     with MockProcess("--from", str(root), "--nodes", "2=4.2/patched,3=4.2/vanilla") as mock:
-        assert (mock.ready["cluster_id"], mock.ready["node_id"]) == (CLUSTER_ID, 2)
+        assert mock.ready["cluster_id"] == CLUSTER_ID
+        assert mock.ready["node_id"] == 2
         ports = {key: int(one.rpartition(":")[2]) for key, one in mock.ready["nodes"].items()}
         with Client(ports["2"]) as leader, Client(ports["3"]) as follower:
             assert leader.retire(9990) == 0

@@ -74,7 +74,7 @@ def test_a_directory_keeps_them(tmp_path: Path, snapshot: bool) -> None:
     """
     folder = tmp_path / "data"
     with running(data_dir=folder, static_configs=True, cluster_id=CLUSTER_ID) as mock:
-        assert answer_to(mock, telling(1, *TOLD), 6).error_code == 0
+        assert answer_to(mock, telling(1, *TOLD), 6).error_code == ErrorCode.NONE
         if snapshot:
             assert mock.snapshot() is not None
     with running(data_dir=folder, static_configs=True):
@@ -86,7 +86,9 @@ def test_a_directory_keeps_them(tmp_path: Path, snapshot: bool) -> None:
     before = fingerprints(folder)
     for options in (("--data-dir", folder), ("--from", folder), ("--from", folder, "--nodes", "3000=4.4,3001=4.4")):
         ended = run("--listen", "127.0.0.1:0", *map(str, options))
-        assert (ended.returncode, ended.stdout, ended.stderr.count("\n")) == (1, "", 1)
+        assert ended.returncode == 1
+        assert ended.stdout == ""
+        assert ended.stderr.count("\n") == 1
         assert "--static-configs" in ended.stderr
     assert fingerprints(folder) == before
 
@@ -95,13 +97,15 @@ def audit_and_mend(mock: MockController) -> None:
     """All that is bad is named, by a dry run and by an upgrade; what a command can mend is mended, then one is left."""
     for dry_run in (True, False):
         code, text = upgrade(mock, 31, dry_run=dry_run)
-        assert (code, [one for one in BAD if one not in text]) == (ErrorCode.INVALID_UPDATE_VERSION, [])
+        assert code == ErrorCode.INVALID_UPDATE_VERSION
+        assert [one for one in BAD if one not in text] == []
         assert CANARY not in text
     assert alter(mock, TOPIC, "t", ("retention.ms", None, DELETE)) == 0
     assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == 0
     code, text = upgrade(mock, 31)
-    assert (code, [one in text for one in BAD]) == (ErrorCode.INVALID_UPDATE_VERSION, [True, False, False])
-    assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), 0).error_code == 0
+    assert code == ErrorCode.INVALID_UPDATE_VERSION
+    assert [one in text for one in BAD] == [True, False, False]
+    assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), 0).error_code == ErrorCode.NONE
     assert upgrade(mock, 31) == (0, "")
 
 
@@ -192,4 +196,4 @@ def test_the_frame_of_a_real_broker_is_taken(static_configs: bool) -> None:
     cluster_id = SchemaSet.bundled().decode_request(frames[0]).body.cluster_id  # type: ignore[attr-defined]
     with running(static_configs=static_configs, cluster_id=cluster_id) as mock:
         answer = decode(exchange(mock, frames[0]), BROKER_REGISTRATION, 4)
-        assert answer.body.error_code == 0  # type: ignore[attr-defined]
+        assert answer.body.error_code == ErrorCode.NONE  # type: ignore[attr-defined]

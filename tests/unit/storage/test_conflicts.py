@@ -31,8 +31,11 @@ from tests.unit.storage.samples import NOW_MS, PARTITION, directory_id, feature,
 LEVEL = 21
 ARCHIVES = Path(__file__).parents[2] / "golden" / "clusters"
 ID, OTHER_ID, THIRD_ID = (uuid.UUID(int=number, version=4) for number in (1, 2, 3))
-DISK, MIGRATING = directory_id(5), uuid.UUID(int=0)
-BEGIN, END, ABORT = BeginTransactionRecord(), EndTransactionRecord(), AbortTransactionRecord()
+DISK = directory_id(5)
+MIGRATING = uuid.UUID(int=0)
+BEGIN = BeginTransactionRecord()
+END = EndTransactionRecord()
+ABORT = AbortTransactionRecord()
 
 
 def change_broker(broker_id: int = 5, epoch: int = 7, **fields: int) -> Message:
@@ -148,7 +151,8 @@ def load_snapshot(root: Path, records: Sequence[Message]) -> LoadResult:
 def test_a_record_that_stops_kafka_is_a_conflict(tmp_path: Path, records: list[Message], reason: str) -> None:
     loaded = load_log(tmp_path, START + records)
     (conflict,) = loaded.conflicts
-    assert (conflict.offset, conflict.in_snapshot) == (len(START + records) - 1, False)
+    assert conflict.offset == len(START + records) - 1
+    assert conflict.in_snapshot is False
     assert reason in conflict.reason
 
 
@@ -213,4 +217,5 @@ def test_a_live_read_finds_no_conflict_in_a_mocks_log() -> None:
     with running(metadata_version=LEVEL, broker_listen="127.0.0.1:0", topic="t") as mock:
         loaded = read_cluster(mock.bootstrap).loaded
     assert loaded.image.topics.find("t") is not None
-    assert (loaded.conflicts, loaded.highest_level) == ((), LEVEL)
+    assert loaded.conflicts == ()
+    assert loaded.highest_level == LEVEL

@@ -40,7 +40,9 @@ def refused(root: Path) -> str:
     ended = run("--listen", "127.0.0.1:0", "--log-level", "error", "--data-dir", str(root))
     after = fingerprints(root)
     after.pop(".lock", None)
-    assert (ended.returncode, ended.stdout, after) == (1, "", before)
+    assert ended.returncode == 1
+    assert ended.stdout == ""
+    assert after == before
     (line,) = ended.stderr.splitlines()
     return line.removeprefix("mock-controller: ")
 

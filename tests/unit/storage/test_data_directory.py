@@ -35,7 +35,8 @@ from mockcontroller.storage.loader import load
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import CLUSTER_ID, PARTITION, cluster_directory, fingerprints, registered
 
-SELF, STALE = 3000, 9990
+SELF = 3000
+STALE = 9990
 
 
 def names(mock: MockController) -> list[str]:
@@ -69,9 +70,11 @@ def test_a_second_start_goes_on(tmp_path: Path) -> None:
     node registers itself anew.
     """
     with running(data_dir=tmp_path, register=["9990=4.0"], release="4.2") as mock, Client(mock.port) as client:
-        cluster_id, first = mock.cluster_id, mock.registrations[SELF]
+        cluster_id = mock.cluster_id
+        first = mock.registrations[SELF]
         assert client.retire(STALE) == 0
-        marked, before = mock.registrations[STALE], mock.records
+        marked = mock.registrations[STALE]
+        before = mock.records
     with running(data_dir=str(tmp_path), register=["9990=4.0"], release="4.2") as again:
         assert again.cluster_id == cluster_id
         assert again.registrations[STALE] == marked
@@ -79,7 +82,8 @@ def test_a_second_start_goes_on(tmp_path: Path) -> None:
         assert again.records[: len(before)] == before
         assert names(again)[len(before) :] == ["LeaderChangeMessage", "VotersRecord", "RegisterControllerRecord"]
         (voter,) = voters_of(again)
-        assert (voter.endpoints[0].host, voter.endpoints[0].port) == (again.host, again.port)
+        assert voter.endpoints[0].host == again.host
+        assert voter.endpoints[0].port == again.port
         assert [one.leader_epoch for one in read_log(tmp_path / PARTITION)][-1] == 2
 
 
@@ -317,12 +321,14 @@ def test_a_rehearsal(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "source")
     before = fingerprints(root)
     with running(from_=root) as mock, Client(mock.port) as client:
-        assert (mock.cluster_id, mock.node_id) == (CLUSTER_ID, 1)
+        assert mock.cluster_id == CLUSTER_ID
+        assert mock.node_id == 1
         assert set(mock.registrations) == {1, 2, 3, 9990, 9991}
         assert mock.registrations[1].end_points[0].port == mock.port
         assert names(mock) == ["LeaderChangeMessage", "VotersRecord", "RegisterControllerRecord"]
         own, *others = voters_of(mock)
-        assert (own.endpoints[0].host, own.endpoints[0].port) == (mock.host, mock.port)
+        assert own.endpoints[0].host == mock.host
+        assert own.endpoints[0].port == mock.port
         assert {one.endpoints[0].host for one in others} == {LEFT_OUT_HOST}
         assert client.retire(9990) == 0
         assert client.retire(9991) == 0
@@ -338,7 +344,8 @@ def test_a_rehearsal_that_is_kept(tmp_path: Path) -> None:
         assert client.retire(9990) == 0
         marked = mock.registrations[9990]
     with running(data_dir=tmp_path / "copy") as again:
-        assert (again.cluster_id, again.node_id) == (CLUSTER_ID, 1)
+        assert again.cluster_id == CLUSTER_ID
+        assert again.node_id == 1
         assert again.registrations[9990] == marked
 
 

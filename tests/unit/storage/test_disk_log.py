@@ -37,10 +37,12 @@ def opened(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) ->
     directory = MetadataDirectory.of(root)
     directory.partition.mkdir(parents=True, exist_ok=True)
     if not directory.holds_records:
-        start, end = 0, 0
+        start = 0
+        end = 0
     else:
         loaded = load(directory)
-        start, end = align(directory, loaded), loaded.end_offset
+        start = align(directory, loaded)
+        end = loaded.end_offset
     return DiskLog(
         directory.partition, start_offset=start, end_offset=end, kraft_version=kraft_version,
         static_voters=[3000, 3001], epochs=directory.leader_epochs(), segment_bytes=segment_bytes,
@@ -54,13 +56,16 @@ def put(log: DiskLog, *drafts: PendingBatch, epoch: int = 1) -> list[Batch]:
 def test_what_was_flushed_is_read_again(tmp_path: Path) -> None:
     log = opened(tmp_path)
     batches = put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(5)))
-    assert (log.end_offset, log.durable_end) == (6, 0)
+    assert log.end_offset == 6
+    assert log.durable_end == 0
     log.flush()
     assert log.durable_end == 6
     again = opened(tmp_path)
     assert list(again) == batches
     assert list(again.between(2, 5)) == batches[2:5]
-    assert (again.start_offset, again.end_offset, len(again)) == (0, 6, 0)
+    assert again.start_offset == 0
+    assert again.end_offset == 6
+    assert len(again) == 0
 
 
 def test_what_was_not_flushed_is_not_there(tmp_path: Path) -> None:
@@ -91,13 +96,17 @@ def test_raft_state_and_epochs(tmp_path: Path) -> None:
     assert not state.exists()
     log.flush()
     found, version = read_quorum_state(state)
-    assert (found.leader_id, found.leader_epoch, version) == (3000, 4, 0)
+    assert found.leader_id == 3000
+    assert found.leader_epoch == 4
+    assert version == 0
     assert [one.voter_id for one in found.current_voters or ()] == [3000, 3001]
     upgrade = PendingBatch.control_batch(LeaderChangeMessage(leader_id=3001), KRaftVersionRecord(kraft_version=1))
     put(log, upgrade, registration(2), epoch=7)
     log.flush()
     found, version = read_quorum_state(state)
-    assert (found.leader_id, found.leader_epoch, version) == (3001, 7, 1)
+    assert found.leader_id == 3001
+    assert found.leader_epoch == 7
+    assert version == 1
     assert read_leader_epochs(state.with_name("leader-epoch-checkpoint")) == [EpochStart(4, 0), EpochStart(7, 2)]
     assert [log.epoch_at(offset) for offset in range(4)] == [4, 4, 7, 7]
 
@@ -134,7 +143,8 @@ def test_memory_holds_late_batches_only(tmp_path: Path, monkeypatch: pytest.Monk
     for start, end in ((0, 100), (3, 50), (85, 99), (99, 100), (100, 100)):
         assert list(log.between(start, end)) == batches[start:end]
     log.truncate(40)
-    assert (log.end_offset, list(log)) == (40, batches[:40])
+    assert log.end_offset == 40
+    assert list(log) == batches[:40]
     assert put(log, registration(7))[0].base_offset == 40
 
 
@@ -210,7 +220,8 @@ def test_a_sync_that_fails_makes_nothing_durable(tmp_path: Path, monkeypatch: py
     put(log, registration(2))
     with pytest.raises(OSError, match=os.strerror(errno.EIO)):
         log.flush()
-    assert (log.durable_end, log.path.stat().st_size > size) == (1, True)
+    assert log.durable_end == 1
+    assert log.path.stat().st_size > size
     log.truncate(1)
     disk.mend()
     log.flush()
@@ -269,7 +280,9 @@ def test_any_order_of_events(
     disk = BadDisk().on(monkeypatch)
     for _ in range(30):
         root = tmp_path_factory.mktemp("log")
-        log, epoch, durable = opened(root, segment_bytes=source.choice([200, 1000, 2**20])), 1, list[Batch]()
+        log = opened(root, segment_bytes=source.choice([200, 1000, 2**20]))
+        epoch = 1
+        durable = list[Batch]()
         appended: list[Batch] = []
         ever: set[tuple[int, int, uuid.UUID]] = set()
         for number in range(source.randrange(10, 60)):
@@ -284,7 +297,8 @@ def test_any_order_of_events(
                     log.flush()
                     durable = list(appended)
                 case "fail":
-                    disk.bytes, disk.syncs = source.randrange(300), source.randrange(2)
+                    disk.bytes = source.randrange(300)
+                    disk.syncs = source.randrange(2)
                     try:
                         log.flush()
                     except OSError:
@@ -308,7 +322,8 @@ def test_any_order_of_events(
                         record_found = one.records[0].message
                         assert isinstance(record_found, RegisterControllerRecord)
                         assert (one.base_offset, one.epoch, record_found.incarnation_id) in ever
-                    appended, durable = found, list(found)
+                    appended = found
+                    durable = list(found)
                     epoch = max([epoch, *(one.epoch for one in found)]) + 1
             assert list(log) == appended
             assert log.end_offset == (appended[-1].end_offset if appended else 0)

@@ -44,13 +44,17 @@ def loaded(root: Path) -> LoadResult:
 
 def test_a_log_from_its_start(tmp_path: Path) -> None:
     found = loaded(cluster_directory(tmp_path))
-    assert (found.end_offset, found.epoch, found.timestamp, found.snapshot) == (9, 3, NOW_MS, None)
+    assert found.end_offset == 9
+    assert found.epoch == 3
+    assert found.timestamp == NOW_MS
+    assert found.snapshot is None
     assert list(found.image.registrations) == [1, 2, 3, 9990, 9991]
     assert not found.image.registrations.counts_for_upgrades(9991)
     assert dict(found.image.features) == {"metadata.version": 25}
     assert [one.voter_id for one in found.image.quorum.recorded_voters] == [1, 2, 3]
     assert found.announced_voters == (1, 2, 3)
-    assert (found.progress.records, found.dropped) == (9, None)
+    assert found.progress.records == 9
+    assert found.dropped is None
     assert found.progress.bytes == found.progress.total_bytes
 
 
@@ -69,7 +73,9 @@ def test_the_newest_snapshot_and_the_log_behind_it(tmp_path: Path, kept: bool) -
         log_segments(partition)[0].unlink()
     found = loaded(tmp_path)
     assert found.snapshot == (9, 3)
-    assert (found.end_offset, found.epoch, found.progress.records) == (10, 4, 11)
+    assert found.end_offset == 10
+    assert found.epoch == 4
+    assert found.progress.records == 11
     assert list(found.image.registrations) == [1, 2, 3, 7, 9990, 9991]
     assert found.image.registrations[9991] == before.image.registrations[9991]
     # As real nodes: which record it was, a snapshot doesn't tell.
@@ -95,7 +101,8 @@ def test_d13_a_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
 
 def test_a_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
     found = loaded(cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
-    assert (found.image.quorum.kraft_version, found.announced_voters) == (0, (4, 5))
+    assert found.image.quorum.kraft_version == 0
+    assert found.announced_voters == (4, 5)
 
 
 def test_a_broken_end_is_left_out_and_told(tmp_path: Path) -> None:
@@ -108,7 +115,8 @@ def test_a_broken_end_is_left_out_and_told(tmp_path: Path) -> None:
     found = loaded(tmp_path)
     assert found.end_offset == 9
     assert found.dropped is not None
-    assert (found.dropped.valid_bytes, found.dropped.next_offset) == (whole, 9)
+    assert found.dropped.valid_bytes == whole
+    assert found.dropped.next_offset == 9
     assert fingerprints(tmp_path) == before
 
 
@@ -200,7 +208,8 @@ def test_which_folder_is_meant(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "data" / "kraft")
     for path in (root, root / PARTITION, root.parent):
         found = MetadataDirectory.find(path)
-        assert (found.root, found.partition) == (root, root / PARTITION)
+        assert found.root == root
+        assert found.partition == root / PARTITION
         assert found.meta is not None
         assert found.meta.cluster_id == CLUSTER_ID
         assert found.quorum_state is not None
@@ -252,7 +261,8 @@ def test_a_node_that_removes_files_meanwhile(tmp_path: Path) -> None:
             removed[1].rename(removed[0])
 
     found = load(MetadataDirectory.find(tmp_path), report=report)
-    assert (found.end_offset, 7 in found.image.registrations) == (10, True)
+    assert found.end_offset == 10
+    assert 7 in found.image.registrations
 
 
 def test_a_gap_where_segments_were_removed_meanwhile(tmp_path: Path) -> None:
@@ -274,7 +284,8 @@ def test_a_gap_where_segments_were_removed_meanwhile(tmp_path: Path) -> None:
                 path.unlink()
 
     found = load(MetadataDirectory.find(tmp_path), report=report)
-    assert (found.end_offset, {7, 8} <= set(found.image.registrations)) == (11, True)
+    assert found.end_offset == 11
+    assert {7, 8} <= set(found.image.registrations)
 
 
 def test_a_log_is_looked_at_again_only_so_often(tmp_path: Path) -> None:

@@ -26,7 +26,8 @@ def test_the_line() -> None:
     assert progress_text("loading d", at(10)) == "loading d: 40%, 1,234,567 records, 123,457 a second, 15 s left"
     # A running node's files may have grown.
     assert progress_text("d", at(10, 200)).startswith("d: 100%, ")
-    assert (time_text(99), time_text(300)) == ("99 s", "5 min")
+    assert time_text(99) == "99 s"
+    assert time_text(300) == "5 min"
 
 
 def test_a_short_load_shows_nothing() -> None:
@@ -45,7 +46,8 @@ def test_a_long_load_shows_it_now_and_then_and_cleans_up() -> None:
     assert terminal.getvalue().count("\r") == 2
     line.end()
     *_, blank, last = terminal.getvalue().split("\r")
-    assert (blank.strip(), last) == ("", "")
+    assert blank.strip() == ""
+    assert last == ""
 
 
 def test_without_a_terminal_nothing_is_shown() -> None:

@@ -49,7 +49,8 @@ class Watched:
     def __call__(self, progress: Progress) -> None:
         self._starts.add(progress.started)
         if self._action is not None and progress.records >= self._after_records:
-            action, self._action = self._action, None
+            action = self._action
+            self._action = None
             action()
 
     @property
@@ -76,7 +77,8 @@ def test_the_same_as_from_its_directory(tmp_path: Path, quorum: str) -> None:
         on_disk = load(directory)
         assert found.loaded.image == on_disk.image
         assert found.loaded.snapshot == on_disk.snapshot is not None
-        assert (found.loaded.epoch, found.loaded.timestamp) == (on_disk.epoch, on_disk.timestamp)
+        assert found.loaded.epoch == on_disk.epoch
+        assert found.loaded.timestamp == on_disk.timestamp
         assert found.directory.meta is not None
         assert found.directory.meta.cluster_id == mock.cluster_id
         assert [one.voter_id for one in found.directory.quorum_state.current_voters or ()] == [3000, 3001]  # type: ignore[union-attr]
@@ -159,7 +161,8 @@ def test_a_rehearsal_that_goes_on(tmp_path: Path) -> None:
 async def test_a_rehearsal_of_a_mock_in_the_same_run() -> None:
     async with arunning(metadata_version="3.9", register=["9990=4.0"]) as mock:
         async with arunning(from_controller=mock.bootstrap) as copy:
-            assert (copy.cluster_id, copy.node_id) == (mock.cluster_id, mock.node_id)
+            assert copy.cluster_id == mock.cluster_id
+            assert copy.node_id == mock.node_id
             assert copy.registrations[9990].end_points[0].host == "copied-cluster.invalid"
             mock.clear()
             assert copy.registrations.keys() == mock.registrations.keys()

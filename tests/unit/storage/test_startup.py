@@ -67,14 +67,19 @@ def refused(data_dir: Path | None = None, source: Path | None = None, **given: A
 def test_a_new_directory(tmp_path: Path) -> None:
     target = tmp_path / "new" / "deep"
     with opened(target, node_id="7", metadata_version="3.9") as store:
-        assert (store.config.node_id, store.config.metadata_version) == (7, 21)
+        assert store.config.node_id == 7
+        assert store.config.metadata_version == 21
         assert store.disk_log is not None
-        assert (store.disk_log.start_offset, store.disk_log.end_offset, store.raft.epoch) == (0, 0, 0)
+        assert store.disk_log.start_offset == 0
+        assert store.disk_log.end_offset == 0
+        assert store.raft.epoch == 0
     meta = read_meta_properties(target / "meta.properties")
-    assert (meta.node_id, meta.cluster_id) == (7, store.config.cluster_id)
+    assert meta.node_id == 7
+    assert meta.cluster_id == store.config.cluster_id
     assert meta.directory_id is not None
     with opened(target) as again:
-        assert (again.config.node_id, again.config.cluster_id) == (7, meta.cluster_id)
+        assert again.config.node_id == 7
+        assert again.config.cluster_id == meta.cluster_id
 
 
 def test_a_seed_gives_no_two_voters_one_directory_id(tmp_path: Path) -> None:
@@ -98,10 +103,17 @@ def test_a_directory_that_is_gone_on_with(tmp_path: Path, caplog: pytest.LogCapt
     root = cluster_directory(tmp_path / "d")
     with caplog.at_level(logging.INFO), opened(root, metadata_version=15, register=["5=4.0"], release="4.2") as store:
         config = store.config
-        assert (config.node_id, config.cluster_id, config.voters) == (1, CLUSTER_ID, (1, 2, 3))
-        assert (config.metadata_version, config.release, config.dynamic, config.static_voters) == (25, "4.2", True, ())
+        assert config.node_id == 1
+        assert config.cluster_id == CLUSTER_ID
+        assert config.voters == (1, 2, 3)
+        assert config.metadata_version == 25
+        assert config.release == "4.2"
+        assert config.dynamic is True
+        assert config.static_voters == ()
         # The raft state's epoch was higher than the log's.
-        assert (store.raft.epoch, store.raft.high_watermark, store.raft.log.end_offset) == (5, 9, 9)
+        assert store.raft.epoch == 5
+        assert store.raft.high_watermark == 9
+        assert store.raft.log.end_offset == 9
         assert store.raft.image is not None
         assert list(store.raft.image.registrations) == [1, 2, 3, 9990, 9991]
     assert "--metadata-version, --register: ignored, since it applies only to a new log" in caplog.text
@@ -111,16 +123,15 @@ def test_a_directory_that_is_gone_on_with(tmp_path: Path, caplog: pytest.LogCapt
 def test_a_static_quorum_is_gone_on_with(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path, dynamic=False)
     with opened(root) as store:
-        assert (store.config.quorum, store.config.voters, store.config.static_voters) == (
-            "static",
-            (1, 2, 3),
-            (1, 2, 3),
-        )
+        assert store.config.quorum == "static"
+        assert store.config.voters == (1, 2, 3)
+        assert store.config.static_voters == (1, 2, 3)
         # Where the others are, their registrations say.
         assert [(one.node_id, one.port) for one in store.config.registrations] == [(2, 9002), (3, 9003)]
     (root / PARTITION / "quorum-state").unlink()
     with opened(root) as store:
-        assert (store.config.voters, store.raft.epoch) == ((1, 2, 3), 3)
+        assert store.config.voters == (1, 2, 3)
+        assert store.raft.epoch == 3
 
 
 @pytest.mark.parametrize("given", [{"static_voters": "1,9990"}, {"voters": "1,9990", "quorum": "static"}])
@@ -130,7 +141,8 @@ def test_a_static_quorums_voters_are_the_nodes_own_list(
     """At kraft.version 0 the configuration is the voter set, whatever the last leader named in the log."""
     root = cluster_directory(tmp_path, dynamic=False)
     with caplog.at_level(logging.INFO), opened(root, **given) as store:
-        assert (store.config.voters, store.config.static_voters) == ((1, 9990), (1, 9990))
+        assert store.config.voters == (1, 9990)
+        assert store.config.static_voters == (1, 9990)
         assert [one.node_id for one in store.config.registrations] == [9990]
     assert "--voters" not in caplog.text
     assert refused(root, static_voters="2,3") == (
@@ -159,7 +171,8 @@ def test_a_static_quorums_voters_in_a_copy(tmp_path: Path) -> None:
         pass
     # A snapshot has no election in it, and nobody has led yet.
     with opened(tmp_path / "copy") as store:
-        assert (store.config.quorum, store.config.voters) == ("static", (1,))
+        assert store.config.quorum == "static"
+        assert store.config.voters == (1,)
 
 
 @pytest.mark.parametrize(
@@ -258,7 +271,8 @@ def test_a_log_that_lags_behind_its_snapshot(tmp_path: Path) -> None:
     image.end_offset = 50
     write_snapshot(root / PARTITION, image, epoch=4, timestamp=NOW_MS)
     with opened(root) as store:
-        assert (store.raft.log.start_offset, store.raft.log.end_offset) == (50, 50)
+        assert store.raft.log.start_offset == 50
+        assert store.raft.log.end_offset == 50
     assert [path.name for path in (root / PARTITION).glob("*.log")] == ["00000000000000000050.log"]
 
 
@@ -276,8 +290,11 @@ def test_a_directory_that_was_only_formatted(tmp_path: Path) -> None:
         snapshot.append(feature(level=21), 0)
     assert "was formatted, but no node has run on it: its log is empty" in refused(source=tmp_path)
     with opened(tmp_path) as store:
-        assert (store.config.node_id, store.config.voters, store.config.dynamic) == (3, (3, 4), True)
-        assert (store.config.metadata_version, store.raft.log.end_offset) == (21, 0)
+        assert store.config.node_id == 3
+        assert store.config.voters == (3, 4)
+        assert store.config.dynamic is True
+        assert store.config.metadata_version == 21
+        assert store.raft.log.end_offset == 0
         assert store.raft.image is not None
         # It has yet to be written into the log.
         assert dict(store.raft.image.features) == {}
@@ -318,14 +335,16 @@ def test_a_copy_in_memory(tmp_path: Path) -> None:
         assert store.disk_log is None
         assert store.committer() is None
         config = store.config
-        assert (config.node_id, config.cluster_id, config.voters, config.metadata_version) == (
-            1,
-            CLUSTER_ID,
-            (1, 2, 3),
-            25,
-        )
-        assert (config.release, config.dynamic, config.listener_name) == ("4.4", True, "CONTROLLER")
-        assert (store.raft.epoch, store.raft.log.start_offset, store.raft.log.end_offset) == (5, 9, 9)
+        assert config.node_id == 1
+        assert config.cluster_id == CLUSTER_ID
+        assert config.voters == (1, 2, 3)
+        assert config.metadata_version == 25
+        assert config.release == "4.4"
+        assert config.dynamic is True
+        assert config.listener_name == "CONTROLLER"
+        assert store.raft.epoch == 5
+        assert store.raft.log.start_offset == 9
+        assert store.raft.log.end_offset == 9
     assert fingerprints(root) == before
 
 
@@ -357,11 +376,13 @@ def test_a_new_node_takes_the_place_of_all_voters(tmp_path: Path, dynamic: bool)
     with opened(source=cluster_directory(tmp_path / "a", dynamic=dynamic), data_dir=tmp_path / "b", node_id=5) as store:
         image = store.raft.image
         assert image is not None
-        assert (store.config.node_id, store.config.voters) == (5, (5,))
+        assert store.config.node_id == 5
+        assert store.config.voters == (5,)
         assert [one.voter_id for one in image.quorum.recorded_voters] == ([5] if dynamic else [])
         assert list(image.registrations) == [9990, 9991]
     with opened(tmp_path / "b") as store:
-        assert (store.config.node_id, store.config.voters) == (5, (5,))
+        assert store.config.node_id == 5
+        assert store.config.voters == (5,)
 
 
 def test_a_copys_listener_is_the_clusters(tmp_path: Path) -> None:
@@ -373,7 +394,8 @@ def test_a_copys_listener_is_the_clusters(tmp_path: Path) -> None:
 def test_options_that_a_copy_contradicts(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path, level=33)
     for option, value in (("metadata_version", 15), ("quorum", "static"), ("voters", "1"), ("register", ["5=4.0"])):
-        name, given = option.replace("_", "-"), dict[str, Any]([(option, value)])
+        name = option.replace("_", "-")
+        given = dict[str, Any]([(option, value)])
         assert refused(source=root, **given) == (f"--{name}: with --from, the copied log determines this")
     assert refused(source=root, cluster_id="x") == f"--cluster-id x: the cluster id of {root} is {CLUSTER_ID}"
     assert refused(source=root, release="4.2") == (
@@ -393,15 +415,18 @@ def test_features_that_no_release_here_runs(tmp_path: Path) -> None:
 def test_a_copy_into_a_directory_of_its_own(tmp_path: Path, dynamic: bool) -> None:
     """A snapshot of what was copied, the log behind it, the ids of the voter that it is; then it is gone on with."""
     root = cluster_directory(tmp_path / "source", dynamic=dynamic)
-    before, target = fingerprints(root), tmp_path / "copy"
+    before = fingerprints(root)
+    target = tmp_path / "copy"
     with opened(target, root, node_id=2) as store:
         original = store.raft.image
         assert store.disk_log is not None
         ends = store.raft.high_watermark
-        assert (store.disk_log.start_offset, store.raft.epoch) == (ends, 5)
+        assert store.disk_log.start_offset == ends
+        assert store.raft.epoch == 5
     assert fingerprints(root) == before
     meta = read_meta_properties(target / "meta.properties")
-    assert (meta.cluster_id, meta.node_id) == (CLUSTER_ID, 2)
+    assert meta.cluster_id == CLUSTER_ID
+    assert meta.node_id == 2
     assert meta.directory_id is not None
     assert (meta.directory_id == directory_id(2)) == dynamic
     assert (target / PARTITION / f"{ends:020}-0000000003.checkpoint").exists()
@@ -427,7 +452,8 @@ def test_a_copy_of_a_log_that_ends_inside_a_transaction(tmp_path: Path, caplog: 
     root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), registered(7)])
     with caplog.at_level(logging.INFO), opened(source=root) as store:
         assert store.raft.image is not None
-        assert (store.raft.image.in_transaction, 7 in store.raft.image.registrations) == (False, False)
+        assert store.raft.image.in_transaction is False
+        assert 7 not in store.raft.image.registrations
     assert "ends inside a transaction" in caplog.text
 
 
@@ -446,12 +472,15 @@ def test_a_directory_in_use_can_be_copied(tmp_path: Path) -> None:
 def test_a_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
     """Or else two candidates could have it in one epoch."""
     root = cluster_directory(tmp_path, dynamic=dynamic)
-    first, second = (2, uuid.UUID(int=2)), (3, uuid.UUID(int=3))
+    first = (2, uuid.UUID(int=2))
+    second = (3, uuid.UUID(int=3))
     with opened(root) as store:
         store.raft.begin_epoch(NO_LEADER, 7)
         assert store.raft.vote(first)
     with opened(root) as store:
-        assert (store.raft.epoch, store.raft.vote(second), store.raft.vote(first)) == (7, False, True)
+        assert store.raft.epoch == 7
+        assert store.raft.vote(second) is False
+        assert store.raft.vote(first) is True
         store.raft.begin_epoch(NO_LEADER)
         assert store.raft.vote(second)
 
@@ -462,7 +491,9 @@ def test_voters_that_are_real_are_known_after_a_restart(tmp_path: Path) -> None:
     assert "not a voter of the quorum" in refused(root)
     MetadataDirectory.of(root).keep_real_voters({3, 2})
     with opened(root) as store:
-        assert (store.config.node_id, store.config.voters, store.raft.real) == (1, (2, 3), {2, 3})
+        assert store.config.node_id == 1
+        assert store.config.voters == (2, 3)
+        assert store.raft.real == {2, 3}
         store.raft.persist_real_voters({2})
     with opened(root) as store:
         assert store.raft.real == {2}

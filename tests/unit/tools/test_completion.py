@@ -50,4 +50,5 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 )
 def test_each_program_is_completed(typed: str, completed: str, folder: Path) -> None:
     done = subprocess.run(["bash", "-c", _TRY, "bash", typed], cwd=folder, check=True, capture_output=True, text=True)
-    assert (done.stdout, done.stderr) == (f"{completed}\n", "")
+    assert done.stdout == f"{completed}\n"
+    assert done.stderr == ""

@@ -45,7 +45,8 @@ def test_an_interrupted_command_says_whether_it_sent_its_request(command, held_a
             if command == REREGISTER:
                 # The checks reach a pipe while the command is still running.
                 lines = [process.stdout.readline() for _ in range(4)]
-                assert (lines[0], lines[3]) == (f"Cluster ID: {mock.cluster_id}\n", "  ok: registered\n")
+                assert lines[0] == f"Cluster ID: {mock.cluster_id}\n"
+                assert lines[3] == "  ok: registered\n"
             process.send_signal(signal.SIGINT)
             _, err = process.communicate()
     assert process.returncode == 130

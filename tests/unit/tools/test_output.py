@@ -67,4 +67,5 @@ def test_a_full_disk_is_a_one_line_error(command, unbuffered, tmp_path):
             [program, *command.split()], stdout=stdout, stderr=subprocess.PIPE, text=True, cwd=tmp_path,
             env=environment, timeout=60, check=False,
         )  # fmt: skip
-    assert (done.returncode, done.stderr) == (120, "kafkaproto: cannot write the output: No space left on device\n")
+    assert done.returncode == 120
+    assert done.stderr == "kafkaproto: cannot write the output: No space left on device\n"

@@ -119,7 +119,8 @@ def test_every_command_fails_on_another_id_than_the_expected_one(settings, level
             (kafkaproto_command.main, "tap", "--listen", "127.0.0.1:0", "--to", address),
         ):
             code, _, err = run(main, *arguments, *pin)
-            assert (code, "the expected cluster" in err) == (1, True), err
+            assert code == 1, err
+            assert "the expected cluster" in err, err
         with pytest.raises(ClientError, match="the expected cluster"), ExitStack() as stack:
             stack.enter_context(running(from_controller=address, expect_cluster_id="another"))
         assert_only_asked_for_its_id(cluster, "any")
@@ -156,14 +157,16 @@ def test_a_report_is_unverified_unless_a_known_id_is_confirmed_by_fetch():
     with follower_without_id() as (cluster, command):
         assert "Cluster ID: unverified" in run_line(command)[1]
         report = json.loads(run_line(f"{command} --format json")[1])
-        assert (report["clusterId"], report["complete"]) == (None, False)
+        assert report["clusterId"] is None
+        assert report["complete"] is False
         assert f"Cluster ID: {cluster.cluster_id}" in run_line(f"{command} --expect-cluster-id {cluster.cluster_id}")[1]
 
 
 def test_a_bootstrap_node_without_an_id_still_denies_that_of_another_cluster():
     with follower_without_id() as (cluster, command), running(node_id=1) as other:
         code, out, err = run_line(f"{command} --connect-to {cluster.active.bootstrap}={other.bootstrap}")
-    assert (code, out) == (2, "")
+    assert code == 2
+    assert out == ""
     assert f"belongs to cluster {other.cluster_id}" in err
 
 
@@ -190,7 +193,8 @@ def test_the_brokers_in_an_unverified_log_show_whose_it_is():
         command = f"explain-upgrade -C {ours.node(2).bootstrap} --release-version 3.9 --plan"
         assert f"Cluster ID: {ours.cluster_id}" in run_line(command)[1]
         code, out, err = run_line(f"{command} --connect-to {ours.active.bootstrap}={other.active.bootstrap}")
-    assert (code, out) == (2, "")
+    assert code == 2
+    assert out == ""
     assert "another cluster" in err
 
 

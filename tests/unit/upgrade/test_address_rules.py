@@ -37,7 +37,8 @@ def test_a_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_correc
     assert list_failed_rules(check_cluster(facts)) == {"voter_set_is_reachable"}
     assert summarize(plan(facts)) == ["operator"]
     stopping = check_stop(facts, 2)
-    assert (stopping.exit_code, len(stopping.warnings)) == (0, 1)
+    assert stopping.exit_code == 0
+    assert len(stopping.warnings) == 1
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
@@ -69,7 +70,8 @@ def test_a_static_quorum_behind_a_port_mapping_only_gets_a_warning():
     for node_id in (1, 2, 3):
         facts = configure(facts, node_id, {VOTERS: "1@host:19091,2@host:19092,3@host:19093"})
     assessment = check_cluster(facts)
-    assert (assessment.exit_code, len(assessment.warnings)) == (0, 3)
+    assert assessment.exit_code == 0
+    assert len(assessment.warnings) == 3
     assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == 1
 
 
@@ -81,7 +83,8 @@ def test_a_single_node_may_have_a_local_address():
 
 def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
     facts = move_to_other_port(build_cluster(dynamic=False), 2, 3)
-    assert (check_cluster(facts).exit_code, plan(facts).steps[0].is_safe) == (3, None)
+    assert check_cluster(facts).exit_code == 3
+    assert plan(facts).steps[0].is_safe is None
     assert [check_stop(facts, node_id).exit_code for node_id in (1, 2)] == [3, 0]
 
 
@@ -100,7 +103,8 @@ def test_an_election_needs_voters_that_are_both_reachable_and_caught_up(caught_u
 
 def test_another_voters_edited_address_does_not_affect_an_election():
     assessment = check_stop(edit_file(build_cluster(), 2, {"listeners": "CONTROLLER://new:9093"}), 1)
-    assert (assessment.exit_code, "new:9093" in assessment.warnings[0].text) == (0, True)
+    assert assessment.exit_code == 0
+    assert "new:9093" in assessment.warnings[0].text
 
 
 def test_brokers_show_that_a_single_voters_port_is_forwarded():

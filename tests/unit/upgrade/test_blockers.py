@@ -225,7 +225,8 @@ def test_configs_as_json() -> None:
         "kafka-cluster unregister --id 1",
     }  # fmt: skip
     both = next(one["config"] for one in value["obstacles"] if one["nodeId"] == 2)
-    assert (both["static"], both["rules"]) == (False, ["must be at least 1", "must be at least 8"])
+    assert both["static"] is False
+    assert both["rules"] == ["must be at least 1", "must be at least 8"]
     assert value["notAudited"] == [
         {"nodeId": 1, "names": ["ssl.key.password"],
          "reason": "did not report the values of ssl.key.password, which are sensitive"},
@@ -237,7 +238,8 @@ def test_configs_count_only_where_metadata_version_changes() -> None:
     """C5: after what the checks of features refuse, and beside it."""
     for updates in ([Update("group.version", 1)], [Update("metadata.version", 21)]):
         found = checked(configured(), updates)
-        assert (found.blocked, found.omissions) == (False, ())
+        assert found.blocked is False
+        assert found.omissions == ()
     where = configured()
     image = where.image.clone()
     image.brokers.register(broker(5, OF_4_0), 0)

@@ -172,7 +172,8 @@ def test_a_rejected_topic_config_is_corrected_if_its_intent_is_clear(values, ste
         "--alter" if "--alter" in step.command else [each.node_id for each in step.restarts] or step.kind
         for step in assessment.steps
     ]
-    assert ("topic_configs_are_accepted" in list_failed_rules(assessment), kinds[:2]) == (True, steps)
+    assert "topic_configs_are_accepted" in list_failed_rules(assessment)
+    assert kinds[:2] == steps
 
 
 def test_the_report_mentions_the_binaries_once_unless_they_were_asked():
@@ -190,19 +191,22 @@ def test_the_report_mentions_the_binaries_once_unless_they_were_asked():
 )
 def test_a_rejection_that_no_step_corrects_ends_the_plan(verdicts):
     assessment = plan(with_verdicts(CLUSTER, **verdicts))
-    assert (BINARIES in list_failed_rules(assessment), summarize(assessment)) == (True, ["operator"])
+    assert BINARIES in list_failed_rules(assessment)
+    assert summarize(assessment) == ["operator"]
 
 
 def test_a_rejection_that_a_step_corrects_leaves_the_rest_unverified():
     facts = configure(CLUSTER, 4, {"num.replica.fetchers": "0"})
     assessment = plan(with_verdicts(facts, nodes={4: (Objection("num.replica.fetchers", "too low"),)}))
-    assert (summarize(assessment), assessment.steps[0].is_safe) == ([[2, 3, 1, 4], "upgrade"], None)
+    assert summarize(assessment) == [[2, 3, 1, 4], "upgrade"]
+    assert assessment.steps[0].is_safe is None
 
 
 def test_older_binaries_that_no_node_gets_only_warn():
     facts = with_verdicts(build_cluster("4.2", level="4.1"), "4.1", log=(Objection("offset 7", "unknown level"),))
     assessment = check_cluster(facts, Goal(release_version="4.1"))
-    assert (assessment.exit_code, "offset 7" in assessment.warnings[0].text) == (0, True)
+    assert assessment.exit_code == 0
+    assert "offset 7" in assessment.warnings[0].text
 
 
 @pytest.mark.parametrize(

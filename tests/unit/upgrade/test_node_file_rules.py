@@ -61,7 +61,8 @@ def test_an_edited_file_does_not_turn_observers_into_voters():
 def test_a_placeholder_is_not_reported_as_a_missing_listener():
     facts = edit_file(build_cluster(), 2, {"listeners": Unknown("a placeholder", inherent=True)})
     report = render_text(check_cluster(facts))
-    assert ("a placeholder" in report, "pass the whole file" in report) == (True, False)
+    assert "a placeholder" in report
+    assert "pass the whole file" not in report
 
 
 def test_an_edited_file_does_not_shrink_the_running_quorum():
@@ -85,9 +86,11 @@ def test_a_file_that_lacks_what_the_node_needs_is_not_checked(values):
 def test_the_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
     facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": "controller"})
     facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
-    assert (summarize(plan(facts)), "files_keep_roles" in list_failed_rules(plan(facts))) == (["operator"], True)
+    assert summarize(plan(facts)) == ["operator"]
+    assert "files_keep_roles" in list_failed_rules(plan(facts))
     assessment = check_cluster(facts)
-    assert (assessment.exit_code, "unregister" in assessment.warnings[0].advice.commands[0]) == (0, True)
+    assert assessment.exit_code == 0
+    assert "unregister" in assessment.warnings[0].advice.commands[0]
 
 
 @pytest.mark.parametrize("roles", ["controller", "broker,controller"])
@@ -121,4 +124,5 @@ def test_only_the_node_that_is_down_is_suggested_as_gone_among_fenced_brokers():
 def test_a_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
     running = {"advertised.listeners": "CONTROLLER://c2:9093", "log.dirs": "/a,/b"}
     facts = edit_file(configure(build_cluster(dynamic=dynamic), 2, running), 2, values)
-    assert (check_cluster(facts).exit_code, plan(facts).steps[0].is_safe) == (exit_code, None if exit_code else True)
+    assert check_cluster(facts).exit_code == exit_code
+    assert plan(facts).steps[0].is_safe == (None if exit_code else True)

@@ -135,14 +135,16 @@ def test_a_present_outage_blocks_unless_the_verdict_only_predicts_kafka():
         ("offline", "single"),
         ("under-min-isr", "strict"),
     }
-    assert (assessment.exit_code, summarize(assessment)) == (1, [[4]])
+    assert assessment.exit_code == 1
+    assert summarize(assessment) == [[4]]
     assert plan(facts, "4.1", predicts_kafka=True).exit_code == 0
 
 
 @pytest.mark.parametrize(("release", "warnings"), [("3.6", 1), ("3.7", 0)])
 def test_a_minimum_above_the_replication_factor_matters_only_before_3_7(release, warnings):
     assessment = check_cluster(with_topics(build_cluster(release, brokers=(4,), dynamic=False), single=((4,), 2)))
-    assert (assessment.exit_code, len(assessment.warnings)) == (0, warnings)
+    assert assessment.exit_code == 0
+    assert len(assessment.warnings) == warnings
 
 
 def test_many_topics_and_brokers_are_listed_in_bounded_form():
@@ -150,9 +152,11 @@ def test_many_topics_and_brokers_are_listed_in_bounded_form():
     facts = with_topics(facts, **{f"topic-{number}": ((100 + number % 100,), 1) for number in range(20_000)})
     assessment = plan(facts)
     text = render_text(assessment)
-    assert (text.count("topic-") < 200, "100-199" in text) == (True, True)
+    assert text.count("topic-") < 200
+    assert "100-199" in text
     outage = render_json(assessment)["plan"][0]["outages"][0]
-    assert (len(outage["topics"]), outage["topicCount"]) == (100, 200)
+    assert len(outage["topics"]) == 100
+    assert outage["topicCount"] == 200
 
 
 def test_a_broker_that_was_not_seen_is_judged_while_it_is_unfenced():

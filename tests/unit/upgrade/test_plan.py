@@ -48,7 +48,8 @@ def test_a_healthy_cluster_needs_one_step():
 def test_silent_voters_and_brokers_are_removed_only_when_named():
     nodes = controller(3001, OF_4_0), controller(3002, OF_4_0), broker(1, OF_4_0)
     restart, finalize = actions(report(*nodes, voters=(3000, 3001, 3002)))
-    assert (restart, finalize.split()[0]) == ([3002, 1, 3001], "kafka-features")
+    assert restart == [3002, 1, 3001]
+    assert finalize.split()[0] == "kafka-features"
     removal, restart, *commands = actions(report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002})))
     assert restart == [3001]
     assert [command.split()[1] for command in (removal, *commands)] == [

@@ -184,7 +184,8 @@ def test_restarted_voters_get_time_to_report_only_before_a_conversion():
 def test_an_unverified_endpoint_prevents_the_conversion(values, exit_code, named):
     assessment = plan(configure(build_cluster(dynamic=False), 2, values), dynamic_quorum=True)
     assert "kraft.version" not in list_features(assessment)
-    assert (assessment.exit_code, named in render_text(assessment)) == (exit_code, True)
+    assert assessment.exit_code == exit_code
+    assert named in render_text(assessment)
 
 
 def test_a_corrected_file_does_not_help_until_the_voter_has_restarted():
@@ -214,7 +215,8 @@ def test_nothing_is_planned_while_no_leader_is_reached():
     facts = build_cluster(brokers=(4,))
     facts = replace(facts, quorum=replace(facts.quorum, has_leader=Unknown("no response")))
     assessment = plan(facts, gone={4})
-    assert (summarize(assessment), assessment.steps[0].needs_decision) == (["operator"], True)
+    assert summarize(assessment) == ["operator"]
+    assert assessment.steps[0].needs_decision is True
 
 
 def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():

@@ -40,19 +40,22 @@ def hide_activity(facts):
 
 def test_the_only_voter_that_can_win_outlasts_the_first_restart():
     assessment = plan(build_static_cluster(ONLY_2_CAN_WIN), gone={9})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 2, 1], set())
+    assert summarize(assessment)[0] == [3, 2, 1]
+    assert list_outages(assessment) == set()
 
 
 def test_a_voter_that_lists_fewer_gone_ids_can_be_the_only_one_to_win():
     lists = {node_id: {1, 2, 3, 4, 5, 9} for node_id in (3, 4, 5)} | {1: {1, 2, 3, 4, 5}}
     assessment = plan(build_static_cluster(lists, leader_id=4), gone={2, 9})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 1, 5, 4], set())
+    assert summarize(assessment)[0] == [3, 1, 5, 4]
+    assert list_outages(assessment) == set()
 
 
 def test_the_leader_restarts_first_if_only_that_keeps_the_majority():
     lists = {1: {1, 2, 3, 8}, 2: {1, 2, 3, 7}, 3: {1, 3}}
     assessment = plan(build_static_cluster(lists, leader_id=2), gone={7, 8})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([2, 1, 3], set())
+    assert summarize(assessment)[0] == [2, 1, 3]
+    assert list_outages(assessment) == set()
 
 
 def test_the_leader_restarts_last_if_every_order_keeps_the_majority():
@@ -63,20 +66,23 @@ def test_the_leader_restarts_last_if_every_order_keeps_the_majority():
 def test_a_combined_node_whose_broker_is_down_waits_while_the_majority_needs_it():
     facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
     assessment = plan(facts, gone={9})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 2, 1], set())
+    assert summarize(assessment)[0] == [3, 2, 1]
+    assert list_outages(assessment) == set()
 
 
 def test_the_voter_that_restarts_instead_is_one_that_no_partition_needs():
     facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
     assessment = plan(with_topics(facts, orders=((2, 3), 1)), gone={9})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([1, 2, 3], set())
+    assert summarize(assessment)[0] == [1, 2, 3]
+    assert list_outages(assessment) == set()
 
 
 def test_a_doubt_about_a_voter_does_not_postpone_a_broker_that_is_down():
     facts = build_static_cluster({node_id: {1, 2, 3} for node_id in (1, 2, 3)}, brokers=(1, 2, 3))
     facts = change_controller(fence_broker(facts, 2), 3, caught_up=Unknown("hidden"))
     assessment = plan(with_topics(facts, orders=((1, 2, 3), 2)))
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([2, 3, 1], set())
+    assert summarize(assessment)[0] == [2, 3, 1]
+    assert list_outages(assessment) == set()
 
 
 def test_a_copy_does_not_count_on_the_vote_of_a_gone_voter():

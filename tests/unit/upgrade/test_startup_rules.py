@@ -32,7 +32,8 @@ def change_log(facts, **changes):
 @pytest.mark.parametrize("version", [None, "4.1", "4.2"])
 def test_a_healthy_cluster_gets_a_complete_report_on_one_screen(version):
     assessment = check_cluster(HEALTHY, Goal(release_version=version))
-    assert (assessment.is_complete, assessment.warnings) == (True, [])
+    assert assessment.is_complete is True
+    assert assessment.warnings == []
     assert assessment.exit_code == int(version == "4.2")
     assert len(render_text(assessment).splitlines()) <= 24
 
@@ -138,17 +139,20 @@ def test_a_removed_topic_config_is_deleted_for_every_release_that_may_reject_it(
 def test_a_downgrade_gets_its_command_only_on_request():
     facts = build_cluster("3.9", dynamic=False)
     unrequested = plan(facts, "3.8")
-    assert (unrequested.exit_code, summarize(unrequested)) == (1, ["operator"])
+    assert unrequested.exit_code == 1
+    assert summarize(unrequested) == ["operator"]
     assert "is a downgrade, which Kafka allows" in unrequested.blockers[0].text
     requested = plan(facts, "3.8", downgrade=True)
-    assert (requested.exit_code, summarize(requested)) == (0, ["downgrade"])
+    assert requested.exit_code == 0
+    assert summarize(requested) == ["downgrade"]
     assert requested.steps[0].command.endswith("downgrade --feature metadata.version=20")
     assert "Kafka 3.8 cannot start until each node has its own snapshot" in requested.warnings[0].text
 
 
 def test_a_downgrade_that_loses_metadata_gets_no_command():
     assessment = plan(HEALTHY, "3.9", downgrade=True)
-    assert (assessment.exit_code, summarize(assessment)) == (1, ["operator"])
+    assert assessment.exit_code == 1
+    assert summarize(assessment) == ["operator"]
     assert "which Kafka does not allow" in assessment.blockers[0].text
 
 

@@ -88,5 +88,6 @@ def test_a_hard_link_to_a_file_outside_the_tar_is_not_followed(data, tmp_path):
 
 def build_hard_link(name, target):
     link = tarfile.TarInfo(name)
-    link.type, link.linkname = tarfile.LNKTYPE, target
+    link.type = tarfile.LNKTYPE
+    link.linkname = target
     return link

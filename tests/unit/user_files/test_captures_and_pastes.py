@@ -58,7 +58,9 @@ def test_other_input_names_the_cause(tmp_path, capsys, monkeypatch):
 
 def test_trailing_bytes_in_a_capture_without_handshake():
     ((connection, exchange),) = read_input(BUNDLED, [(DATA / "mid-stream.pcap").read_bytes()]).exchanges
-    assert (connection.client.port, exchange.api_key, exchange.answer is not None) == (22900, 18, True)
+    assert connection.client.port == 22900
+    assert exchange.api_key == 18
+    assert exchange.answer is not None
     anonymous = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102"), bytes.fromhex("0000000a 00000009 0000 00000000")
     assert pairs(read_capture(BUNDLED, packets(anonymous)[3:])) == [anonymous]
 
@@ -67,7 +69,8 @@ def test_header_versions():
     schemas = SchemaSet.bundled().overlaid(DATA / "header-versions")
     frame = bytes.fromhex("00000024 03e9 0000 00000007 00026d65 010010 0102030405060708090a0b0c0d0e0f10 0000000700")
     request = schemas.decode_request(frame)
-    assert (request.header_version, request.header.client_instance_id.bytes) == (3, bytes(range(1, 17)))
+    assert request.header_version == 3
+    assert request.header.client_instance_id.bytes == bytes(range(1, 17))
     assert "client_instance_id" in str(schemas.explain_request(frame))
     assert schemas.decode_request(schemas.encode_request(request.body, 0)).body == request.body
     assert pairs(read_input(schemas, [frame])) == [(frame, None)]

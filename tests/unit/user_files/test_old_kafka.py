@@ -68,7 +68,9 @@ def test_each_removed_version_is_explained_but_not_served():
         for version in removed.schema(name).valid_versions:
             frame = removed.encode_request(removed.message(name)(), version, client_id="old")
             explanation = explain_request(BUNDLED, frame)
-            assert (explanation.fault, explanation.rest, LABEL in explanation.subject) == (None, b"", True)
+            assert explanation.fault is None
+            assert explanation.rest == b""
+            assert LABEL in explanation.subject
             with pytest.raises(DecodeError):
                 BUNDLED.decode_request(frame)
     assert not is_removed(0, 3)

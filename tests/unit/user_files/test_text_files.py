@@ -47,7 +47,8 @@ def test_format_rejects_what_kafka_would_misread(first_line, encoding, cause, tm
 
 def test_values_as_typed():
     (node,) = Plan.of({"metadata_version": "3.9.1", "static_voters": "3000@127.0.0.1:9093, 1@[::1]:9093"}).nodes
-    assert (node.metadata_version, node.static_voters) == (21, (3000, 1))
+    assert node.metadata_version == 21
+    assert node.static_voters == (3000, 1)
 
 
 def test_scenarios(tmp_path):

@@ -80,7 +80,8 @@ async def test_registrations_are_audited(rules: Path, caplog: pytest.LogCaptureF
     async with running(
         static_configs=True, config_constraints=rules, metadata_version=30, cluster_id=CLUSTER_ID, topic="t"
     ) as peer:
-        low, told = ("num.io.threads", "5"), ("ssl.key.password", None)
+        low = ("num.io.threads", "5")
+        told = ("ssl.key.password", None)
         # What violates already is no reason to refuse a registration.
         assert await register(peer, telling(1, ("num.io.threads", "3"), told)) == 0
         assert await register(peer, telling(2, low)) == 0
@@ -90,7 +91,8 @@ async def test_registrations_are_audited(rules: Path, caplog: pytest.LogCaptureF
             await alter_configs(peer, BROKER, "", ("num.io.threads", "6", SET), ("ssl.key.password", CANARY, SET)) == 0
         )
         assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "7", SET)) == 0
-        before, text = len(peer.records), ""
+        before = len(peer.records)
+        text = ""
         for validate_only, more in ((True, "[4/4] "), (False, "5 configs would be against its rules")):
             caplog.clear()
             code, text = await upgrade(peer, 33, validate_only=validate_only)
@@ -152,7 +154,9 @@ async def test_the_audit_comes_after_the_checks_of_features(rules: Path, caplog:
         )
         # Another feature, and the level that it has, are none of the audit's business.
         await peer.retire(9990)
-        assert (await send_feature_update(peer, build_feature_update(("group.version", 1)))).error_code == 0
+        assert (
+            await send_feature_update(peer, build_feature_update(("group.version", 1)))
+        ).error_code == ErrorCode.NONE
         assert (await upgrade(peer, 25))[0] == 0
         assert (await upgrade(peer, 28))[0] == 0
         assert (await upgrade(peer, 29))[0] == ErrorCode.INVALID_UPDATE_VERSION
@@ -214,7 +218,8 @@ async def test_record_5_only_with_the_setting_and_from_level_30_on() -> None:
         async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
             assert await register(peer, telling(1, *told)) == 0
             record = peer.controller.log.between(0, 10**6)[-1].records[-1]
-            assert (record.version, record.message.NAME) == (version, "RegisterBrokerRecord")
+            assert record.version == version
+            assert record.message.NAME == "RegisterBrokerRecord"
             image = peer.controller.state.committed
             assert image.brokers[1].static_configs == kept
             again = Image()

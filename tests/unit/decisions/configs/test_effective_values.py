@@ -20,7 +20,8 @@ from tests.unit.tools.kafka.storage_node import Node, run
 
 BROKER = Resource(ConfigResourceType.BROKER, "1")
 TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
-SMALL, LARGE = "2000000", "20000000"
+SMALL = "2000000"
+LARGE = "20000000"
 TOPIC_SEGMENTS = Constraint("segment.bytes", 30, validators.at_least(16 << 20), "topic")
 BROKER_SEGMENTS = Constraint("log.segment.bytes", 30, validators.at_least(16 << 20))
 DAY_MS = 86_400_000
@@ -82,7 +83,8 @@ def test_a_broker_constraint_reaches_a_topics_value_unless_that_has_its_own():
 )
 def test_format_and_audit_agree(tmp_path, name, static, rejected):
     audited = list_findings([Constraint(name, 30, validators.at_least(DAY_MS))], static=static)
-    node, file = Node(tmp_path), tmp_path / "constraints.toml"
+    node = Node(tmp_path)
+    file = tmp_path / "constraints.toml"
     node.write(**static)
     file.write_text(f'[[constraint]]\nconfig = "{name}"\nfrom = 30\nat_least = {DAY_MS}\n')
     _, _, err = run(*node.format("-s", "--dry-run", "--config-constraints", file))

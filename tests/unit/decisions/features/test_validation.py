@@ -330,7 +330,8 @@ def test_a_raised_kraft_version_records_the_voters_before_the_rest() -> None:
     control, data = update_batches(
         situation(image_of()), [Update("group.version", 1), Update(KRAFT_VERSION, 1)], [Voter(3000), Voter(3001)]
     )
-    assert (control.control, data.control) == (True, False)
+    assert control.control is True
+    assert data.control is False
     version, voters = (one.message for one in control.records)
     assert version == KRaftVersionRecord(kraft_version=1)
     assert isinstance(voters, VotersRecord)

@@ -40,7 +40,8 @@ async def test_a_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clo
 
 @pytest.mark.parametrize("interrupted", [False, True])
 async def test_several_batches_hold_the_records_of_one(mock, interrupted):
-    peer, request = Peer(mock._node.controller), messages.UnregisterBrokerRequest(broker_id=2)
+    peer = Peer(mock._node.controller)
+    request = messages.UnregisterBrokerRequest(broker_id=2)
     expected = handle_broker_fenced(peer.controller.state, 2)
     if interrupted:
         mock.fail_commits()
@@ -60,7 +61,8 @@ async def test_a_large_election_has_a_result_for_each_partition(mock):
 
 
 async def test_a_state_relative_to_a_clone_holds_only_the_difference(mock):
-    base, before = mock._cluster.state.committed.clone(), capture_state(mock._cluster)
+    base = mock._cluster.state.committed.clone()
+    before = capture_state(mock._cluster)
     await Peer(mock._node.controller).reply(messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000), 5)
     difference = capture_state(mock._cluster, base)
     assert len(difference) == 13

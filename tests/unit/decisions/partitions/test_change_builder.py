@@ -39,7 +39,8 @@ def changes(old: PartitionRecord, wish: PartitionChange, surroundings: Partition
     record = build_change_record(old, TOPIC, wish, surroundings)
     if record is None:
         return {}
-    assert (record.topic_id, record.partition_id) == (TOPIC, 3)
+    assert record.topic_id == TOPIC
+    assert record.partition_id == 3
     found = {name: getattr(record, name) for name in record.FIELDS if name not in ("topic_id", "partition_id")}
     unchanged = {"leader": -2, "leader_recovery_state": -1}
     return {name: value for name, value in found.items() if value != unchanged.get(name)}

@@ -19,7 +19,8 @@ def failure(capsys: Capture, code: int, *words: str) -> str:
     except SystemExit as end:
         found = end.code
     printed = capsys.readouterr()
-    assert (found, printed.out) == (code, "")
+    assert found == code
+    assert printed.out == ""
     assert printed.err.startswith("kafkaproto: ")
     assert printed.err.endswith("\n")
     assert printed.err.count("\n") == 1

@@ -62,7 +62,8 @@ def test_a_fork_passes_and_its_encoding_is_named(options, record):
         level = find_metadata_version(mock)
         code, results = check_fork(mock)
         assert find_metadata_version(mock) == level + 1
-    assert (code, list_checks(results, "FAILED")) == (0, [])
+    assert code == 0
+    assert list_checks(results, "FAILED") == []
     assert record in results["record"][1]
     assert list_checks(results, "not checked") == ["not the active controller", "authorization", "voter"]
 
@@ -128,7 +129,8 @@ def test_a_voter_removal_that_is_only_acknowledged_fails():
     with running_cluster(**THREE_FORKS) as cluster:
         cluster.fault("UnregisterController", where={"controllerId": 2}, edit={"errorCode": 0})
         code, results = check_fork(cluster)
-    assert (code, results["voter"]) == (1, ("FAILED", "removing 2 succeeded, but nothing was written"))
+    assert code == 1
+    assert results["voter"] == ("FAILED", "removing 2 succeeded, but nothing was written")
 
 
 def test_a_second_run_accepts_a_voter_that_the_first_one_marked():
@@ -142,7 +144,8 @@ def test_an_election_or_a_lost_response_is_no_failure_of_the_server(disturbance,
     with running_cluster(**THREE_FORKS) as cluster:
         cluster.fault("UnregisterController", skip=skip, **disturbance)
         code, results = check_fork(cluster)
-    assert (code, list_checks(results, "FAILED")) == (1, [])
+    assert code == 1
+    assert list_checks(results, "FAILED") == []
     assert len(list_checks(results, "interrupted")) == 1
 
 
@@ -151,7 +154,8 @@ def test_a_lost_read_is_retried_and_does_not_interrupt(api):
     with running(**FORK) as mock:
         fault = mock.fault(api, drop="after", skip=4)
         code, _ = check_fork(mock)
-    assert (code, fault.hits) == (0, 1)
+    assert code == 0
+    assert fault.hits == 1
 
 
 @pytest.mark.parametrize("api", ["UpdateFeatures", "ControllerRegistration", "UnregisterController"])
@@ -159,7 +163,9 @@ def test_a_timeout_interrupts_the_run(api):
     with running(**FORK) as mock:
         mock.fault(api, error="REQUEST_TIMED_OUT")
         code, results = check_fork(mock)
-    assert (code, list_checks(results, "FAILED"), len(list_checks(results, "interrupted"))) == (1, [], 1)
+    assert code == 1
+    assert list_checks(results, "FAILED") == []
+    assert len(list_checks(results, "interrupted")) == 1
 
 
 def test_an_unexpected_error_of_update_features_fails():
@@ -176,7 +182,8 @@ def test_an_unusable_unauthorized_config_stops_before_any_change(tmp_path):
         connection = ["--bootstrap-controller", mock.bootstrap, f"--disposable-cluster-id={mock.cluster_id}"]
         code, stdout, stderr = run(main, "check-fork", *connection, "--unauthorized-config", tmp_path / "tls")
         assert list(mock.registrations) == [3000]
-    assert (code, stdout) == (1, "")
+    assert code == 1
+    assert stdout == ""
     assert stderr.startswith("kafkaproto: --unauthorized-config: ")
 
 
@@ -209,7 +216,8 @@ def test_a_defective_record_fails(monkeypatch, detail):
     monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: build_record(old, facts))
     with running(**FORK) as mock:
         code, results = check_fork(mock)
-    assert (code, list_checks(results, "FAILED")) == (1, ["record"])
+    assert code == 1
+    assert list_checks(results, "FAILED") == ["record"]
     assert detail in results["record"][1]
 
 
@@ -217,7 +225,8 @@ def test_a_repeat_that_writes_the_same_record_fails(monkeypatch):
     monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: mark(old, facts).record())
     with running(**FORK) as mock:
         code, results = check_fork(mock)
-    assert (code, list_checks(results, "FAILED")) == (1, ["repeat"])
+    assert code == 1
+    assert list_checks(results, "FAILED") == ["repeat"]
 
 
 def test_a_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
@@ -239,7 +248,8 @@ def test_a_cluster_that_cannot_serve_key_94_fails_unchanged(options, check, deta
     with running(behaviour="vanilla", **options) as mock:
         code, results = check_fork(mock)
         assert list(mock.registrations) == [3000]
-    assert (code, list_checks(results, "FAILED")) == (1, [check])
+    assert code == 1
+    assert list_checks(results, "FAILED") == [check]
     assert detail in results[check][1]
 
 
@@ -249,5 +259,6 @@ def test_a_cluster_with_another_id_gets_no_change():
             main, "check-fork", "--bootstrap-controller", mock.bootstrap, "--disposable-cluster-id", "another"
         )
         assert list(mock.registrations) == [3000]
-    assert (code, stdout) == (1, "")
+    assert code == 1
+    assert stdout == ""
     assert f"belongs to cluster {mock.cluster_id}" in stderr

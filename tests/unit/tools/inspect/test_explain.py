@@ -10,6 +10,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto.messages import MetadataResponse, SaslAuthenticateResponse
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.golden.captures import capture
 from tests.unit.captures.dump_samples import ANSWER, DUMPS, REQUEST
 from tests.unit.tools.inspect.command_runs import Capture, failure
@@ -32,7 +33,8 @@ def test_a_request_says_what_it_is(capsys: Capture) -> None:
 
 @pytest.mark.parametrize("name", ["tcpdump-x.txt", "wireshark-follow.txt"])
 def test_a_single_request_is_shown_whole_with_its_answer(capsys: Capture, name: str) -> None:
-    request, answer = kafkaproto.explain_request(REQUEST), kafkaproto.explain_response(ANSWER, 94, 0)
+    request = kafkaproto.explain_request(REQUEST)
+    answer = kafkaproto.explain_response(ANSWER, 94, 0)
     assert run(capsys, "explain", "--file", DUMPS / name) == f"{request}\n\n{answer}\n"
     shown = json.loads(run(capsys, "explain", "--file", DUMPS / name, "--format", "json"))
     assert shown == {"request": request.to_json(), "answer": answer.to_json()}
@@ -74,7 +76,7 @@ def test_a_capture_as_json(capsys: Capture, programs: Path) -> None:
     assert [line["number"] for line in lines] == list(range(1, 1459))
     (line,) = [line for line in lines if line["api"] == "UnregisterBroker"][:1]
     assert line["request"] == {"brokerId": 1}
-    assert line["answer"]["errorCode"] == 102
+    assert line["answer"]["errorCode"] == ErrorCode.BROKER_ID_NOT_REGISTERED
 
 
 def test_an_answer_without_its_request_can_be_opened(capsys: Capture, tmp_path: Path) -> None:

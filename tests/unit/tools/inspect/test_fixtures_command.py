@@ -22,7 +22,8 @@ MAX_SAFE_INTEGER = 2**53 - 1
 
 def export(directory, *arguments):
     code, _, stderr = run(main, "fixtures", "--out", directory, *arguments)
-    assert (code, stderr) == (0, "")
+    assert code == 0
+    assert stderr == ""
     return read_documents(directory)
 
 
@@ -208,21 +209,24 @@ def test_a_dangling_link_is_not_followed(tmp_path):
     (tmp_path / "out").mkdir()
     (tmp_path / "out" / JSON_SCHEMA.name).symlink_to(tmp_path / "elsewhere")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
-    assert (code, (tmp_path / "elsewhere").exists()) == (1, False)
+    assert code == 1
+    assert (tmp_path / "elsewhere").exists() is False
     assert "is a link to a missing file" in stderr
 
 
 @pytest.mark.parametrize("directory", ["", "~no-such-user/out"])
 def test_an_unusable_directory_name_is_a_usage_error(directory):
     code, _, stderr = run(main, "fixtures", "--out", directory, "Heartbeat")
-    assert (code, stderr[:18]) == (2, "kafkaproto: --out:")
+    assert code == 2
+    assert stderr[:18] == "kafkaproto: --out:"
 
 
 def test_a_request_without_an_api_key_is_reported(tmp_path):
     definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
-    assert (code, (tmp_path / "out").exists()) == (1, False)
+    assert code == 1
+    assert (tmp_path / "out").exists() is False
     assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
 
 

@@ -15,6 +15,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto.messages import UnregisterControllerRequest, UnregisterControllerResponse
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, failure
 
@@ -109,7 +110,7 @@ def test_frames_both_ways(capsys: Capture) -> None:
 def test_response_frames(capsys: Capture, key: str) -> None:
     frame = kafkaproto.encode_response(UnregisterControllerResponse(error_code=136), 0, correlation_id=7)
     assert main(["decode", "--response-frame", key, "0", frame.hex()]) == 0
-    assert json.loads(capsys.readouterr().out)["body"]["errorCode"] == 136
+    assert json.loads(capsys.readouterr().out)["body"]["errorCode"] == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
     assert main(["explain", "--response-frame", key, "0", frame.hex()]) == 0
     assert "CONTROLLER_ID_NOT_REGISTERED" in capsys.readouterr().out
 
@@ -127,7 +128,8 @@ def test_raw_output_is_the_bytes() -> None:
         [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command", "encode", NAME, "0", "-", "--raw"],
         input=b'{"controllerId": 9990}', capture_output=True, check=True,
     )  # fmt: skip
-    assert (done.stdout, done.stderr) == (bytes.fromhex(DATA), b"")
+    assert done.stdout == bytes.fromhex(DATA)
+    assert done.stderr == b""
 
 
 def test_json_has_no_place_for_unknown_tags_and_stderr_says_so(capsys: Capture) -> None:

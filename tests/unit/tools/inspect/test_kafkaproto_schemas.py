@@ -92,7 +92,8 @@ def test_a_difference(capsys: Capture) -> None:
 
 
 def test_differences_of_every_kind(capsys: Capture, tmp_path: Path) -> None:
-    before, after = tmp_path / "a", tmp_path / "b"
+    before = tmp_path / "a"
+    after = tmp_path / "b"
     for where, fields in (
         (before, (field("First"), field("Second"), field("Gone", "string"), field("Kind", "int8"))),
         (after, (field("Second"), field("First"), field("Kind", "int16"), field("New", "bool", "1+", default="true"))),

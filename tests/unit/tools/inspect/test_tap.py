@@ -213,7 +213,8 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
             await frame(client)
         await trio.testing.wait_all_tasks_blocked()
         (conversation,) = [found for found in gc.get_objects() if type(found) is Conversation and found not in earlier]
-        assert (len(tapped.told), conversation._pending) == (100, {})
+        assert len(tapped.told) == 100
+        assert conversation._pending == {}
 
 
 @pytest.mark.parametrize("name", PROXY_HEADERS)
@@ -227,7 +228,8 @@ async def test_a_proxy_protocol_header_is_forwarded_and_names_the_client(nursery
             assert await exactly(stream, len(sent)) == sent
             await stream.send_all(response)
 
-    tapped, reported = Tapped(nursery), []
+    tapped = Tapped(nursery)
+    reported = []
     tapped.tap.exchanged = lambda _, connection, exchange: reported.append((connection.client, exchange.api_key))
     async with tapped.client(await node(nursery, speak)) as client:
         await client.send_all(sent)

@@ -11,7 +11,8 @@ from kafkaproto.tools.kafka.kafka_storage import main
 from tests.unit.tools import in_process
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-OTHER_DIRECTORY, OWN_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A", "JEXY6aqzQY-32P5TStzaFg"
+OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
+OWN_DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
 
 def run(*arguments: object) -> tuple[int, str, str]:
@@ -24,7 +25,8 @@ class Node:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.first, self.second = folder / "d1", folder / "d2"
+        self.first = folder / "d1"
+        self.second = folder / "d2"
         self.file = folder / "server.properties"
         self.write()
 

@@ -163,18 +163,21 @@ def test_what_the_cluster_does_not_support_is_no_failure_of_upstreams_commands(
         assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 0
         out, err = capsys.readouterr()
         assert out.startswith(f"The target cluster does not support unregistering {what}: UNSUPPORTED_VERSION")
-        assert (out.count("\n"), err) == (1, "")
+        assert out.count("\n") == 1
+        assert err == ""
     controller.node.apis = {key: one for key, one in CONTROLLER_APIS.items() if key != 94}
     assert main(["unregister-controller", "-C", controller.bootstrap, "-i", "5"]) == 0
     out, err = capsys.readouterr()
-    assert (out.count("\n"), err) == (1, "")
+    assert out.count("\n") == 1
+    assert err == ""
     assert "does not list API key 94" in out
 
 
 def test_below_metadata_version_15(controller: Served, capsys: Capture) -> None:
     """DescribeCluster on a controller answers 35 there; 4.4.0's tool differs by command."""
     refused = cluster(-1)
-    refused.error_code, refused.error_message = 35, "metadata.version is too low"
+    refused.error_code = 35
+    refused.error_message = "metadata.version is too low"
     controller.node.handlers[60] = refused
     for command in (["list-endpoints"], ["unregister-controller", "-i", "5"]):
         assert main([*command, "-C", controller.bootstrap]) == 0
@@ -197,7 +200,8 @@ def test_decommissioning(controller: Served, capsys: Capture, option: str) -> No
     assert main(["decommission-controller", "-C", controller.bootstrap, option, "9990"]) == 0
     out, err = capsys.readouterr()
     assert out.startswith("Controller 9990 no longer counts for upgrades; it may still be listed.")
-    assert (out.count("\n"), err) == (1, "")
+    assert out.count("\n") == 1
+    assert err == ""
     assert controller.node.frames[-1][-6:].hex() == "000000270600"
 
 

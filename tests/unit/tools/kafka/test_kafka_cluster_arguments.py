@@ -37,7 +37,8 @@ def test_wrong_arguments_end_with_1(capsys: Capture, arguments: list[str], text:
     with pytest.raises(SystemExit) as caught:
         main(arguments)
     out, err = capsys.readouterr()
-    assert (caught.value.code, out) == (1, "")
+    assert caught.value.code == 1
+    assert out == ""
     assert err.startswith("usage: kafka-cluster")
     assert "\nkafka-cluster: error: " in err
     assert text in err
@@ -50,7 +51,8 @@ def test_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -
         main([command, "--help"])
     out, err = capsys.readouterr()
     text = " ".join(out.split())
-    assert (caught.value.code, err) == (1, "")
+    assert caught.value.code == 1
+    assert err == ""
     assert "stopped and not coming back" in text
     states = [text.index(f"{state} ") for state in ("active It", "decommissioned It", "unregistered It")]
     assert states == sorted(states)

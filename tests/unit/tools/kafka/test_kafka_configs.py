@@ -35,7 +35,14 @@ nodes = scripted_configs.nodes
 Run = Callable[..., tuple[int, str, str]]
 
 CANARY = "canary-7b1f"
-DYNAMIC_TOPIC, DYNAMIC_BROKER, DYNAMIC_DEFAULT, STATIC, DEFAULT, LOGGER, METRICS, GROUP = 1, 2, 3, 4, 5, 6, 7, 8
+DYNAMIC_TOPIC = 1
+DYNAMIC_BROKER = 2
+DYNAMIC_DEFAULT = 3
+STATIC = 4
+DEFAULT = 5
+LOGGER = 6
+METRICS = 7
+GROUP = 8
 
 
 @pytest.fixture
@@ -92,7 +99,8 @@ def test_alter_at_a_controller(run: Run, nodes: Cluster, options: str, kind: int
 def test_alter_at_brokers(run: Run, nodes: Cluster) -> None:
     """A broker's own configs are changed through it, since it checks them."""
     assert run(*nodes.at_broker, "--broker", "2", "--alter", "--add-config", "a=1")[0] == 0
-    assert (changes(nodes.first), changes(nodes.second)) == ([], [(4, "2", [("a", 0, "1")])])
+    assert changes(nodes.first) == []
+    assert changes(nodes.second) == [(4, "2", [("a", 0, "1")])]
     assert run(*nodes.at_broker, "--broker-defaults", "--alter", "--add-config", "a=1")[0] == 0
     assert changes(nodes.first) == [(4, "", [("a", 0, "1")])]
 
@@ -101,7 +109,8 @@ def test_alter_from_a_file(run: Run, nodes: Cluster, tmp_path: Path) -> None:
     file = tmp_path / "add.properties"
     file.write_text("a = 1\nb=[x],y\n")
     code, _, err = run(*nodes.at_controller, "--broker-defaults", "--alter", "--add-config-file", str(file))
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert changes(nodes.controller) == [(4, "", [("a", 0, "1"), ("b", 0, "[x],y")])]
 
 
@@ -111,7 +120,9 @@ def test_a_refusal_is_told_without_the_arguments(run: Run, nodes: Cluster) -> No
     code, out, err = run(
         *nodes.at_controller, "--broker-defaults", "--alter", "--add-config", f"ssl.key.password={CANARY}"
     )
-    assert (code, out, err.count("\n")) == (1, "", 1)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
     assert "INVALID_CONFIG (40)" in err
     assert "too long" in err
     assert CANARY not in err
@@ -128,7 +139,10 @@ def test_added_values_that_are_none(run: Run, nodes: Cluster, text: str) -> None
         parse_added(text)
     assert CANARY not in str(raised.value)
     code, out, err = run(*nodes.at_controller, "--broker-defaults", "--alter", "--add-config", text)
-    assert (code, out, CANARY in err, nodes.controller.received) == (1, "", False, [])
+    assert code == 1
+    assert out == ""
+    assert CANARY not in err
+    assert nodes.controller.received == []
 
 
 # -- describe
@@ -142,7 +156,9 @@ def test_describe_a_broker(run: Run, nodes: Cluster) -> None:
     )  # fmt: skip
     own = "  log.cleaner.threads=2 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.cleaner.threads=2}"
     code, out, err = run(*nodes.at_broker, "--broker", "2", "--describe")
-    assert (code, out.splitlines(), err) == (0, ["Dynamic configs for broker 2 are:", own], "")
+    assert code == 0
+    assert out.splitlines() == ["Dynamic configs for broker 2 are:", own]
+    assert err == ""
     code, out, _ = run(*nodes.at_broker, "--broker", "2", "--describe", "--all")
     assert out.splitlines() == [
         "All configs for broker 2 are:",
@@ -178,7 +194,8 @@ def test_describe_topics(run: Run, nodes: Cluster) -> None:
     )
     code, out, _ = run(*nodes.at_broker, "--entity-type", "topics", "--describe")
     titles = [f"Dynamic configs for topic {name} are:" for name in "ab"]
-    assert (code, out.splitlines()) == (0, [titles[0], own, titles[1], own])
+    assert code == 0
+    assert out.splitlines() == [titles[0], own, titles[1], own]
 
 
 @pytest.mark.parametrize(("option", "noun"), [("--topic", "topic"), ("--broker", "broker")])
@@ -191,14 +208,20 @@ def test_describe_what_is_not_there(run: Run, nodes: Cluster, option: str, noun:
 def test_describe_at_a_controller(run: Run, nodes: Cluster) -> None:
     """Itself and the default; no topics, since it has no Metadata."""
     code, out, _ = run(*nodes.at_controller, "--broker", "3000", "--describe")
-    assert (code, out) == (0, "Dynamic configs for broker 3000 are:\n")
+    assert code == 0
+    assert out == "Dynamic configs for broker 3000 are:\n"
     code, out, _ = run(*nodes.at_controller, "--broker", "1", "--describe")
-    assert (code, out) == (0, "The broker '1' doesn't exist and doesn't have dynamic config.\n")
+    assert code == 0
+    assert out == "The broker '1' doesn't exist and doesn't have dynamic config.\n"
     for kind in ("topics", "groups", "client-metrics"):
         code, out, err = run(*nodes.at_controller, "--entity-type", kind, "--describe")
-        assert (code, out, err.count("\n"), f"can't list {kind}" in err) == (1, "", 1, True)
+        assert code == 1
+        assert out == ""
+        assert err.count("\n") == 1
+        assert f"can't list {kind}" in err
     code, out, _ = run(*nodes.at_controller, "--topic", "a", "--describe", "--all")
-    assert (code, out) == (0, "All configs for topic a are:\n")
+    assert code == 0
+    assert out == "All configs for topic a are:\n"
 
 
 def test_loggers_are_their_nodes_own(run: Run, nodes: Cluster) -> None:
@@ -226,17 +249,20 @@ def test_describe_groups_and_client_metrics(run: Run, nodes: Cluster) -> None:
         "  share.isolation.level=read_committed sensitive=false synonyms={DYNAMIC_GROUP_CONFIG:share.isolation.level="
     )
     lines = [part for name in "xyz" for part in (f"Dynamic configs for group {name} are:", f"{line}read_committed}}")]
-    assert (code, out.splitlines()) == (0, lines)
+    assert code == 0
+    assert out.splitlines() == lines
     nodes.first.handlers[32] = described(config("metrics", "a,b", METRICS))
     code, out, _ = run(*nodes.at_broker, "--describe", "--client-metrics", "y")
-    assert (code, "  metrics=a,b sensitive=false" in out) == (0, True)
+    assert code == 0
+    assert "  metrics=a,b sensitive=false" in out
     for option, noun in (("--group", "group"), ("--client-metrics", "client-metric")):
         line = f"The {noun} 'no' doesn't exist and doesn't have dynamic config.\n"
         assert run(*nodes.at_broker, "--describe", option, "no") == (0, line, "")
         # With all of them it doesn't matter whether any is set.
         assert run(*nodes.at_broker, "--describe", option, "no", "--all")[1].startswith(f"All configs for {noun} no")
         code, _, err = run(*nodes.at_controller, "--describe", option, "no")
-        assert (code, "use --bootstrap-server" in err) == (1, True)
+        assert code == 1
+        assert "use --bootstrap-server" in err
 
 
 def test_brokers_that_know_of_subscriptions_alone(run: Run, nodes: Cluster) -> None:
@@ -244,7 +270,8 @@ def test_brokers_that_know_of_subscriptions_alone(run: Run, nodes: Cluster) -> N
     nodes.first.apis = {**nodes.first.apis, 74: (0, 0)}
     nodes.first.handlers[74] = ListConfigResourcesResponse(config_resources=[ConfigResource(resource_name="s")])
     code, out, _ = run(*nodes.at_broker, "--describe", "--entity-type", "client-metrics")
-    assert (code, out) == (0, "Dynamic configs for client-metric s are:\n")
+    assert code == 0
+    assert out == "Dynamic configs for client-metric s are:\n"
     assert run(*nodes.at_broker, "--describe", "--group", "g") == (0, "Dynamic configs for group g are:\n", "")
 
 
@@ -260,13 +287,17 @@ def test_c8_values_that_a_server_should_not_have_told(run: Run, nodes: Cluster) 
         config("listener.name.x.ssl.key.password", CANARY, DYNAMIC_BROKER),
     )  # fmt: skip
     code, out, err = run(*nodes.at_broker, "--broker", "1", "--describe")
-    assert (code, err, CANARY in out, out.count("=[hidden]")) == (0, "", False, 8)
+    assert code == 0
+    assert err == ""
+    assert CANARY not in out
+    assert out.count("=[hidden]") == 8
 
 
 def test_describe_refused(run: Run, nodes: Cluster) -> None:
     nodes.first.handlers[32] = described(error=31)
     code, _, err = run(*nodes.at_broker, "--broker", "1", "--describe")
-    assert (code, "CLUSTER_AUTHORIZATION_FAILED" in err) == (1, True)
+    assert code == 1
+    assert "CLUSTER_AUTHORIZATION_FAILED" in err
 
 
 # -- arguments
@@ -304,7 +335,9 @@ def test_describe_refused(run: Run, nodes: Cluster) -> None:
 )
 def test_wrong_arguments(run: Run, arguments: str) -> None:
     code, out, err = run("--bootstrap-controller", "127.0.0.1:1", *arguments.split())
-    assert (code, out, err.startswith("usage: kafka-configs")) == (1, "", True)
+    assert code == 1
+    assert out == ""
+    assert err.startswith("usage: kafka-configs") is True
 
 
 def test_help(run: Run) -> None:

@@ -44,16 +44,15 @@ def at(mock: MockController) -> tuple[str, str]:
 
 def test_version_mapping(run: Run) -> None:
     code, out, err = run("version-mapping")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert out.splitlines() == [
         "metadata.version=33 (4.4-IV2)", "kraft.version=1", "transaction.version=2", "group.version=1",
         "eligible.leader.replicas.version=1", "share.version=2", "streams.version=1",
     ]  # fmt: skip
     code, out, _ = run("version-mapping", "--release-version", "3.9")
-    assert (code, out.splitlines()[:3]) == (
-        0,
-        ["metadata.version=21 (3.9)", "kraft.version=1", "transaction.version=0"],
-    )
+    assert code == 0
+    assert out.splitlines()[:3] == ["metadata.version=21 (3.9)", "kraft.version=1", "transaction.version=0"]
 
 
 @pytest.mark.parametrize(
@@ -61,13 +60,16 @@ def test_version_mapping(run: Run) -> None:
 )
 def test_metadata_versions_by_name(run: Run, text: str, level: int) -> None:
     code, out, _ = run("version-mapping", "--release-version", text)
-    assert (code, out.splitlines()[0]) == (0, f"metadata.version={level} ({text})")
+    assert code == 0
+    assert out.splitlines()[0] == f"metadata.version={level} ({text})"
 
 
 @pytest.mark.parametrize("text", ["33", "3.2", "4.5", "4", "4.4-IV9", "x", ""])
 def test_metadata_versions_that_are_none(run: Run, text: str) -> None:
     code, out, err = run("version-mapping", "--release-version", text)
-    assert (code, out, err.count("\n")) == (1, "", 1)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
     assert "3.3-IV3" in err
 
 
@@ -80,14 +82,14 @@ def test_feature_dependencies(run: Run) -> None:
         "group.version=0",
     )
     code, out, err = run("feature-dependencies", *(word for one in features for word in ("--feature", one)))
-    assert (code, out.splitlines()) == (
-        1,
+    assert code == 1
+    assert out.splitlines() == (
         [
             "eligible.leader.replicas.version=1 requires:",
             "    metadata.version=23 (4.0-IV1)",
             "metadata.version=34 (4.5-IV0) has no dependencies.",
             "share.version=0 has no dependencies.",
-        ],
+        ]
     )
     assert "'nope'" in err
 
@@ -95,7 +97,9 @@ def test_feature_dependencies(run: Run) -> None:
 @pytest.mark.parametrize("entry", ["group.version=9", "metadata.version=99", "group.version", "group.version=x"])
 def test_feature_dependencies_of_nothing(run: Run, entry: str) -> None:
     code, out, err = run("feature-dependencies", "--feature", entry)
-    assert (code, out, err.count("\n")) == (1, "", 1)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
 
 
 # -- against a mock
@@ -103,7 +107,8 @@ def test_feature_dependencies_of_nothing(run: Run, entry: str) -> None:
 
 def test_describe(run: Run, mock: MockController) -> None:
     code, out, err = run(*at(mock), "describe")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     lines = out.splitlines()
     assert [line.split()[1] for line in lines] == sorted(line.split()[1] for line in lines)
     assert len(lines) == 7
@@ -120,7 +125,8 @@ def test_describe_at_a_node_that_is_not_there(run: Run, mock: MockController, tm
     hurry = tmp_path / "hurry.properties"
     hurry.write_text("retries=1\nretry.backoff.ms=1\n")
     code, out, err = run(*at(mock), "--command-config", str(hurry), "describe", "--node-id", "77")
-    assert (code, out) == (1, "")
+    assert code == 1
+    assert out == ""
     assert "77" in err
 
 
@@ -135,7 +141,8 @@ def test_d2_blocked_decommissioned_upgraded(run: Run, mock: MockController) -> N
     """The refusal names the controller and its range; a dry run says the same and changes nothing."""
     for options, verb in ((["--dry-run"], "Can not"), ([], "Could not")):
         code, out, err = run(*at(mock), "upgrade", "--release-version", "4.2", *options)
-        assert (code, err) == (1, "7 out of 7 operation(s) failed.\n")
+        assert code == 1
+        assert err == "7 out of 7 operation(s) failed.\n"
         *lines, reason = out.splitlines()
         assert [line.split()[3] for line in lines] == sorted(line.split()[3] for line in lines)
         assert lines[3] == f"{verb} upgrade metadata.version to 29."
@@ -148,11 +155,13 @@ def test_d2_blocked_decommissioned_upgraded(run: Run, mock: MockController) -> N
     run("version-mapping")
     before = mock.records
     code, out, err = run(*at(mock), "upgrade", "--release-version", "4.2", "--dry-run")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert "metadata.version can be upgraded to 29." in out.splitlines()
     assert mock.records == before
     code, out, err = run(*at(mock), "upgrade", "--release-version", "4.2")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert "metadata.version was upgraded to 29." in out.splitlines()
     assert "__decommissioned_controller" not in run(*at(mock), "describe")[1]
 
@@ -186,13 +195,16 @@ def test_upgrade_downgrade_disable(run: Run, mock: MockController) -> None:
     ]
     assert types == [1, 1, 2, 2, 2, 3]
     code, out, err = run(*at(mock), "downgrade", "--release-version", "3.7", "--dry-run")
-    assert (code, err) == (1, "7 out of 7 operation(s) failed.\n")
+    assert code == 1
+    assert err == "7 out of 7 operation(s) failed.\n"
     assert out.startswith("Can not downgrade eligible.leader.replicas.version to 0.\n")
 
 
 def test_the_deprecated_option(run: Run, mock: MockController) -> None:
     code, out, err = run(*at(mock), "upgrade", "--metadata", "3.9-IV0")
-    assert (code, out.splitlines()[-1], err) == (0, "metadata.version was upgraded to 21.", "")
+    assert code == 0
+    assert out.splitlines()[-1] == "metadata.version was upgraded to 21."
+    assert err == ""
     assert "deprecated" in out
 
 
@@ -204,7 +216,8 @@ def test_other_refusals_are_named(run: Run) -> None:
         node.handlers[57] = UpdateFeaturesResponse(error_code=31, error_message="no\nALTER")
         arguments = ("--bootstrap-controller", str(address), "upgrade", "--feature", "a=1", "--feature", "b=2")
         code, out, err = run(*arguments)
-        assert (code, err) == (1, "2 out of 2 operation(s) failed.\n")
+        assert code == 1
+        assert err == "2 out of 2 operation(s) failed.\n"
         assert out.splitlines() == [
             "Could not upgrade a to 1.", "Could not upgrade b to 2.",
             "The reason for each: CLUSTER_AUTHORIZATION_FAILED (31): no ALTER",
@@ -217,14 +230,16 @@ def test_other_refusals_are_named(run: Run) -> None:
         )
         arguments = ("--bootstrap-controller", str(address), "upgrade", "--feature", "a=1", "--feature", "b=2")
         code, out, err = run(*arguments)
-        assert (code, err) == (1, "1 out of 2 operation(s) failed.\n")
+        assert code == 1
+        assert err == "1 out of 2 operation(s) failed.\n"
         assert out.splitlines()[0] == "a was upgraded to 1."
         assert "INVALID_UPDATE_VERSION (95)" in out
     node = ScriptedNode(apis={**CONTROLLER_APIS, 57: (0, 0)})
     with tcp_nodes(node) as (address,):
         node.handlers[60] = cluster(3000, (3000, address))
         code, out, err = run("--bootstrap-controller", str(address), "upgrade", "--feature", "a=1")
-        assert (code, "can't tell an upgrade from a downgrade" in out) == (1, True)
+        assert code == 1
+        assert "can't tell an upgrade from a downgrade" in out
         assert set(node.keys()) == {60}
 
 
@@ -246,7 +261,8 @@ def test_other_refusals_are_named(run: Run) -> None:
 )
 def test_usage_errors(run: Run, arguments: list[str]) -> None:
     code, out, err = run(*arguments)
-    assert (code, out) == (1, "")
+    assert code == 1
+    assert out == ""
     assert err.splitlines()[-1].startswith("kafka-features: error: ")
 
 
@@ -270,7 +286,9 @@ def test_usage_errors(run: Run, arguments: list[str]) -> None:
 def test_levels_that_can_not_be_asked_for(run: Run, arguments: list[str]) -> None:
     """One line, before anybody is asked: the address is nobody's."""
     code, out, err = run("--bootstrap-controller", "127.0.0.1:1", *arguments)
-    assert (code, out, err.count("\n")) == (1, "", 1)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
     assert err.startswith("kafka-features: ")
 
 

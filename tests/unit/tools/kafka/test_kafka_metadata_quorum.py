@@ -22,7 +22,8 @@ from tests.unit.tools import in_process
 Capture = pytest.CaptureFixture[str]
 Run = Callable[..., tuple[int, str, str]]
 THREE = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
-A, B = uuid.UUID(int=1), uuid.UUID(int=2**127)
+A = uuid.UUID(int=1)
+B = uuid.UUID(int=2**127)
 POINTER = "kafka-cluster unregister-controller --id"
 
 
@@ -58,7 +59,8 @@ def test_describe(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
     """Through a follower too; what it prints is compared with Kafka's own tool in tests/interop."""
     cluster = make_mock_cluster(nodes=THREE, voters="3000,3001")
     code, out, err = tool(cluster.nodes[3001], "describe", "--status")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     lines = dict(line.split(":", 1) for line in out.splitlines())
     assert list(lines) == [
         "ClusterId", "LeaderId", "LeaderEpoch", "HighWatermark", "MaxFollowerLag", "MaxFollowerLagTimeMs",
@@ -104,14 +106,16 @@ def test_arguments_that_make_no_sense(
 )
 def test_wrong_usage_is_exit_1(arguments: list[str], tool: Run) -> None:
     code, out, err = tool(None, *arguments)
-    assert (code, out) == (1, "")
+    assert code == 1
+    assert out == ""
     assert err.startswith("usage: kafka-metadata-quorum")
 
 
 def test_help_is_exit_0_and_says_what_remove_does(tool: Run) -> None:
     """U4, D18; as Kafka's own tool of this name, unlike its others."""
     code, out, err = tool(None, "--help")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert "remove-controller" in out
     code, out, _ = tool(None, "--bootstrap-controller", "a:1", "remove-controller", "--help")
     assert code == 0
@@ -124,7 +128,8 @@ def test_remove(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
     cluster = make_mock_cluster(nodes=THREE)
     directory = _directory(cluster, 3001)
     code, out, _ = tool(cluster, "remove-controller", "-i", "3001", "-d", directory)
-    assert (code, out) == (0, f"Removed KRaft controller 3001 with directory id {directory}\n")
+    assert code == 0
+    assert out == f"Removed KRaft controller 3001 with directory id {directory}\n"
     again = _refusal(tool(cluster, "remove-controller", "-i", "3001", "-d", directory))
     assert "VOTER_NOT_FOUND (127)" in again
     assert POINTER not in again
@@ -136,7 +141,8 @@ def test_remove_and_unregister(make_mock_cluster: MakeMockCluster, tool: Run) ->
     cluster = make_mock_cluster(nodes=THREE, register=["3003=4.4"], voters="3000,3001,3003")
     directory = _directory(cluster, 3003)
     code, out, err = tool(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert out == f"Removed KRaft controller 3003 with directory id {directory}\nUnregistered KRaft controller 3003\n"
     assert _sent(cluster) == [18, 60, 55, 81, 60, 94]
     peers = [one.peer for one in cluster.nodes[3000].received if one.api_key in (81, 94)]
@@ -200,7 +206,8 @@ def test_dry_run_says_both_steps(make_mock_cluster: MakeMockCluster, tool: Run) 
     first = f"DRY RUN of removing KRaft controller 3001 with directory id {uuid_to_text(B)}\n"
     assert tool(cluster, *remove) == (0, first, "")
     code, out, _ = tool(cluster, *remove, "--unregister")
-    assert (code, out) == (0, f"{first}DRY RUN of unregistering KRaft controller 3001\n")
+    assert code == 0
+    assert out == f"{first}DRY RUN of unregistering KRaft controller 3001\n"
     assert _sent(cluster) == []
 
 
@@ -218,7 +225,9 @@ def test_add(make_mock_cluster: MakeMockCluster, tool: Run, tmp_path: Path) -> N
     assert "DUPLICATE_VOTER (126)" in _refusal(tool(cluster, *add))
     _files(tmp_path, 3005, "CONTROLLER://127.0.0.1:1", B)
     code, _, err = tool(cluster, *add)
-    assert (code, err.count("REQUEST_TIMED_OUT (7)"), "outcome is unknown" in err) == (1, 2, True)
+    assert code == 1
+    assert err.count("REQUEST_TIMED_OUT (7)") == 2
+    assert "outcome is unknown" in err
     assert _sent(cluster).count(80) == 4, "a timeout is retried once"
 
 
@@ -270,7 +279,8 @@ def test_advertised_listeners_win(make_mock_controller: MakeMockController, tool
     path = tmp_path / "server.properties"
     path.write_text(path.read_text() + "advertised.listeners=CONTROLLER://[::1]:9093\n")
     code, out, _ = tool(make_mock_controller(), "--command-config", str(path), "add-controller", "--dry-run")
-    assert (code, out.rpartition("endpoints: ")[2]) == (0, "CONTROLLER://[::1]:9093\n")
+    assert code == 0
+    assert out.rpartition("endpoints: ")[2] == "CONTROLLER://[::1]:9093\n"
 
 
 def _quorum(*voters: Replica, leader_id: int = 1, observers: tuple[Replica, ...] = ()) -> QuorumInfo:
@@ -279,11 +289,9 @@ def _quorum(*voters: Replica, leader_id: int = 1, observers: tuple[Replica, ...]
 
 def test_lags() -> None:
     """The follower that is farthest back; -1 where its times are not known; a leader alone has none."""
-    leader, slow, unknown = (
-        Replica(1, A, 100, 5000, 5000),
-        Replica(2, NO_DIRECTORY, 90, 4900, 4800),
-        Replica(3, B, -1, -1, -1),
-    )
+    leader = Replica(1, A, 100, 5000, 5000)
+    slow = Replica(2, NO_DIRECTORY, 90, 4900, 4800)
+    unknown = Replica(3, B, -1, -1, -1)
 
     def lags(*voters: Replica) -> list[str]:
         return [line.split()[1] for line in status_lines("x", _quorum(*voters)) if line.startswith("MaxFollower")]

@@ -26,7 +26,8 @@ def levels(records: list[Message]) -> dict[str, int]:
 
 def test_standalone(node: Node) -> None:
     code, out, err = run(*node.format("--standalone", "--release-version", "4.1"))
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err == ""
     assert out.splitlines() == [
         (
             "Bootstrap metadata: BootstrapMetadata(records=["
@@ -47,7 +48,8 @@ def test_standalone(node: Node) -> None:
     assert isinstance(version, KRaftVersionRecord)
     assert isinstance(voters, VotersRecord)
     (voter,) = voters.voters
-    assert (voter.voter_id, voter.voter_directory_id) == (1, first.directory_id)
+    assert voter.voter_id == 1
+    assert voter.voter_directory_id == first.directory_id
     assert [(one.name, one.host, one.port) for one in voter.endpoints] == [("CONTROLLER", "127.0.0.1", 19093)]
     # Controllers before 4.4 would never copy levels from this snapshot into their log.
     assert not levels(rest)
@@ -79,7 +81,8 @@ def test_initial_controllers(node: Node) -> None:
 
 def test_initial_controllers_without_this_one(node: Node) -> None:
     code, out, _ = run(*node.format("-I", f"2@h:8083:{OTHER_DIRECTORY}"))
-    assert (code, f"Formatting dynamic metadata directory {node.first} " in out) == (0, True)
+    assert code == 0
+    assert f"Formatting dynamic metadata directory {node.first} " in out
 
 
 def test_no_initial_controllers_and_static_voters(node: Node) -> None:
@@ -92,14 +95,16 @@ def test_no_initial_controllers_and_static_voters(node: Node) -> None:
     static = Node(node.folder / "static")
     static.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@127.0.0.1:19093")
     code, out, _ = run(*static.format())
-    assert (code, f"Formatting metadata directory {static.first} " in out) == (0, True)
+    assert code == 0
+    assert f"Formatting metadata directory {static.first} " in out
     assert [type(one).__name__ for one in static.snapshot()[:2]] == ["SnapshotHeaderRecord", "FeatureLevelRecord"]
 
 
 def test_a_broker_has_no_snapshot(node: Node) -> None:
     node.write(process_roles="broker", listeners="PLAINTEXT://127.0.0.1:19092")
     code, out, _ = run(*node.format())
-    assert (code, f"Formatting metadata directory {node.first} " in out) == (0, True)
+    assert code == 0
+    assert f"Formatting metadata directory {node.first} " in out
     assert [one.name for one in node.first.iterdir()] == ["meta.properties"]
 
 
@@ -108,13 +113,16 @@ def test_features(node: Node) -> None:
     asked = ("group.version=1", "group.version=0", "share.version=1", "metadata.version=31")
     assert run(*node.format("-N", *(word for one in asked for word in ("-f", one))))[0] == 0
     found = levels(node.snapshot())
-    assert (found["metadata.version"], found["share.version"], "group.version" in found) == (31, 1, False)
+    assert found["metadata.version"] == 31
+    assert found["share.version"] == 1
+    assert "group.version" not in found
 
 
 def test_a_metadata_log_dir_of_its_own(node: Node) -> None:
     node.write(metadata_log_dir=str(node.folder / "meta"))
     code, out, _ = run(*node.format("-s"))
-    assert (code, f"voter directory {node.folder / 'meta'} " in out) == (0, True)
+    assert code == 0
+    assert f"voter directory {node.folder / 'meta'} " in out
     assert f"data directory {node.first} " in out
     assert (node.folder / "meta" / "__cluster_metadata-0").is_dir()
     assert not (node.first / "__cluster_metadata-0").exists()
@@ -124,12 +132,16 @@ def test_ignore_formatted(node: Node) -> None:
     assert run(*node.format("-s"))[0] == 0
     before = node.content()
     code, _, err = run(*node.format("-s"))
-    assert (code, f"{node.first} is already formatted" in err, node.content()) == (1, True, before)
+    assert code == 1
+    assert f"{node.first} is already formatted" in err
+    assert node.content() == before
     assert run(*node.format("-s", "-g")) == (0, "All of the log directories are already formatted.\n", "")
     assert node.content() == before
     (node.second / "meta.properties").unlink()
     code, out, _ = run(*node.format("-s", "-g"))
-    assert (code, f"data directory {node.second} " in out, str(node.first) in out) == (0, True, False)
+    assert code == 0
+    assert f"data directory {node.second} " in out
+    assert str(node.first) not in out
     after = node.content()
     assert {name: one for name, one in after.items() if name.startswith("d1")} == {
         name: one for name, one in before.items() if name.startswith("d1")
@@ -140,16 +152,20 @@ def test_a_directory_of_another_cluster_or_node(node: Node) -> None:
     """Not ignored by ``--ignore-formatted`` either."""
     assert run(*node.format("-s"))[0] == 0
     code, _, err = run("format", "-c", node.file, "-t", OWN_DIRECTORY, "-s", "-g")
-    assert (code, f"cluster.id is {CLUSTER_ID}, and not {OWN_DIRECTORY}" in err) == (1, True)
+    assert code == 1
+    assert f"cluster.id is {CLUSTER_ID}, and not {OWN_DIRECTORY}" in err
     node.write(node_id="2")
     code, _, err = run(*node.format("-s", "-g"))
-    assert (code, "node.id is 1, and not 2" in err) == (1, True)
+    assert code == 1
+    assert "node.id is 1, and not 2" in err
 
 
 def test_dry_run(node: Node) -> None:
     before = node.content()
     code, out, err = run(*node.format("-s", "--dry-run"))
-    assert (code, err, node.content()) == (0, "", before)
+    assert code == 0
+    assert err == ""
+    assert node.content() == before
     assert f"Would format dynamic metadata voter directory {node.first} with metadata.version 4.4-IV2." in out
 
 
@@ -176,7 +192,9 @@ def test_dry_run(node: Node) -> None:
 def test_refusals(node: Node, arguments: str, words: str) -> None:
     before = node.content()
     code, out, err = run(*node.format(*arguments.split()))
-    assert (code, out, node.content()) == (1, "", before)
+    assert code == 1
+    assert out == ""
+    assert node.content() == before
     assert words in err
 
 
@@ -199,13 +217,17 @@ def test_files_that_make_no_standalone_controller(node: Node, changes: dict[str,
     node.write(**changes)
     before = node.content()
     code, out, err = run(*node.format("-s"))
-    assert (code, out, node.content()) == (1, "", before)
+    assert code == 1
+    assert out == ""
+    assert node.content() == before
     assert words.replace("takes? ", "take ") in err
 
 
 def test_no_such_file(tmp_path: Path) -> None:
     code, _, err = run("format", "-c", tmp_path / "none", "-t", CLUSTER_ID, "-s")
-    assert (code, err.count("\n"), "No such file" in err) == (1, 1, True)
+    assert code == 1
+    assert err.count("\n") == 1
+    assert "No such file" in err
 
 
 @pytest.mark.parametrize("below", ["", "/below", "/far/below"])
@@ -214,11 +236,16 @@ def test_a_file_in_the_place_of_a_directory(node: Node, below: str) -> None:
     node.write(log_dirs=f"{node.file}{below},{node.first}")
     before = node.content()
     code, out, err = run(*node.format("-s"))
-    assert (code, out, err.count("\n"), node.content()) == (1, "", 1, before)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
+    assert node.content() == before
     assert "Not a directory" in err
     node.write(log_dirs=f"{node.first},{node.file}{below}")
     code, out, _ = run(*node.format("-s"))
-    assert (code, out.count("Skipping"), out.count("Formatting")) == (0, 1, 1)
+    assert code == 0
+    assert out.count("Skipping") == 1
+    assert out.count("Formatting") == 1
 
 
 def test_argument_files(tmp_path: Path) -> None:
@@ -232,7 +259,9 @@ def test_argument_files(tmp_path: Path) -> None:
 @pytest.mark.parametrize(("fields", "code"), [("name=a,password=canary", 0), ("name=a,password=x,canary", 1)])
 def test_scram_secrets_are_not_printed(node: Node, fields: str, code: int) -> None:
     done = run(*node.format("-s", "-S", f"SCRAM-SHA-256=[{fields}]"))
-    assert (done[0], "canary" in str(done), "storedKey=[hidden]" in done[1]) == (code, False, not code)
+    assert done[0] == code
+    assert "canary" not in str(done)
+    assert ("storedKey=[hidden]" in done[1]) == (not code)
 
 
 def test_empty_entries_among_the_initial_controllers(node: Node) -> None:
@@ -253,7 +282,8 @@ def test_the_latest_level_where_unstable_ones_are_allowed(node: Node) -> None:
 
 def test_info(node: Node) -> None:
     code, out, err = run("info", "-c", node.file)
-    assert (code, err) == (1, "")
+    assert code == 1
+    assert err == ""
     assert out == f"Found problems:\n  {node.first} does not exist\n  {node.second} does not exist\n\n"
     assert run(*node.format("-s"))[0] == 0
     directory_id = read_meta_properties(node.first / "meta.properties").directory_id
@@ -264,13 +294,16 @@ def test_info(node: Node) -> None:
     )  # fmt: skip
     (node.second / "meta.properties").unlink()
     code, out, _ = run("info", "-c", node.file)
-    assert (code, out.endswith(f"Found problem:\n  {node.second} is not formatted.\n\n")) == (1, True)
+    assert code == 1
+    assert out.endswith(f"Found problem:\n  {node.second} is not formatted.\n\n") is True
     (node.second / "meta.properties").write_text(f"version=1\ncluster.id={OTHER_DIRECTORY}\nnode.id=1\n")
     code, out, _ = run("info", "-c", node.file)
-    assert (code, f"cluster.id={OTHER_DIRECTORY}, node.id=1, version=1}}, and other directories" in out) == (1, True)
+    assert code == 1
+    assert f"cluster.id={OTHER_DIRECTORY}, node.id=1, version=1}}, and other directories" in out
     (node.second / "meta.properties").write_text("version=7\n")
     code, out, _ = run("info", "-c", node.file)
-    assert (code, "version 7, not 1" in out) == (1, True)
+    assert code == 1
+    assert "version 7, not 1" in out
 
 
 def test_random_uuid() -> None:
@@ -288,7 +321,9 @@ def test_lookups() -> None:
 @pytest.mark.parametrize("arguments", [(), ("format",), ("info",), ("nope",)])
 def test_wrong_arguments(arguments: tuple[str, ...]) -> None:
     code, out, err = run(*arguments)
-    assert (code, out, err.startswith("usage: kafka-storage")) == (1, "", True)
+    assert code == 1
+    assert out == ""
+    assert err.startswith("usage: kafka-storage") is True
 
 
 @pytest.mark.parametrize("arguments", [("-h",), ("format", "--help"), ("info", "-h")])
@@ -300,4 +335,5 @@ def test_a_command_may_be_shortened() -> None:
     """As options may; not to what two commands begin with."""
     assert run("version", "-r", "4.0") == run("version-mapping", "-r", "4.0")
     code, _, err = run("f")
-    assert (code, "invalid choice: 'f'" in err) == (1, True)
+    assert code == 1
+    assert "invalid choice: 'f'" in err

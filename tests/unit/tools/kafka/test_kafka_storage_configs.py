@@ -28,7 +28,9 @@ def test_c6_a_violation_leaves_everything_untouched(node: Node, dry: tuple[str, 
     rules = constraints(node)
     before = node.content()
     code, out, err = run(*node.format("-s", *rules, *dry))
-    assert (code, out, node.content()) == (1, "", before)
+    assert code == 1
+    assert out == ""
+    assert node.content() == before
     *named, last = err.splitlines()
     assert [one.split(":")[1].strip() for one in named] == [
         "log.segment.bytes=1048576", "num.io.threads=8 (the default)", "ssl.key.password=[hidden]",
@@ -40,7 +42,9 @@ def test_c6_a_violation_leaves_everything_untouched(node: Node, dry: tuple[str, 
 def test_a_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
     node.write(num_io_threads=f"8 ssl.key.password={CANARY}")
     code, out, err = run(*node.format("-s"))
-    assert (code, "num.io.threads=[hidden]" in err, CANARY in out + err) == (1, True, False)
+    assert code == 1
+    assert "num.io.threads=[hidden]" in err
+    assert CANARY not in out + err
 
 
 def test_c6_a_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
@@ -48,7 +52,8 @@ def test_c6_a_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
     node.write(num_io_threads="0")
     code, _, err = run(*node.format("-s", "--dry-run", *constraints(node)))
     (named,) = [line for line in err.splitlines() if "num.io.threads" in line]
-    assert (code, named) == (1, "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16")
+    assert code == 1
+    assert named == "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16"
 
 
 @pytest.mark.parametrize(
@@ -66,7 +71,8 @@ def test_c6_the_level_is_the_one_to_begin_with(node: Node, level: tuple[str, ...
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
     code, _, err = run(*node.format("-s", "--dry-run", *constraints(node), *level))
     found = [line.split(": ")[1].partition("=")[0] for line in err.splitlines()[:-1]]
-    assert (code, found) == (int(bool(broken)), broken)
+    assert code == int(bool(broken))
+    assert found == broken
 
 
 def test_c6_a_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
@@ -76,7 +82,9 @@ def test_c6_a_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
     assert run(*node.format("-s", "--dry-run", *constraints(node)))[0] == 0
     node.write(log_cleaner_threads="abc", **changes)
     code, out, err = run(*node.format("-s"))
-    assert (code, out, "log.cleaner.threads=abc" in err) == (1, "", True)
+    assert code == 1
+    assert out == ""
+    assert "log.cleaner.threads=abc" in err
 
 
 @pytest.mark.parametrize("id_name", ["node_id", "broker_id"])
@@ -97,7 +105,9 @@ def test_c8_a_secret_is_in_no_output(node: Node) -> None:
         assert CANARY not in out + err
     node.file.write_text(f"acme={CANARY}\\u12\n")
     code, out, err = run(*node.format("-s"))
-    assert (code, CANARY in out + err, "Traceback" in err) == (1, False, False)
+    assert code == 1
+    assert CANARY not in out + err
+    assert "Traceback" not in err
 
 
 @pytest.mark.parametrize("text", [None, "x = ", "[[constraint]]\nconfig = 'nope'\nfrom = '4.4'\nat_least = 1\n"])
@@ -107,7 +117,10 @@ def test_constraints_that_can_not_be_used(node: Node, text: str | None) -> None:
         file.write_text(text)
     before = node.content()
     code, out, err = run(*node.format("-s", "--config-constraints", str(file)))
-    assert (code, out, err.count("\n"), node.content()) == (1, "", 1, before)
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
+    assert node.content() == before
 
 
 @pytest.mark.parametrize(
@@ -122,7 +135,9 @@ def test_what_keeps_a_node_from_starting_is_not_formatted(node, changes, expecte
     node.write(**changes)
     before = node.content()
     code, _, err = run(*node.format("-s"))
-    assert (code, expected in err, node.content()) == (1, True, before)
+    assert code == 1
+    assert expected in err
+    assert node.content() == before
 
 
 @pytest.mark.parametrize(("version", "code"), [("3.7", 0), ("3.8", 1)])
@@ -141,7 +156,8 @@ def test_a_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     node.write(config_providers="env", config_providers_env_class=provider, inter_broker_listener_name="${env:NAME}")
     code, _, err = run(*node.format("-s", "--dry-run"))
-    assert (code, CANARY in err.lower()) == (1, False)
+    assert code == 1
+    assert CANARY not in err.lower()
 
 
 @pytest.mark.parametrize("command", ["format", "info"])

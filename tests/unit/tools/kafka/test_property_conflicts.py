@@ -46,7 +46,9 @@ def test_what_does_not_go_together(node: Node, changes: dict[str, str | None], w
     node.write(**changes)
     before = node.content()
     code, out, err = run(*node.format("-N" if "controller_quorum_voters" not in changes else "-g"))
-    assert (code, out, node.content()) == (1, "", before)
+    assert code == 1
+    assert out == ""
+    assert node.content() == before
     assert words in err
     assert err.count("\n") == 1
 
