@@ -1,1 +1,1 @@
-"""The command ``mock-controller``, with its subcommand ``explain-upgrade``."""
+"""The command-line programs ``mock-controller``, ``mock-broker``, ``real-kafka`` and ``kafka-upgrade``."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from mockcontroller.options.table import GROUPS, Option
 
-_FORMS: Mapping[str, dict[str, Any]] = {
+_ARGUMENTS_BY_FORM: Mapping[str, dict[str, Any]] = {
     "text": {},
     "list": {},
     "number": {"type": int},
@@ -16,23 +16,30 @@ _FORMS: Mapping[str, dict[str, Any]] = {
     "switch": {"action": "store_true"},
     "yes or no": {"action": argparse.BooleanOptionalAction},
 }
+"""The keyword arguments of ``add_argument`` for each form that an option can have."""
 
 
 def add_all_options(parser: argparse.ArgumentParser) -> None:
-    """Add every option, in the groups of the table."""
+    """Add every option of the table to the parser, grouped under the table's headings."""
     for heading, options in GROUPS.items():
         add_options(parser.add_argument_group(heading), options)
 
 
 def add_options(group: argparse._ActionsContainer, options: Iterable[Option], *, hidden: bool = False) -> None:
-    """Add these options. Omitted ones stay out of the namespace, since the table has the defaults."""
+    """Add the options to a parser or argument group. With ``hidden``, ``--help`` does not list them.
+
+    An option that the user omits stays out of the namespace, because the table supplies the defaults.
+    """
     for option in options:
-        arguments = dict(_FORMS[option.type.form])
+        arguments = dict(_ARGUMENTS_BY_FORM[option.type.form])
         if option.metavar:
             arguments["metavar"] = option.metavar
         if option.choices:
             arguments["choices"] = option.choices
-        group.add_argument(
-            option.flag, dest=option.name, default=argparse.SUPPRESS, **arguments,
-            help=argparse.SUPPRESS if hidden else f"{option.help}; default: {option.default_text}".replace("%", "%%"),
-        )  # fmt: skip
+
+        if hidden:
+            help_text = argparse.SUPPRESS
+        else:
+            # argparse applies %-formatting to help texts.
+            help_text = f"{option.help}; default: {option.default_text}".replace("%", "%%")
+        group.add_argument(option.flag, dest=option.name, default=argparse.SUPPRESS, help=help_text, **arguments)

@@ -7,7 +7,7 @@ import json
 import shlex
 import signal
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -26,7 +26,26 @@ if TYPE_CHECKING:
 
 COMMAND = "every-fault"
 _NAME = f"{PROGRAM} {COMMAND}"
-EXIT_RIGHT, EXIT_WRONG, EXIT_USAGE = 0, 1, USAGE
+EXIT_RIGHT = 0
+"""The exit code if all cases passed."""
+EXIT_WRONG = 1
+"""The exit code if a case failed."""
+EXIT_USAGE = USAGE
+
+_EXIT_SIGNAL_BASE = 128
+"""By shell convention, a process that a signal ends exits with this value plus the signal's number."""
+
+_INTERMITTENT_REPEAT = 10
+"""The ``--repeat`` value that the report suggests for reproducing an intermittent failure."""
+
+_OPTIONS_NOT_RERUN = ("--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
+"""The options that select cases or reports. The command line that reruns a single case omits them."""
+
+_DEFAULT_TEXTS = {
+    "nodes": "3000, 3001 and 3002, with --release and --behaviour",
+    "broker_listen": "any free port if the command has {bootstrap_server}",
+}
+"""How ``--help`` describes the defaults that differ from those of a plain mock."""
 
 _DESCRIPTION = """\
 Runs an admin client against a mock of three controllers: first without faults, then once for each fault at
@@ -52,13 +71,19 @@ exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the comma
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for ``--help`` and invalid options."""
-    own, command = _divided(argv)
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and invalid options.
+    """
+    own_arguments, command = _split_at_dashes(argv)
     parser = build_parser()
-    given = vars(parser.parse_args(own if command or {"-h", "--help"} & {*own} else []))
+    wants_help = "-h" in own_arguments or "--help" in own_arguments
+    # Without a command the arguments are not parsed, so that the error is about the missing command.
+    arguments_to_parse = own_arguments if command or wants_help else []
+    values = vars(parser.parse_args(arguments_to_parse))
     if not command:
         parser.error("expected a command after two dashes: every-fault -- COMMAND {bootstrap_controller}")
-    forms = {name: given.pop(name) for name in ("form", "junit_xml", "html")}
+    report_options = {name: values.pop(name) for name in ("form", "junit_xml", "html")}
 
     # Imported late, since --help does not need them.
     from mockcontroller.failure_points.client_under_test import Command
@@ -66,55 +91,63 @@ def main(argv: Sequence[str]) -> int:
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
 
-    settings = Settings(**{name: given.pop(name) for name in SETTINGS})
+    settings = Settings(**{name: values.pop(name) for name in SETTINGS})
     try:
         subject = Command(command, keeps_stdout=settings.compare_output)
-        setup = _parse_setup(given.pop("setup"))
+        setup = _parse_setup(values.pop("setup"))
         clients = [subject] if setup is None else [subject, setup]
-        wants_broker = any(client.wants_broker for client in clients)
-        options = mock_options({**({"broker_listen": "127.0.0.1:0"} if wants_broker else {}), **given})
+        if any(client.wants_broker for client in clients):
+            values = {"broker_listen": "127.0.0.1:0", **values}
+        options = mock_options(values)
         check(options)
-        redactor = Redactor(options, [word for client in clients for word in client.words])
+        redactor = Redactor(options, _collect_arguments(clients))
     except ValueError as error:
         parser.error(str(error))
+
     try:
-        with _progress(settings.repeat, settings.pairs) as progress:
-            report = _run(lambda: run_every_fault(subject, options, settings, progress, setup))
+        with _show_progress(settings.repeat, settings.pairs) as on_progress:
+            report = _run_until_signal(lambda: run_every_fault(subject, options, settings, on_progress, setup))
     except BaselineFailedError as error:
         print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE
     except (ValueError, OSError) as error:
         parser.error(str(error))
-    _tell(redactor.report(report), [*map(redactor.text, own)], [*map(redactor.text, command)], **forms)
+
+    _write_reports(
+        redactor.report(report),
+        own_arguments=[redactor.text(argument) for argument in own_arguments],
+        command=[redactor.text(argument) for argument in command],
+        **report_options,
+    )
     return EXIT_WRONG if report.wrong else EXIT_RIGHT
+
+
+def _split_at_dashes(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
+    """Return the arguments before ``--``, and the command after it. Without ``--`` the command is empty."""
+    position = argv.index("--") if "--" in argv else len(argv)
+    return argv[:position], argv[position + 1 :]
 
 
 def _parse_setup(text: str | None) -> Command | None:
     from mockcontroller.failure_points.client_under_test import Command
 
+    if text is None:
+        return None
     try:
-        return None if text is None else Command(shlex.split(text))
+        return Command(shlex.split(text))
     except ValueError as error:
         raise ValueError(f"--setup: {error}") from None
 
 
-def _divided(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
-    at = list(argv).index("--") if "--" in argv else len(argv)
-    return argv[:at], argv[at + 1 :]
-
-
-_DEFAULTS = {
-    "nodes": "3000, 3001 and 3002, with --release and --behaviour",
-    "broker_listen": "any free port if the command has {bootstrap_server}",
-}
-"""Defaults that differ from those of a plain mock."""
+def _collect_arguments(clients: Iterable[Command]) -> list[str]:
+    arguments: list[str] = []
+    for client in clients:
+        arguments.extend(client.words)
+    return arguments
 
 
 def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
-    from mockcontroller.failure_points.every_fault import USABLE
-    from mockcontroller.failure_points.runner import Settings
-
     parser = OneLineParser(
         prog=_NAME,
         usage=f"{_NAME} [options] -- COMMAND ... {{bootstrap_controller}} ...",
@@ -122,37 +155,82 @@ def build_parser() -> argparse.ArgumentParser:
         epilog=_EPILOG,
         allow_abbrev=False,
     )
-    usual = Settings._field_defaults
+    _add_case_options(parser)
+    _add_report_options(parser)
+    _add_mock_options(parser)
+    return parser
+
+
+def _add_case_options(parser: argparse.ArgumentParser) -> None:
+    from mockcontroller.failure_points.runner import Settings
+
+    defaults = Settings._field_defaults
     group = parser.add_argument_group("cases")
-    group.add_argument("--faults", metavar="FAULT,...", default=usual["faults"],
-                       help=("faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
-                       "as in elect@UnregisterController#1, and + combines two; default: %(default)s"))  # fmt: skip
-    group.add_argument("--setup", metavar="COMMAND",
-                       help=("run this command once, without faults, and start every run with its changes; it takes "
-                       "the same placeholders, and is split into arguments as by a shell; default: none"))  # fmt: skip
-    group.add_argument("--compare-output", action="store_true",
-                       help="also compare standard output with that of the runs without faults")  # fmt: skip
-    group.add_argument("--pairs", metavar="N", type=int, default=usual["pairs"],
-                       help=("also run this many random pairs of these faults; --seed repeats the choice; default: "
-                       "%(default)s"))  # fmt: skip
-    group.add_argument("--repeat", metavar="N", type=int, default=usual["repeat"],
-                       help=("runs per case; a failing case runs three times anyway, since some clients pick a node at "
-                       "random; default: %(default)s"))  # fmt: skip
-    group.add_argument("--timeout", metavar="SECONDS", type=float, default=usual["timeout"],
-                       help=("seconds after which a command counts as hung; Kafka's tools time out after 60; default: "
-                       "%(default)g"))  # fmt: skip
-    group.add_argument("--jobs", metavar="N", type=int, default=usual["jobs"],
-                       help=("commands to run in parallel; use 1 if they interfere with each other; default: the "
-                       "number of CPUs"))  # fmt: skip
+    group.add_argument(
+        "--faults",
+        metavar="FAULT,...",
+        default=defaults["faults"],
+        help="faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
+        "as in elect@UnregisterController#1, and + combines two; default: %(default)s",
+    )
+    group.add_argument(
+        "--setup",
+        metavar="COMMAND",
+        help="run this command once, without faults, and start every run with its changes; it takes "
+        "the same placeholders, and is split into arguments as by a shell; default: none",
+    )
+    group.add_argument(
+        "--compare-output",
+        action="store_true",
+        help="also compare standard output with that of the runs without faults",
+    )
+    group.add_argument(
+        "--pairs",
+        metavar="N",
+        type=int,
+        default=defaults["pairs"],
+        help="also run this many random pairs of these faults; --seed repeats the choice; default: %(default)s",
+    )
+    group.add_argument(
+        "--repeat",
+        metavar="N",
+        type=int,
+        default=defaults["repeat"],
+        help="runs per case; a failing case runs three times anyway, since some clients pick a node at "
+        "random; default: %(default)s",
+    )
+    group.add_argument(
+        "--timeout",
+        metavar="SECONDS",
+        type=float,
+        default=defaults["timeout"],
+        help="seconds after which a command counts as hung; Kafka's tools time out after 60; default: %(default)g",
+    )
+    group.add_argument(
+        "--jobs",
+        metavar="N",
+        type=int,
+        default=defaults["jobs"],
+        help="commands to run in parallel; use 1 if they interfere with each other; default: the number of CPUs",
+    )
+
+
+def _add_report_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("reports")
     group.add_argument("--format", dest="form", choices=("text", "json"), default="text", help="default: %(default)s")
     group.add_argument("--junit-xml", metavar="FILE", help="also write a JUnit XML report")
     group.add_argument(
         "--html", metavar="FILE", help="also write an HTML report, with the requests that led to each fault"
     )
+
+
+def _add_mock_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``mock-controller`` that apply to this command."""
+    from mockcontroller.failure_points.every_fault import USABLE
+
     for heading, options in GROUPS.items():
         usable = [
-            option._replace(otherwise=_DEFAULTS.get(option.name, option.otherwise))
+            option._replace(otherwise=_DEFAULT_TEXTS.get(option.name, option.otherwise))
             for option in options
             if option.name in USABLE
         ]
@@ -160,39 +238,46 @@ def build_parser() -> argparse.ArgumentParser:
             # Real brokers are parsed only so that the error can give the reason and the alternative.
             is_rejected = any(option.name == "real_brokers" for option in usable)
             add_options(parser.add_argument_group(heading), usable, hidden=is_rejected)
-    return parser
 
 
-def _run(tries: Callable[[], Awaitable[Report]]) -> Report:
-    """Run it in trio. A signal ends the commands that run, and then this process."""
+def _run_until_signal(run_cases: Callable[[], Awaitable[Report]]) -> Report:
+    """Run the cases in trio and return their report.
+
+    SIGTERM or SIGINT ends the running commands, and then raises ``SystemExit``.
+    """
     import trio
 
-    async def until_signal(scope: trio.CancelScope) -> None:
+    from mockcontroller.embedded.portal import unwrap_exception_group
+
+    received_signals: list[int] = []
+    reports: list[Report] = []
+
+    async def cancel_on_signal(scope: trio.CancelScope) -> None:
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-            async for received in signals:
-                ended.append(received)
+            async for signal_number in signals:
+                received_signals.append(signal_number)
                 scope.cancel()
 
     async def run() -> None:
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(until_signal, nursery.cancel_scope)
-            found.append(await tries())
+            nursery.start_soon(cancel_on_signal, nursery.cancel_scope)
+            reports.append(await run_cases())
             nursery.cancel_scope.cancel()
 
-    from mockcontroller.embedded.portal import unwrap_exception_group
-
-    ended: list[int] = []
-    found: list[Report] = []
     with unwrap_exception_group():
         trio.run(run)
-    if ended:
-        raise SystemExit(128 + ended[0])
-    return found[0]
+    if received_signals:
+        raise SystemExit(_EXIT_SIGNAL_BASE + received_signals[0])
+    return reports[0]
 
 
 @contextmanager
-def _progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
-    """Announce the number of runs if options multiply it, and show a progress bar on a terminal."""
+def _show_progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
+    """Yield a callback that shows the progress on stderr.
+
+    The callback announces the number of runs if ``repeat`` or ``pairs`` increases it. On a terminal it also draws a
+    progress bar.
+    """
 
     def announce(progress: Progress) -> None:
         if not progress.done and (repeat > 1 or pairs):
@@ -201,6 +286,7 @@ def _progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
     if not sys.stderr.isatty():
         yield announce
         return
+
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, TextColumn, TimeRemainingColumn
     from rich.progress import Progress as Bar
@@ -217,14 +303,19 @@ def _progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
         yield show
 
 
-def _tell(
-    report: Report, own: Sequence[str], command: Sequence[str], form: str, junit_xml: str | None, html: str | None
+def _write_reports(
+    report: Report,
+    *,
+    own_arguments: Sequence[str],
+    command: Sequence[str],
+    form: str,
+    junit_xml: str | None,
+    html: str | None,
 ) -> None:
-    again = _without(own, "--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
-    commands = {
-        result.name: shlex.join([PROGRAM, COMMAND, "--faults", result.name, *_often(result), *again, "--", *command])
-        for result in report.results
-    }
+    """Write the requested report files, and print the report to stdout as text or JSON."""
+    kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
+    rerun_commands = {result.name: _format_rerun_command(result, kept_arguments, command) for result in report.results}
+
     if junit_xml is not None:
         from mockcontroller.failure_points.report import write_junit
 
@@ -232,32 +323,38 @@ def _tell(
     if html is not None:
         from mockcontroller.failure_points.page import write_page
 
-        write_page(report, html, shlex.join(command), commands)
+        write_page(report, html, shlex.join(command), rerun_commands)
     if form == "json":
         print(json.dumps(report.as_json()))
         return
+
     from rich.console import Console
 
     from mockcontroller.failure_points.report import WIDE
 
     width = None if sys.stdout.isatty() else WIDE
-    report.print_to(Console(width=width, highlight=False), commands)
+    report.print_to(Console(width=width, highlight=False), rerun_commands)
 
 
-def _often(result: Result) -> Sequence[str]:
-    """An intermittent failure needs several runs."""
-    return () if result.wrong == result.tries else ("--repeat", "10")
+def _format_rerun_command(result: Result, own_arguments: Sequence[str], command: Sequence[str]) -> str:
+    """Return the shell command that reruns only the case of this result."""
+    arguments = [PROGRAM, COMMAND, "--faults", result.name]
+    if result.wrong != result.tries:
+        # An intermittent failure needs several runs to reproduce.
+        arguments += ["--repeat", str(_INTERMITTENT_REPEAT)]
+    return shlex.join([*arguments, *own_arguments, "--", *command])
 
 
-def _without(words: Sequence[str], *options: str) -> list[str]:
-    """The arguments without these options, each of which has a value."""
-    kept: list[str] = []
-    left_out = False
-    for word in words:
-        if left_out:
-            left_out = False
-        elif word in options:
-            left_out = True
-        elif word.partition("=")[0] not in options:
-            kept.append(word)
-    return kept
+def _remove_options(arguments: Sequence[str], options: Sequence[str]) -> list[str]:
+    """Return the arguments without these options, written as either ``--name value`` or ``--name=value``."""
+    remaining: list[str] = []
+    skip_value = False
+    for argument in arguments:
+        name, _, _ = argument.partition("=")
+        if skip_value:
+            skip_value = False
+        elif argument in options:
+            skip_value = True
+        elif name not in options:
+            remaining.append(argument)
+    return remaining

@@ -12,7 +12,9 @@ from mockcontroller.command import upgrade_options
 
 COMMAND = "explain-upgrade"
 PROGRAM = f"mock-controller {COMMAND}"
-EXIT_PASSES, EXIT_BLOCKED, EXIT_USAGE = 0, 1, USAGE
+EXIT_PASSES = 0
+EXIT_BLOCKED = 1
+EXIT_USAGE = USAGE
 
 _DESCRIPTION = """\
 Reports what blocks the upgrade of a KRaft cluster (Kafka 3.3 or later) to VERSION: outdated and stale nodes,
@@ -27,19 +29,22 @@ Exit codes: 0 no blocker found; 1 blocked; 2 invalid options, or no blocker foun
 """
 
 OVERLAY = "static-configs"
-"""The definitions that the planner reads logs with. Kept for compatibility."""
+"""The name of the schema overlay that the planner reads logs with. Kept for compatibility."""
 NOBODY = -1
 """A node id that no controller has. Kept for compatibility."""
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and the exit code 2."""
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and for exit code 2.
+    """
     options = build_parser().parse_args(argv)
     return run_printing(lambda: _run(options))
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser for the command's arguments."""
+    """Build the argument parser."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     upgrade_options.add_source_options(parser)
     upgrade_options.add_goal_options(parser, needs_target=True)
@@ -53,14 +58,18 @@ def _run(options: argparse.Namespace) -> int:
 
     with upgrade_options.exit_on_error(PROGRAM):
         goal = upgrade_options.build_goal(options, predicts_kafka=True)
-        facts = upgrade_options.inspect_source(options.source, upgrade_options.build_inputs(options, PROGRAM), PROGRAM)
+        inputs = upgrade_options.build_inputs(options, PROGRAM)
+        facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)
         assessment = plan_upgrade(facts, goal) if options.plan else check_cluster(facts, goal)
+
     if options.format == "json":
         print(json.dumps(render_prediction_json(assessment)))
     else:
         upgrade_options.print_assessment(assessment, options.format)
+
     if isinstance(facts.log, Unknown):
         print_error(PROGRAM, f"the report is partial: {facts.log.reason}")
+        # The unread log may hold a blocker, so finding none does not mean that the upgrade succeeds.
         if not assessment.blockers:
             raise SystemExit(EXIT_USAGE)
     return EXIT_BLOCKED if assessment.blockers else EXIT_PASSES

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 PROGRAM = "kafka-upgrade"
 LEADER_WAIT_S = 10.0
-"""An election takes a few seconds. After this long, a report on the missing leader is more useful than waiting."""
+"""How long to wait for a leader. An election takes a few seconds, so after this time a report is more useful."""
 RETRY_PAUSE_S = 1.0
 
 _EXIT_CODES = "Exit codes: 0 passed; 1 blocked; 2 invalid options or an unreadable cluster; 3 incomplete."
@@ -33,7 +33,7 @@ permission. With less access, it reports what it can read, and lists the rest.
 
 {_EXIT_CODES}
 """
-_COMMANDS = {
+_COMMAND_SUMMARIES = {
     "check": "report what endangers the cluster, or blocks its upgrade",
     "plan": "the report, and the steps in a safe order",
     "ok-to-stop": "say whether a node can be stopped now without losing the majority or a partition",
@@ -41,44 +41,61 @@ _COMMANDS = {
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and errors."""
-    options = build_parser().parse_args(sys.argv[1:] if argv is None else argv)
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and errors.
+    """
+    arguments = sys.argv[1:] if argv is None else argv
+    options = build_parser().parse_args(arguments)
     return run_printing(lambda: _run(options))
 
 
 def build_parser() -> argparse.ArgumentParser:
+    """Build the argument parser, with a subparser for each command."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     subparsers = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     commands = {}
-    for name, summary in _COMMANDS.items():
+    for name, summary in _COMMAND_SUMMARIES.items():
         description = f"{summary.capitalize()}.\n\n{_EXIT_CODES}"
         commands[name] = subparsers.add_parser(name, help=summary, description=description, allow_abbrev=False)
         commands[name].program = PROGRAM
-    for name in ("check", "plan"):
-        upgrade_options.add_source_options(commands[name])
-        upgrade_options.add_goal_options(commands[name], needs_target=False)
-        commands[name].add_argument(
-            "--kafka-home",
-            metavar="DIR",
-            help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
-            "installation, a directory of its jars, or auto to download them",
-        )
-    commands["plan"].add_argument(
+
+    _add_check_options(commands["check"])
+    _add_plan_options(commands["plan"])
+    _add_stop_options(commands["ok-to-stop"])
+    return parser
+
+
+def _add_check_options(parser: argparse.ArgumentParser) -> None:
+    upgrade_options.add_source_options(parser)
+    upgrade_options.add_goal_options(parser, needs_target=False)
+    parser.add_argument(
+        "--kafka-home",
+        metavar="DIR",
+        help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
+        "installation, a directory of its jars, or auto to download them",
+    )
+
+
+def _add_plan_options(parser: argparse.ArgumentParser) -> None:
+    _add_check_options(parser)
+    parser.add_argument(
         "--downgrade", action="store_true", help="for a lower --release-version, plan the downgrade if Kafka allows it"
     )
-    stop = commands["ok-to-stop"]
-    stop.epilog = "It is no lock: stop one node at a time, and ask again before the next."
-    stop.add_argument("--node-id", metavar="N", type=int32, required=True, help="the broker or controller to stop")
-    stop.add_argument(
+
+
+def _add_stop_options(parser: argparse.ArgumentParser) -> None:
+    parser.epilog = "This check takes no lock: stop one node at a time, and ask again before the next."
+    parser.add_argument("--node-id", metavar="N", type=int32, required=True, help="the broker or controller to stop")
+    parser.add_argument(
         "--wait", metavar="SECONDS", type=_parse_seconds, default=0.0, help="ask again until it passes; default: once"
     )
-    stop.add_argument(
+    parser.add_argument(
         "--accept-unavoidable",
         action="store_true",
         help="pass an outage that would occur even with every voter and replica running and in sync",
     )
-    upgrade_options.add_source_options(stop, directory=False)
-    return parser
+    upgrade_options.add_source_options(parser, directory=False)
 
 
 def _parse_seconds(text: str) -> float:
@@ -86,6 +103,7 @@ def _parse_seconds(text: str) -> float:
         seconds = float(text)
     except ValueError:
         seconds = math.nan
+    # NaN fails every comparison, so this also rejects text that is not a number.
     if not 0 <= seconds < math.inf:
         raise argparse.ArgumentTypeError(f"expected a number of seconds, not {text!r}")
     return seconds
@@ -102,6 +120,7 @@ def _run(options: argparse.Namespace) -> int:
 
 
 def _report(assess: Callable[[argparse.Namespace], Assessment], options: argparse.Namespace) -> int:
+    """Call ``assess``, print its assessment, and return the exit code."""
     with upgrade_options.exit_on_error(PROGRAM):
         assessment = assess(options)
     upgrade_options.print_assessment(assessment, options.format)
@@ -109,13 +128,16 @@ def _report(assess: Callable[[argparse.Namespace], Assessment], options: argpars
 
 
 def _assess(options: argparse.Namespace) -> Assessment:
+    """Inspect the cluster or directory once, for the commands ``check`` and ``plan``."""
     from mockcontroller.planner import check_cluster, plan_upgrade
 
     goal = upgrade_options.build_goal(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=LEADER_WAIT_S)
     inputs["kafka_home"] = options.kafka_home
     facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)
-    return plan_upgrade(facts, goal) if options.command == "plan" else check_cluster(facts, goal)
+    if options.command == "plan":
+        return plan_upgrade(facts, goal)
+    return check_cluster(facts, goal)
 
 
 def _wait_for_stop(options: argparse.Namespace) -> Assessment:
@@ -126,10 +148,10 @@ def _wait_for_stop(options: argparse.Namespace) -> Assessment:
 
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=LEADER_WAIT_S)
     deadline = monotonic() + options.wait
-    reasons: set[str] = set()
+    printed_reasons: set[str] = set()
     while True:
         try:
-            facts = upgrade_options.inspect_source(None, inputs, PROGRAM, quiet=bool(options.wait))
+            facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM, quiet=bool(options.wait))
         except ClientError as error:
             # The bootstrap node may be the one that was restarted last.
             if not is_transient(error) or monotonic() >= deadline:
@@ -139,20 +161,21 @@ def _wait_for_stop(options: argparse.Namespace) -> Assessment:
             assessment = check_stop(facts, options.node_id, accept_unavoidable=options.accept_unavoidable)
             if not _may_improve(assessment) or monotonic() >= deadline:
                 return assessment
-            reason = _name_reason(assessment)
-        if reason not in reasons:
-            reasons.add(reason)
+            reason = _describe_reason_to_wait(assessment)
+
+        if reason not in printed_reasons:
+            printed_reasons.add(reason)
             print_error(PROGRAM, f"waiting: {reason}")
         sleep(RETRY_PAUSE_S)
 
 
 def _may_improve(assessment: Assessment) -> bool:
-    """Waiting cannot make an unavoidable outage go away."""
+    """Return whether the check failed for a reason that waiting can remove, unlike an unavoidable outage."""
     is_unavoidable = any(finding.outage is not None and finding.outage.unavoidable for finding in assessment.blockers)
     return assessment.exit_code != 0 and not is_unavoidable
 
 
-def _name_reason(assessment: Assessment) -> str:
+def _describe_reason_to_wait(assessment: Assessment) -> str:
     from mockcontroller.upgrade.rendering import list_not_checked
 
     if assessment.blockers:

@@ -3,7 +3,7 @@
 It writes exactly one line to stdout, when it is ready. Everything else goes to stderr. The exit code is 0 after SIGTERM
 or SIGINT, 1 if it can't serve, and 2 for invalid options. For 1 and 2, one line gives the reason.
 
-Every test that starts a mock waits for the ready line. So nothing is imported before it is needed.
+Every test that starts a mock waits for the ready line, so modules are imported only when they are needed.
 """
 
 from __future__ import annotations
@@ -65,8 +65,10 @@ COMMANDS = {
 
 
 class _Parser(OneLineParser):
+    """Adds the list of fault parameters to ``--help``."""
+
     def format_help(self) -> str:
-        # Only --help needs the fault parameters.
+        # Imported here to keep it out of an ordinary start.
         from mockcontroller.options.faults import format_parameter_help
 
         self.epilog = f"{format_parameter_help()}\n{_EPILOG}"
@@ -74,7 +76,7 @@ class _Parser(OneLineParser):
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser for the options of the command."""
+    """Build the argument parser."""
     parser = _Parser(
         prog=PROGRAM,
         usage="%(prog)s [explain-upgrade | every-fault | serve] [OPTIONS]",
@@ -86,7 +88,10 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for --help, --version and invalid options."""
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help``, ``--version`` and invalid options.
+    """
     stdio.open_missing()
     arguments = sys.argv[1:] if argv is None else argv
     if arguments and arguments[0] in COMMANDS:
@@ -96,7 +101,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         from mockcontroller.options.table import suggest_name
 
         build_parser().error(f"unknown command{suggest_name(arguments[0], COMMANDS)}")
-    # Until the ready line there is hardly any garbage, and to look for it would take a twelfth of the start.
+
+    # There is hardly any garbage before the ready line, and looking for it would take a twelfth of the startup time.
     gc.disable()
     try:
         return _serve(arguments)
@@ -105,12 +111,13 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _serve(arguments: Sequence[str]) -> int:
+    """Run the mock until it is stopped, and return the exit code."""
     exit_on_signal()
     parser = build_parser()
-    given = vars(parser.parse_args(arguments))
-    process = Process(parser, given)
+    option_values = vars(parser.parse_args(arguments))
+    process = Process(parser, option_values)
     try:
-        plan = _plan(parser, given)
+        plan = _build_plan(parser, option_values)
         plan.limits.raise_descriptor_limit()
         return process.run(plan)
     except Exception:
@@ -120,29 +127,33 @@ def _serve(arguments: Sequence[str]) -> int:
         return EXIT_FAILED
 
 
-def _plan(parser: argparse.ArgumentParser, given: Mapping[str, Any]) -> Plan:
-    """Make the plan from the given options.
+def _build_plan(parser: argparse.ArgumentParser, option_values: Mapping[str, Any]) -> Plan:
+    """Build the plan of the cluster from the options.
 
-    Raises SystemExit, after one line on stderr, if the options are invalid or a directory can't be used.
+    Raises ``SystemExit``, after one line on stderr, if the options are invalid or the stored metadata can't be used.
     """
     from mockcontroller.node.plan import STORED, Plan
 
-    unusable: tuple[type[Exception], ...] = ()
-    if given.keys() & STORED:
+    # Each error type is imported only if an option can cause it.
+    load_errors: tuple[type[Exception], ...] = ()
+    if option_values.keys() & STORED:
         from mockcontroller.storage.errors import DirectoryError
 
-        unusable = (DirectoryError,)
-        if "from_controller" in given:
+        load_errors = (DirectoryError,)
+        if "from_controller" in option_values:
             from kafkaproto.client import ClientError
 
-            unusable += (ClientError,)
+            load_errors += (ClientError,)
+        # Unlike the rest of the startup, loading a log may create much garbage.
         gc.enable()
+
     try:
-        plan = Plan.of(given)
+        plan = Plan.of(option_values)
     except ValueError as error:
         parser.error(str(error))
-    except unusable as error:
+    except load_errors as error:
         raise SystemExit(fail(str(error))) from None
-    # Also after a log was loaded, nearly all that is made up to the ready line stays.
+
+    # Nearly every object that is created from here to the ready line stays alive.
     gc.disable()
     return plan

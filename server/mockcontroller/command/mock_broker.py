@@ -2,7 +2,7 @@
 
 It prints exactly one line on stdout, when it is ready. Everything else goes to stderr. These are its exit codes:
 
-* 0 after SIGTERM or SIGINT, if the controller let it go, or if it was not registered any more.
+* 0 after SIGTERM or SIGINT, if the controlled shutdown completed or the broker was no longer registered.
 * 1 if registration failed or the controlled shutdown timed out.
 * 2 for invalid options.
 
@@ -27,6 +27,13 @@ if TYPE_CHECKING:
 
 PROGRAM = "mock-broker"
 EXIT_FAILED = 1
+
+_INT32_MAX = 2**31 - 1
+
+_COMMAND_OPTIONS = frozenset(
+    {"shutdown_timeout", "log_format", "log_level", "command_config", "connect_to", "expect_cluster_id"}
+)
+"""The options that this module handles itself. All other options are arguments of ``BrokerSettings.of``."""
 
 _DESCRIPTION = """\
 Simulates a KRaft broker for mock or real controllers: it registers, is unfenced, sends heartbeats,
@@ -74,75 +81,133 @@ broker lifecycle:
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The options. Those that a file may give have no default."""
+    """Build the argument parser. Options that ``--config`` can supply have no default."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
-    parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...",
-                        help="bootstrap controllers; default: those in --config, if they are on loopback and "
-                        "identify themselves as mock-controller")  # fmt: skip
-    parser.add_argument("--id", metavar="ID", dest="broker_id", type=_int,
-                        help="broker id; default: node.id of --config")  # fmt: skip
-    parser.add_argument("--config", metavar="FILE",
-                        help=("a broker's server.properties; formatted log.dirs supply the cluster id and directory "
-                        "ids; default: none"))  # fmt: skip
-    parser.add_argument("--override", metavar="NAME=VALUE", action="append", default=[],
-                        help="override a property of --config; may be repeated")  # fmt: skip
-    parser.add_argument("--command-config", "-c", metavar="FILE",
-                        help="client properties, as for Kafka's tools, for controllers with TLS or SASL")  # fmt: skip
+    parser.add_argument(
+        "--bootstrap-controller",
+        "-C",
+        metavar="HOST:PORT,...",
+        help="bootstrap controllers; default: those in --config, if they are on loopback and "
+        "identify themselves as mock-controller",
+    )
+    parser.add_argument(
+        "--id",
+        metavar="ID",
+        dest="broker_id",
+        type=_parse_non_negative_int32,
+        help="broker id; default: node.id of --config",
+    )
+    parser.add_argument(
+        "--config",
+        metavar="FILE",
+        help="a broker's server.properties; formatted log.dirs supply the cluster id and directory ids; default: none",
+    )
+    parser.add_argument(
+        "--override",
+        metavar="NAME=VALUE",
+        action="append",
+        default=[],
+        help="override a property of --config; may be repeated",
+    )
+    parser.add_argument(
+        "--command-config",
+        "-c",
+        metavar="FILE",
+        help="client properties, as for Kafka's tools, for controllers with TLS or SASL",
+    )
     add_connection_options(parser)
-    parser.add_argument("--listener", metavar="[NAME://]HOST:PORT", action="append", default=[],
-                        help=("listener to register, named PLAINTEXT by default; may be repeated; default: "
-                        "advertised.listeners or listeners of --config, else PLAINTEXT://127.0.0.1:9092"))  # fmt: skip
-    parser.add_argument("--cluster-id", metavar="TEXT",
-                        help=("id of the cluster; default: from log.dirs, or from the controllers, which report it "
-                        "from metadata.version 15 (3.7-IV0) on"))  # fmt: skip
-    parser.add_argument("--release", metavar="RELEASE", default="4.4",
-                        help="release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to 4.4; "
-                        "default: %(default)s")  # fmt: skip
-    parser.add_argument("--max-version", metavar="N", type=_int, default=6,
-                        help="highest version of BrokerRegistration, 0 to 6; default: %(default)s, or the highest "
-                        "that the controller has")  # fmt: skip
-    parser.add_argument("--config-constraints", metavar="FILE",
-                        help=("also report the configs that this constraints file defines; its rules are not checked; "
-                        "default: Kafka's own configs"))  # fmt: skip
-    parser.add_argument("--stay-fenced", action="store_true", help="never ask to be unfenced")
-    parser.add_argument("--shutdown-timeout", metavar="SECONDS", type=_seconds, default=10.0,
-                        help=("how long to wait for a controlled shutdown; a second signal exits at once; default: "
-                        "%(default)g"))  # fmt: skip
-    parser.add_argument("--log-format", choices=("text", "json"), default="text", help="default: %(default)s")
-    parser.add_argument("--log-level", choices=("debug", "info", "warning", "error"), default="info",
-                        help="default: %(default)s")  # fmt: skip
+    _add_registration_options(parser)
+    _add_process_options(parser)
     return parser
 
 
-def _int(text: str) -> int:
-    if not (text.isascii() and text.isdigit()) or int(text) >= 2**31:
+def _add_registration_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--listener",
+        metavar="[NAME://]HOST:PORT",
+        action="append",
+        default=[],
+        help="listener to register, named PLAINTEXT by default; may be repeated; default: "
+        "advertised.listeners or listeners of --config, else PLAINTEXT://127.0.0.1:9092",
+    )
+    parser.add_argument(
+        "--cluster-id",
+        metavar="TEXT",
+        help="id of the cluster; default: from log.dirs, or from the controllers, which report it "
+        "from metadata.version 15 (3.7-IV0) on",
+    )
+    parser.add_argument(
+        "--release",
+        metavar="RELEASE",
+        default="4.4",
+        help="release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to 4.4; "
+        "default: %(default)s",
+    )
+    parser.add_argument(
+        "--max-version",
+        metavar="N",
+        type=_parse_non_negative_int32,
+        default=6,
+        help="highest version of BrokerRegistration, 0 to 6; default: %(default)s, or the highest "
+        "that the controller has",
+    )
+    parser.add_argument(
+        "--config-constraints",
+        metavar="FILE",
+        help="also report the configs that this constraints file defines; its rules are not checked; "
+        "default: Kafka's own configs",
+    )
+    parser.add_argument("--stay-fenced", action="store_true", help="never ask to be unfenced")
+
+
+def _add_process_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--shutdown-timeout",
+        metavar="SECONDS",
+        type=_parse_seconds,
+        default=10.0,
+        help="how long to wait for a controlled shutdown; a second signal exits at once; default: %(default)g",
+    )
+    parser.add_argument("--log-format", choices=("text", "json"), default="text", help="default: %(default)s")
+    parser.add_argument(
+        "--log-level", choices=("debug", "info", "warning", "error"), default="info", help="default: %(default)s"
+    )
+
+
+def _parse_non_negative_int32(text: str) -> int:
+    is_decimal = text.isascii() and text.isdigit()
+    if not is_decimal or int(text) > _INT32_MAX:
         raise argparse.ArgumentTypeError(f"expected a non-negative integer, got {text!r}")
     return int(text)
 
 
-def _seconds(text: str) -> float:
+def _parse_seconds(text: str) -> float:
     try:
-        value = float(text)
+        seconds = float(text)
     except ValueError:
-        value = -1.0
-    # Written this way round so that NaN is rejected too.
-    if not 0 <= value < float("inf"):
+        seconds = float("nan")
+    # NaN fails every comparison, so this also rejects text that is not a number.
+    if not 0 <= seconds < float("inf"):
         raise argparse.ArgumentTypeError(f"expected a number of seconds, got {text!r}")
-    return value
+    return seconds
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command, and return its exit code. Raises SystemExit for --help and invalid options."""
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and invalid options.
+    """
     import logging
 
     stdio.open_missing()
     if argv is None:
         # Nothing else runs in this process. Until the event loop handles signals, there is nothing to shut down.
-        for number in (signal.SIGTERM, signal.SIGINT):
-            signal.signal(number, _leave)
+        for signal_number in (signal.SIGTERM, signal.SIGINT):
+            signal.signal(signal_number, _exit_immediately)
+
     parser = build_parser()
     options = parser.parse_args(argv)
-    settings = _settings(parser, options)
+    settings = _build_settings(parser, options)
 
     import trio
 
@@ -156,21 +221,21 @@ def main(argv: Sequence[str] | None = None) -> int:
         return EXIT_FAILED
 
 
-def _settings(parser: argparse.ArgumentParser, options: argparse.Namespace) -> BrokerSettings:
+def _build_settings(parser: argparse.ArgumentParser, options: argparse.Namespace) -> BrokerSettings:
     from kafkaproto.client import ClientConfig, ClientError
     from kafkaproto.tools.runner import apply_connection_options, read_config
     from mockcontroller.mock_broker.settings import BrokerSettings
 
-    own = {"shutdown_timeout", "log_format", "log_level", "command_config", "connect_to", "expect_cluster_id"}
-    given = {name: value for name, value in vars(options).items() if name not in own}
+    broker_options = {name: value for name, value in vars(options).items() if name not in _COMMAND_OPTIONS}
     try:
         client = ClientConfig() if options.command_config is None else read_config(options.command_config, PROGRAM)
-        return BrokerSettings.of(**given, client=apply_connection_options(client, options))
+        return BrokerSettings.of(**broker_options, client=apply_connection_options(client, options))
     except (ValueError, ClientError) as error:
         parser.error(str(error))
 
 
 async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
+    """Run the broker until it shuts down or fails to register, and return the exit code."""
     import logging
 
     import trio
@@ -184,15 +249,17 @@ async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_stop_on_signal, signals, broker, shutdown_timeout_s)
             try:
-                end: ShutdownResult | str = await broker.run()
+                outcome: ShutdownResult | Exception = await broker.run()
             except (RegistrationError, NotAMockError) as error:
-                end = str(error)
+                outcome = error
             nursery.cancel_scope.cancel()
-    if isinstance(end, str):
-        print_error(PROGRAM, end)
+
+    if isinstance(outcome, Exception):
+        print_error(PROGRAM, str(outcome))
         return EXIT_FAILED
-    logging.getLogger("mockcontroller.broker").info("stopped: %s", end.value)
-    return EXIT_FAILED if end is ShutdownResult.NOT_LET_GO else 0
+    logging.getLogger("mockcontroller.broker").info("stopped: %s", outcome.value)
+    timed_out = outcome is ShutdownResult.NOT_LET_GO
+    return EXIT_FAILED if timed_out else 0
 
 
 async def _stop_on_signal(signals: AsyncIterator[int], broker: MockBroker, timeout_s: float) -> None:
@@ -209,5 +276,5 @@ def _print_ready(ready: ReadyInfo) -> None:
     stdio.print_line(json.dumps({"event": "ready", **asdict(ready)}))
 
 
-def _leave(*_: object) -> NoReturn:
+def _exit_immediately(*_: object) -> NoReturn:
     os._exit(0)

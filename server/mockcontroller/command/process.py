@@ -24,41 +24,65 @@ if TYPE_CHECKING:
 PROGRAM = "mock-controller"
 EXIT_FAILED = 1
 
+_STDIN_FD = 0
+_STDIN_READ_SIZE = 65536
+
+_OLDEST_GENERATION = 2
+"""The garbage collector's oldest generation. Collecting it is a full collection."""
+_FREEZE_THRESHOLD = 50_000
+"""If more objects than this survive a full collection, they are frozen."""
+
 
 def exit_on_signal() -> None:
     """Exit with 0 on a signal that arrives before the event loop handles signals."""
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, _leave)
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(signal_number, _leave)
 
 
 class Service(Protocol):
-    """A cluster or a control port, as the process runs it."""
+    """The interface through which the process runs a cluster or a control port."""
 
-    async def start_in(self, nursery: trio.Nursery) -> None: ...
-    def stop(self) -> None: ...
-    def take_unmet_faults(self) -> list[str]: ...
+    async def start_in(self, nursery: trio.Nursery) -> None:
+        """Start serving in the nursery, and return once clients can connect."""
+
+    def stop(self) -> None:
+        """Begin a graceful shutdown."""
+
+    def take_unmet_faults(self) -> list[str]:
+        """Remove the required faults that no request triggered, and return a description of each."""
+
     @property
-    def ready_facts(self) -> dict[str, object]: ...
+    def ready_facts(self) -> dict[str, object]:
+        """The fields of the ready line."""
 
 
 class Process:
-    """Removes the process options from the given ones. An invalid one exits with code 2."""
+    """Configures logging, and runs a service until a signal arrives."""
 
     def __init__(self, parser: argparse.ArgumentParser, said: dict[str, Any]) -> None:
+        """Take the options that concern the whole process out of ``said``, the parsed command line.
+
+        An invalid option is reported through ``parser``, which exits with code 2.
+        """
         import logging
 
         from mockcontroller.logs import formatters
 
-        own = [option for option in OPTIONS.values() if option.scope is Scope.PROCESS]
-        self._given = {option.name: said.pop(option.name, option.default) for option in own}
-        formatters.configure(self._given["log_format"], level=getattr(logging, self._given["log_level"].upper()))
-        if self._given["control"] is not None:
+        self._options: dict[str, Any] = {}
+        for option in OPTIONS.values():
+            if option.scope is Scope.PROCESS:
+                self._options[option.name] = said.pop(option.name, option.default)
+
+        log_level = getattr(logging, self._options["log_level"].upper())
+        formatters.configure(self._options["log_format"], level=log_level)
+        if self._options["control"] is not None:
             try:
-                self._check_control()
+                self._parse_control_address()
             except ValueError as error:
                 parser.error(str(error))
 
-    def _check_control(self) -> None:
+    def _parse_control_address(self) -> None:
+        """Replace the text of ``--control`` by an ``Address``. Raises ``OptionError`` if the option can't be used."""
         from kafkaproto.protocol.addresses import Address
 
         try:
@@ -70,15 +94,20 @@ class Process:
                 'as in: pipx install --force ".[control]"'
             )
             raise OptionError(text) from None
+
         try:
-            address = self._given["control"] = Address.parse(self._given["control"])
+            address = Address.parse(self._options["control"])
         except ValueError as error:
             raise OptionError(f"--control: {error}") from None
-        if not self._given["control_token"] and not is_loopback(address.host):
+        self._options["control"] = address
+        if not self._options["control_token"] and not is_loopback(address.host):
             raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
 
     def run(self, plan: Plan | None) -> int:
-        """Run the plan until a signal arrives, and return the exit code."""
+        """Run the plan until a signal arrives, and return the exit code.
+
+        Without a plan, only the control port is served.
+        """
         import trio
 
         return trio.run(self._run, plan)
@@ -91,92 +120,104 @@ class Process:
         from mockcontroller.node.cluster import RealBrokerError
         from mockcontroller.node.ports import ListenError
 
-        served = self._made(plan)
+        service = self._create_service(plan)
+        # The exit code stays None until the startup has succeeded or failed.
         exit_code: int | None = None
 
         def stop() -> None:
-            served.stop()
-            if exit_code is None and plan is not None and plan.real_brokers is not None:
+            service.stop()
+            has_real_brokers = plan is not None and plan.real_brokers is not None
+            if exit_code is None and has_real_brokers:
                 # Do not wait for a download, or for brokers that are still starting.
                 outer.cancel_scope.cancel()
 
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as outer:
                 outer.start_soon(_stop_on_signal, signals, stop, outer.cancel_scope)
-                if self._given["end_with_stdin"]:
+                if self._options["end_with_stdin"]:
                     outer.start_soon(_stop_with_stdin, stop)
                 async with trio.open_nursery() as inner:
                     try:
-                        await served.start_in(inner)
+                        await service.start_in(inner)
                     except (ListenError, RealBrokerError) as error:
                         exit_code = fail(str(error))
                         outer.cancel_scope.cancel()
                     else:
                         exit_code = 0
-                        _print_ready(served)
+                        _print_ready(service)
                 outer.cancel_scope.cancel()
+
             if exit_code:
                 return exit_code
-            for fault in served.take_unmet_faults():
+            for fault in service.take_unmet_faults():
                 logging.getLogger("mockcontroller").warning("no request triggered the fault %s", fault)
         return 0
 
-    def _made(self, plan: Plan | None) -> Service:
-        if self._given["control"] is None:
+    def _create_service(self, plan: Plan | None) -> Service:
+        """Create the control service if ``--control`` is set, and otherwise a plain cluster."""
+        if self._options["control"] is None:
             from mockcontroller.node.cluster import Cluster
 
-            assert plan is not None, "there is something to serve"
+            assert plan is not None, "without a control port, there must be a cluster to serve"
             return Cluster(plan)
+
         from mockcontroller.control.service import ControlService
 
         return ControlService(
-            self._given["control"], self._given["control_token"], plan, self._given["max_request_history"]
+            address=self._options["control"],
+            token=self._options["control_token"],
+            plan=plan,
+            max_request_history=self._options["max_request_history"],
         )
 
 
-async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None], everything: trio.CancelScope) -> None:
-    # The first signal stops gracefully, the second at once.
-    requested = False
+async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None], scope: trio.CancelScope) -> None:
+    """Stop gracefully at the first signal, and cancel ``scope`` at the second."""
+    is_stopping = False
     async for _ in signals:
-        if requested:
-            everything.cancel()
-        requested = True
+        if is_stopping:
+            scope.cancel()
+        is_stopping = True
         stop()
 
 
 async def _stop_with_stdin(stop: Callable[[], None]) -> None:
+    """Call ``stop`` when stdin is closed."""
     import trio
 
     def read_to_the_end() -> None:
-        while os.read(0, 65536):
+        while os.read(_STDIN_FD, _STDIN_READ_SIZE):
             pass
 
-    # The thread can't be interrupted, so it is left alone when something else ends the process.
+    # The thread can't be interrupted, so it is abandoned when something else ends the process.
     await trio.to_thread.run_sync(read_to_the_end, abandon_on_cancel=True)
     stop()
 
 
-def _print_ready(served: Service) -> None:
+def _print_ready(service: Service) -> None:
+    """Turn the garbage collector on for serving, and print the ready line."""
     import json
 
     # Everything loaded so far lasts as long as the process, so the garbage collector can skip it.
     gc.freeze()
     gc.enable()
     gc.callbacks.append(_freeze_if_large)
-    stdio.print_line(json.dumps({"event": "ready", **served.ready_facts}))
+    stdio.print_line(json.dumps({"event": "ready", **service.ready_facts}))
 
 
 def _freeze_if_large(phase: str, info: dict[str, int]) -> None:
-    """Exempt many survivors of a full collection from later ones, which would pause all clients ever longer.
+    """Freeze the survivors of a full collection if there are many, so that later collections skip them.
 
-    Reference counting still frees them. The control port unfreezes them when it discards a cluster.
+    Otherwise each collection would pause all clients for longer as the state grows. Reference counting still frees
+    frozen objects, and the control port unfreezes them when it discards a cluster.
     """
-    if phase == "stop" and info["generation"] == 2 and len(gc.get_objects(2)) > 50_000:
+    ended_full_collection = phase == "stop" and info["generation"] == _OLDEST_GENERATION
+    if ended_full_collection and len(gc.get_objects(_OLDEST_GENERATION)) > _FREEZE_THRESHOLD:
         gc.freeze()
 
 
 def _leave(*_: object) -> NoReturn:
-    # The process can end at once, since nothing is open yet, or nothing is open any more.
+    """Exit without cleanup, which is safe because nothing is open before or after the event loop runs."""
     os._exit(0)
 
 

@@ -1,7 +1,7 @@
-"""``real-kafka``: real Kafka's nodes and tools from the command line, without an installation of Kafka.
+"""``real-kafka`` runs the nodes and tools of Apache Kafka without an installation of Kafka.
 
-A node joins the quorum that a controller's address leads to, a mock's or another.  It prints exactly one line on
-stdout, when it is ready.  A tool has the streams and the exit code of Kafka's own.
+A node joins the quorum of the given controller, which may be a mock or a real one. It prints exactly one line on
+stdout, when it is ready. A tool keeps its own standard streams and exit code.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING
@@ -29,14 +29,17 @@ if TYPE_CHECKING:
 PROGRAM = "real-kafka"
 EXIT_FAILED = 1
 NODES = ("broker", "controller")
+"""The roles that a node can have. Any other name in that position is taken as a tool."""
 
-_LEFT_OUT = re.compile(
+_DEFAULT_NODE_IDS = {"broker": 1, "controller": 3001}
+
+_DROPPED_PROPERTY = re.compile(
     r".*\.class(\.name)?|(kafka\.)?metrics?\.reporters|security\.providers|remote\.log\.storage\.system\.enable"
 )
-"""Properties of a real node's file that are dropped because they load classes.
+"""Matches the properties of a real node's file that are dropped because they load classes.
 
-They may be missing here, or work on what belongs to the real cluster, as those of a remote storage do.  An authorizer
-would deny everything to the clients here, since the listener knows no users.
+Such a class may be missing here, or may act on the real cluster's resources, as a remote storage plugin does. An
+authorizer would deny every request, because the node's listener does not authenticate clients.
 """
 
 _DESCRIPTION = """\
@@ -55,47 +58,59 @@ It ends on SIGTERM or SIGINT. Exit codes: 0 ended by a signal; 1 it could not st
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The options of a node."""
+    """Build the parser for the options of a node. The arguments of a tool are not parsed."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     parser.add_argument("version", metavar="VERSION", help="a release of Kafka, from 3.7.0 on")
-    parser.add_argument("role", metavar="broker|controller|TOOL",
-                        help="what to run; everything after the name of a tool is for the tool")  # fmt: skip
+    parser.add_argument(
+        "role",
+        metavar="broker|controller|TOOL",
+        help="what to run; everything after the name of a tool is for the tool",
+    )
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
     add_expect_cluster_id(parser)
-    parser.add_argument("--node-id", metavar="ID", type=int, default=None,
-                        help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a "
-                        "controller")  # fmt: skip
+    parser.add_argument(
+        "--node-id",
+        metavar="ID",
+        type=int,
+        default=None,
+        help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a controller",
+    )
     parser.add_argument("--port", metavar="PORT", type=int, default=0, help="port to listen on; default: any free one")
-    parser.add_argument("--data-dir", metavar="DIR", type=Path, action="append", default=[],
-                        help="keep the data there and reuse it, such as a copy of a broker's directory; "
-                        "once for each directory of a broker that has several; default: a new one, removed at "
-                        "the end")  # fmt: skip
-    parser.add_argument("--config", metavar="FILE", type=Path,
-                        help="a server.properties; its roles, listeners, quorum and log.dirs are replaced, the "
-                        "directories that it names are never opened, and its classes are not loaded")  # fmt: skip
+    parser.add_argument(
+        "--data-dir",
+        metavar="DIR",
+        type=Path,
+        action="append",
+        default=[],
+        help="keep the data there and reuse it, such as a copy of a broker's directory; "
+        "once for each directory of a broker that has several; default: a new one, removed at the end",
+    )
+    parser.add_argument(
+        "--config",
+        metavar="FILE",
+        type=Path,
+        help="a server.properties; its roles, listeners, quorum and log.dirs are replaced, the "
+        "directories that it names are never opened, and its classes are not loaded",
+    )
     return parser
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command, and return its exit code. Raises SystemExit for --help and invalid options."""
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and invalid options.
+    """
     from kafkaproto.tools.runner import print_error
     from mockcontroller.real_kafka.errors import KafkaUnavailable
-    from mockcontroller.real_kafka.main_classes import main_class
     from mockcontroller.real_kafka.process import NodeFailedError
-    from mockcontroller.real_kafka.tools import KafkaTools
 
-    words = list(sys.argv[1:] if argv is None else argv)
+    arguments = sys.argv[1:] if argv is None else list(argv)
     parser = build_parser()
     try:
-        if len(words) > 1 and words[1] not in NODES and not words[0].startswith("-") and not words[1].startswith("-"):
-            tool = main_class(words[1], words[0])
-            command = KafkaTools(words[0]).command(tool, *words[2:])
-            sys.stdout.flush()
-            if sys.platform == "win32":
-                # There execv exits at once with 0, and loses the tool's exit code.
-                return subprocess.call(command)
-            os.execv(command[0], command)
-        node = _node(parser, parser.parse_args(words))
+        if _is_tool_call(arguments):
+            version, tool_name, *tool_arguments = arguments
+            return _run_tool(version, tool_name, tool_arguments)
+        node = _build_node(parser, parser.parse_args(arguments))
         return _run(node)
     except (NodeFailedError, KafkaUnavailable, OSError, EOFError) as error:
         print_error(PROGRAM, str(error))
@@ -104,32 +119,49 @@ def main(argv: Sequence[str] | None = None) -> int:
         parser.error(str(error))
 
 
-def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
-    from kafkaproto.config import ServerProperties
-    from kafkaproto.config.providers import ResolvedProperties
+def _is_tool_call(arguments: Sequence[str]) -> bool:
+    """Return whether the arguments start with a version and the name of a tool."""
+    if len(arguments) < 2:
+        return False
+    version, name = arguments[:2]
+    starts_with_option = version.startswith("-") or name.startswith("-")
+    return name not in NODES and not starts_with_option
+
+
+def _run_tool(version: str, name: str, arguments: Sequence[str]) -> int:
+    """Replace this process with one of Kafka's tools. On Windows, wait for the tool and return its exit code."""
+    from mockcontroller.real_kafka.main_classes import main_class
+    from mockcontroller.real_kafka.tools import KafkaTools
+
+    tool_class = main_class(name, version)
+    command = KafkaTools(version).command(tool_class, *arguments)
+    sys.stdout.flush()
+    if sys.platform == "win32":
+        # On Windows, execv exits at once with 0 and loses the tool's exit code.
+        return subprocess.call(command)
+    return os.execv(command[0], command)
+
+
+def _build_node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
     from kafkaproto.config.static import read_properties
-    from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
     from mockcontroller.real_kafka.distribution import parse_version
     from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 
+    # Reject an invalid version before any file is read or any controller is contacted.
     parse_version(options.version)
     if options.role not in NODES:
         parser.error(f"{options.role}: the name of a tool comes right after the version, and its options after that")
     if options.bootstrap_controller is None:
         parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
-    found = {} if options.config is None else read_properties(options.config)
-    properties = {name: value for name, value in found.items() if not _LEFT_OUT.fullmatch(name)}
-    kept = [directory / META_PROPERTIES_FILE for directory in options.data_dir]
-    given = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
-    node_id = next((candidate for candidate in given if candidate is not None), None)
-    if node_id is None:
-        node_id = ServerProperties(ResolvedProperties(found)).node_id
-    if node_id is None:
-        node_id = 1 if options.role == "broker" else 3001
+
+    file_properties = {} if options.config is None else read_properties(options.config)
+    properties = {name: value for name, value in file_properties.items() if not _DROPPED_PROPERTY.fullmatch(name)}
+    node_id = _choose_node_id(options, file_properties)
+    quorum = find_quorum(options.bootstrap_controller, expect_cluster_id=options.expect_cluster_id)
     return JoiningNode(
         options.version,
         options.role,
-        find_quorum(options.bootstrap_controller, expect_cluster_id=options.expect_cluster_id),
+        quorum,
         node_id,
         properties=properties,
         data_dirs=options.data_dir,
@@ -137,16 +169,39 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
     )
 
 
-def _run(node: JoiningNode) -> int:
-    reported = threading.Event()
+def _choose_node_id(options: argparse.Namespace, file_properties: Mapping[str, str]) -> int:
+    """Return the first id found in ``--node-id``, the data directories or ``--config``, or else the role's default."""
+    from kafkaproto.config import ServerProperties
+    from kafkaproto.config.providers import ResolvedProperties
+    from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
 
-    def end(_number: int, _frame: FrameType | None) -> None:
-        reported.set()
-        # This ends a start that is under way too.
+    candidates: list[int | None] = [options.node_id]
+    for directory in options.data_dir:
+        path = directory / META_PROPERTIES_FILE
+        if path.exists():
+            candidates.append(read_meta_properties(path).node_id)
+    for candidate in candidates:
+        if candidate is not None:
+            return candidate
+
+    configured_id = ServerProperties(ResolvedProperties(file_properties)).node_id
+    if configured_id is not None:
+        return configured_id
+    return _DEFAULT_NODE_IDS[options.role]
+
+
+def _run(node: JoiningNode) -> int:
+    """Start the node, print the ready line, wait until the node ends, and return the exit code."""
+    signalled = threading.Event()
+
+    def handle_signal(_signal_number: int, _frame: FrameType | None) -> None:
+        signalled.set()
+        # This also aborts a startup that is in progress.
         node.terminate()
 
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, end)
+    for signal_number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(signal_number, handle_signal)
+
     try:
         with node:
             ready = {
@@ -159,10 +214,11 @@ def _run(node: JoiningNode) -> int:
             print_line(json.dumps(ready))
             node.wait()
     except Exception:
-        if reported.is_set():
+        # A startup that a signal aborted is not a failure.
+        if signalled.is_set():
             return 0
         raise
-    return 0 if reported.is_set() else EXIT_FAILED
+    return 0 if signalled.is_set() else EXIT_FAILED
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ from mockcontroller.options.table import OPTIONS, Scope
 
 COMMAND = "serve"
 
-_MOST_OPEN = 100_000
+_DESCRIPTOR_LIMIT = 100_000
 """The file descriptor limit to request. An idle single-node cluster uses one."""
 
 _DESCRIPTION = """\
@@ -40,9 +40,12 @@ def build_parser() -> OneLineParser:
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for --help and invalid options."""
+    """Run the command and return its exit code.
+
+    Raises ``SystemExit`` for ``--help`` and invalid options.
+    """
     exit_on_signal()
     parser = build_parser()
     process = Process(parser, vars(parser.parse_args(argv)))
-    raise_descriptor_limit(_MOST_OPEN)
-    return process.run(None)
+    raise_descriptor_limit(_DESCRIPTOR_LIMIT)
+    return process.run(plan=None)

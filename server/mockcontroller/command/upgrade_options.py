@@ -23,7 +23,21 @@ if TYPE_CHECKING:
 
 
 def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True) -> None:
-    """Add the options that say what to read. With ``directory``, ``--from`` can replace the bootstrap options."""
+    """Add the options that select the cluster, its client settings, and the report's format.
+
+    With ``directory``, ``--from`` can replace the bootstrap options.
+    """
+    _add_cluster_options(parser, directory=directory)
+    _add_supplementary_options(parser)
+    parser.add_argument(
+        "--format",
+        choices=("text", "json", "markdown"),
+        default="text",
+        help="markdown is for a ticket; default: %(default)s",
+    )
+
+
+def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) -> None:
     sources = add_bootstrap(parser)
     if directory:
         sources.add_argument(
@@ -40,6 +54,10 @@ def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = Tru
         parser.add_argument(
             f"--{role}-command-config", metavar="FILE", help=f"client properties for {role}s; default: --command-config"
         )
+
+
+def _add_supplementary_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that supply facts which an inspection may be unable to read."""
     parser.add_argument(
         "--static-voters",
         metavar="ID,...",
@@ -68,15 +86,10 @@ def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = Tru
         choices=("patched", "vanilla"),
         help="whether the controllers have the decommission patch; default: vanilla, unless they show that they do",
     )
-    parser.add_argument(
-        "--format",
-        choices=("text", "json", "markdown"),
-        default="text",
-        help="markdown is for a ticket; default: %(default)s",
-    )
 
 
 def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
     target_help = "the target version: 4.2, or 4.2-IV1"
     if not needs_target:
         target_help += "; default: check the cluster as it is"
@@ -110,7 +123,10 @@ def exit_on_error(program: str) -> Iterator[None]:
 
 
 def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> Goal:
-    """Raises ``GoalError`` or ``ToolError``."""
+    """Build the goal that the options describe.
+
+    Raises ``GoalError`` or ``ToolError`` if an option is invalid.
+    """
     from mockcontroller.options.configs import ConfigSettings
     from mockcontroller.upgrade.blockers import rules_if_checked
     from mockcontroller.upgrade.goal import Goal
@@ -119,10 +135,13 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
         rules = rules_if_checked(ConfigSettings.of(vars(options)))
     except ValueError as error:
         raise ToolError(str(error)) from None
+
+    gone_ids = _parse_ids("--gone", ",".join(options.gone))
     return Goal(
         release_version=options.release_version,
-        gone=frozenset(_parse_ids("--gone", ",".join(options.gone))),
+        gone=frozenset(gone_ids),
         dynamic_quorum=options.dynamic_quorum,
+        # Only ``kafka-upgrade plan`` has this option.
         downgrade=getattr(options, "downgrade", False),
         config_rules=rules,
         predicts_kafka=predicts_kafka,
@@ -130,7 +149,10 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
 
 
 def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:
-    """The arguments of an inspection. Raises ``ClientError`` or ``ToolError``."""
+    """Build the keyword arguments of ``inspect_cluster`` or ``inspect_directory``.
+
+    Raises ``ClientError`` or ``ToolError`` if an option or a client properties file is invalid.
+    """
     from kafkaproto.client import ClientConfig
 
     inputs: dict[str, Any] = {"config": apply_connection_options(ClientConfig(), options)}
@@ -147,18 +169,24 @@ def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: fl
 
 
 def describe_source(options: argparse.Namespace) -> dict[str, Any]:
-    """The arguments of an inspection other than the client settings. Raises ``ToolError``."""
+    """Return the keyword arguments of an inspection, except for the client settings.
+
+    Raises ``ToolError`` if ``--static-voters`` is invalid.
+    """
+    patched = None if options.behaviour is None else options.behaviour == "patched"
     inputs = {
         "bootstrap_controllers": options.bootstrap_controller,
         "bootstrap_servers": options.bootstrap_server,
         "server_properties": options.server_properties,
         "schemas": options.schemas,
-        "patched": None if options.behaviour is None else options.behaviour == "patched",
+        "patched": patched,
+        # ``kafka-upgrade ok-to-stop`` has no target.
         "release_version": getattr(options, "release_version", None),
     }
     voter_list = getattr(options, "static_voters", None)
     if voter_list is not None:
         inputs["static_voters"] = _parse_ids("--static-voters", voter_list)
+        # An entry is either a bare id, or ID@HOST:PORT as in controller.quorum.voters.
         inputs["voter_addresses"] = dict(parse_voter(entry) for entry in voter_list.split(",") if "@" in entry)
     return inputs
 
@@ -173,13 +201,17 @@ def _parse_ids(option: str, text: str) -> tuple[int, ...]:
 
 
 def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *, quiet: bool = False) -> ClusterFacts:
-    """Read the directory, or else the cluster, and show the progress. Raises ``ClientError`` or ``ToolError``."""
+    """Inspect the directory ``source``, or the running cluster if ``source`` is ``None``, and show the progress.
+
+    ``quiet`` suppresses notices. Raises ``ClientError`` or ``ToolError`` if the inspection fails.
+    """
     from kafkaproto.errors import SchemaError
     from mockcontroller.planner import inspect_cluster, inspect_directory
     from mockcontroller.storage.errors import DirectoryError
     from mockcontroller.storage.progress import ProgressLine
 
-    progress = ProgressLine(f"reading {source or inputs['bootstrap_controllers'] or inputs['bootstrap_servers']}")
+    location = source or inputs["bootstrap_controllers"] or inputs["bootstrap_servers"]
+    progress = ProgressLine(f"reading {location}")
     replay_progress = ProgressLine("replaying with --kafka-home")
 
     def notify(text: str) -> None:
@@ -193,7 +225,8 @@ def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *,
             return inspect_cluster(**inputs, **callbacks)
         return inspect_directory(source, **inputs, **callbacks)
     except DirectoryError as error:
-        raise ToolError(str(error) if source is None else f"--from: {error}") from None
+        message = str(error) if source is None else f"--from: {error}"
+        raise ToolError(message) from None
     except SchemaError as error:
         raise ToolError(f"--schemas: {error}") from None
     finally:
@@ -202,6 +235,7 @@ def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *,
 
 
 def print_assessment(assessment: Assessment, form: str) -> None:
+    """Print the assessment to stdout. ``form`` is the value of ``--format``."""
     from mockcontroller.planner import render_json, render_markdown, render_text
 
     if form == "json":

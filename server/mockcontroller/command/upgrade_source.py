@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class UpgradeSource:
-    """Reads the cluster that the options name. Raises ``ClientError``, ``DirectoryError`` or ``ToolError``."""
+    """Inspects the cluster or directory that the command-line options name."""
 
     def __init__(
         self,
@@ -35,41 +35,52 @@ class UpgradeSource:
         report: Callable[[Progress], None],
         say: Callable[[str], object],
     ) -> None:
+        """Run the inspection. ``report`` receives its progress, and ``say`` receives its notices.
+
+        Raises ``ClientError``, ``DirectoryError`` or ``ToolError`` if the metadata log can't be read.
+        """
         images: list[Image] = []
+        config_file = None if options.command_config is None else str(options.command_config)
         inputs = describe_source(options) | {
             "config": config,
-            "config_file": None if options.command_config is None else str(options.command_config),
+            "config_file": config_file,
             "codec": codec,
             "on_progress": report,
             "on_notice": say,
             "on_image": images.append,
-            # `build` gets the voters, and a missing log is an error here rather than a reason for a dry run.
+            # The voters are an argument of `build`.
             "static_voters": None,
+            # With a target, an unreadable log would lead to a dry run of the upgrade. Here it is an error.
             "release_version": None,
         }
-        self._facts = (
-            inspect_cluster(**inputs) if options.source is None else inspect_directory(options.source, **inputs)
-        )
+        if options.source is None:
+            self._facts = inspect_cluster(**inputs)
+        else:
+            self._facts = inspect_directory(options.source, **inputs)
         if isinstance(self._facts.log, Unknown):
             raise ClientError(self._facts.log.reason)
+
         self._image = images[-1]
-        self._version = options.release_version
+        self._release_version = options.release_version
         self._is_live = options.source is None
 
     def build(
         self, updates: Sequence[Update], static: tuple[int, ...] | None, gone: Iterable[int], rules: ConfigRules | None
     ) -> Upgrade:
-        """``static`` overrides the active controller's ``controller.quorum.voters``."""
+        """Evaluate the feature updates against the inspected cluster.
+
+        ``static`` overrides the active controller's ``controller.quorum.voters``. ``gone`` has the ids of the nodes
+        that are permanently gone.
+        """
         facts = self._facts
         if static is not None:
             quorum = replace(facts.quorum, declared_voter_ids=frozenset(static))
             if quorum.is_dynamic is False:
                 quorum = replace(quorum, voters=tuple(map(Voter, static)))
-            facts = add_listed_controllers(
-                replace(facts, quorum=quorum), running=False if self._is_live else NOT_IN_THE_LOG
-            )
+            running = False if self._is_live else NOT_IN_THE_LOG
+            facts = add_listed_controllers(replace(facts, quorum=quorum), running=running)
         goal = Goal(
-            release_version=self._version,
+            release_version=self._release_version,
             explicit_updates=tuple(updates),
             gone=frozenset(gone),
             config_rules=rules,
