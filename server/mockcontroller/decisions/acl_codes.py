@@ -1,4 +1,4 @@
-"""Shared by the three ACL APIs: valid codes, filters, and the response without an authorizer."""
+"""Code validation, filter parsing and error responses that the three ACL APIs share."""
 
 from __future__ import annotations
 
@@ -17,9 +17,12 @@ from mockcontroller.state.node import NodeState
 
 FIRST_RELEASE_WITH_TWO_PHASE_COMMIT = "4.1"
 
+_UNKNOWN = 0
+"""The code of UNKNOWN, which is the same for resource types, pattern types, operations and permissions."""
+
 
 class WireFilter(Protocol):
-    """The fields of a filter, as DescribeAcls and DeleteAcls have them."""
+    """The fields of an ACL filter in a DescribeAcls or DeleteAcls request."""
 
     resource_type_filter: int
     resource_name_filter: str | None
@@ -31,57 +34,60 @@ class WireFilter(Protocol):
 
 
 def check_codes(codes: Iterable[int]) -> str | None:
-    """The reason to close the connection for these ACL or filter codes, if any.
+    """Return the reason to close the connection because of these ACL or filter codes, or ``None``.
 
     Kafka 4.0 to 4.4 rejects UNKNOWN (0) while parsing the request (measured). Other invalid codes get a response.
     """
-    return "a resource type, pattern type, operation or permission is UNKNOWN (0)" if 0 in codes else None
+    if _UNKNOWN in codes:
+        return "a resource type, pattern type, operation or permission is UNKNOWN (0)"
+    return None
 
 
 def check_filter_codes(filters: Iterable[WireFilter]) -> str | None:
-    """The same for the codes in these filters."""
-    return check_codes(
-        code
-        for acl_filter in filters
-        for code in (
+    """Apply `check_codes` to the codes in these filters."""
+    for acl_filter in filters:
+        codes = (
             acl_filter.resource_type_filter,
             acl_filter.pattern_type_filter,
             acl_filter.operation,
             acl_filter.permission_type,
         )
-    )
+        reason = check_codes(codes)
+        if reason is not None:
+            return reason
+    return None
 
 
 def normalize_code(codes: type[IntEnum], code: int) -> int:
-    """The code, or UNKNOWN (0) if it is none of these."""
+    """Return the member of the enum ``codes`` that has this code, or UNKNOWN (0) if there is no such member."""
     try:
         return codes(code)
     except ValueError:
-        return 0
+        return _UNKNOWN
 
 
 def normalize_operation(node: NodeState, code: int) -> int:
-    """The code of an operation, or UNKNOWN if the node's release does not have it."""
+    """Return the operation with this code, or UNKNOWN if the node's release does not have that operation."""
     if code == AclOperation.TWO_PHASE_COMMIT and not is_since(node.config.release, FIRST_RELEASE_WITH_TWO_PHASE_COMMIT):
         return AclOperation.UNKNOWN
     return normalize_code(AclOperation, code)
 
 
 def parse_filter(node: NodeState, one: WireFilter) -> AclFilter:
-    """The filter of a request, as a node of that release understands it."""
+    """Convert a filter of a request. Codes that the node's release does not have become UNKNOWN."""
     return AclFilter(
-        normalize_code(AclResourceType, one.resource_type_filter),
-        one.resource_name_filter,
-        normalize_code(PatternType, one.pattern_type_filter),
-        one.principal_filter,
-        one.host_filter,
-        normalize_operation(node, one.operation),
-        normalize_code(AclPermission, one.permission_type),
+        resource_type=normalize_code(AclResourceType, one.resource_type_filter),
+        name=one.resource_name_filter,
+        pattern_type=normalize_code(PatternType, one.pattern_type_filter),
+        principal=one.principal_filter,
+        host=one.host_filter,
+        operation=normalize_operation(node, one.operation),
+        permission=normalize_code(AclPermission, one.permission_type),
     )
 
 
 def security_disabled(node: NodeState, context: RequestContext) -> Message | None:
-    """The response of a node without an authorizer. ``None`` if the node has one."""
+    """Return a SECURITY_DISABLED response if the node has no authorizer, and otherwise ``None``."""
     if node.authorizer is not None:
         return None
     return error_response(

@@ -1,4 +1,4 @@
-"""Shared by the broker APIs: finding a registration, and building records about it."""
+"""Registration lookup and record builders that the broker APIs share."""
 
 from __future__ import annotations
 
@@ -9,22 +9,25 @@ from mockcontroller.metadata.log import PendingBatch, Record
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.state.node import NodeState
 
-FENCED, UNFENCED = 1, -1
-"""Values of ``fenced`` in a BrokerRegistrationChangeRecord. 0 means no change."""
+# The values of ``fenced`` in a BrokerRegistrationChangeRecord, where 0 means no change.
+FENCED = 1
+UNFENCED = -1
 
 
 def current_broker(node: NodeState, broker_id: int, broker_epoch: int) -> BrokerRegistration | None:
-    """The broker's registration, if it has that epoch."""
-    found = node.pending.brokers.get(broker_id)
-    return found if found is not None and found.epoch == broker_epoch else None
+    """Return the broker's registration, or ``None`` if the broker is not registered with this epoch."""
+    broker = node.pending.brokers.get(broker_id)
+    if broker is None or broker.epoch != broker_epoch:
+        return None
+    return broker
 
 
 def data_batch(node: NodeState, *records: Message) -> PendingBatch:
-    """A batch of records, each in the version that the finalized metadata.version requires."""
+    """Build a batch of the records, each in the version that the finalized metadata.version requires."""
     level = node.pending.features.metadata_version or 0
     return PendingBatch(tuple(Record(record, record_version(record, level)) for record in records))
 
 
 def fencing_record(broker: BrokerRegistration, change: int) -> messages.BrokerRegistrationChangeRecord:
-    """``change`` is ``FENCED`` or ``UNFENCED``."""
+    """Build the record that fences or unfences a broker. ``change`` is `FENCED` or `UNFENCED`."""
     return messages.BrokerRegistrationChangeRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch, fenced=change)

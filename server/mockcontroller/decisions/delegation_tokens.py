@@ -9,17 +9,18 @@ from mockcontroller.exchange.requests import RequestContext
 
 
 class TokenRejection(NamedTuple):
-    """An error code, and the placeholder for all timestamps."""
+    """The error code of a token response, and the placeholder for all its timestamps."""
 
     error_code: int
     time_ms: int
 
 
 def reject_token_request(context: RequestContext) -> TokenRejection:
-    """DELEGATION_TOKEN_REQUEST_NOT_ALLOWED (64) on a PLAINTEXT listener, where clients are anonymous.
+    """Return the error for any delegation token request.
 
-    For a client of a broker it is DELEGATION_TOKEN_AUTH_DISABLED (61).
+    A request that a broker forwarded gets DELEGATION_TOKEN_AUTH_DISABLED (61). A direct request gets
+    DELEGATION_TOKEN_REQUEST_NOT_ALLOWED (64), as on a PLAINTEXT listener, where clients are anonymous.
     """
     if context.client.forwarded:
-        return TokenRejection(int(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED), 0)
-    return TokenRejection(int(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED), -1)
+        return TokenRejection(int(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED), time_ms=0)
+    return TokenRejection(int(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED), time_ms=-1)

@@ -1,4 +1,6 @@
-"""What each Kafka release changed that matters to an upgrade. The planner and the mock both read it here.
+"""The changes in each Kafka release that matter to an upgrade. Both the planner and the mock use them.
+
+A constant that holds a release names the first release with the behaviour.
 
 The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4. ``make upgrade-test``
 confirms them on real nodes. The values that each release rejects are measured, and are in ``kafkaproto.config``.
@@ -10,8 +12,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 KRAFT_ONLY = "4.0"
-"""No ZooKeeper migration, and no metadata.version below `MINIMUM_LEVEL`."""
+"""From this release on, there is no ZooKeeper migration and no metadata.version below `MINIMUM_LEVEL`."""
 MINIMUM_LEVEL = 7
+"""The level of metadata.version 3.3-IV3."""
 ATOMIC_FEATURE_UPDATES = "4.0"
 """Earlier releases decide on each feature of a request separately, and ignore dependencies."""
 KRAFT_VERSION_UPGRADE = "4.1"
@@ -21,12 +24,13 @@ FULL_BROKER_REGISTRATION = "3.9"
 STATIC_VOTER_EDITS = "3.8"
 """Earlier releases do not start if controller.quorum.voters differs from their quorum-state file."""
 IGNORES_REMOVED_CONFIGS = "4.2"
-"""From 4.0 until this release, a topic that has a removed config rejects every other config change (4.2.1 does not)."""
+"""From 4.0 to 4.2.0, a topic that has a removed config rejects every other config change. 4.2.1 accepts them."""
 ALWAYS_IGNORES_REMOVED_CONFIGS = "4.3"
-"""4.2.0 still rejects those changes, and no request shows a node's patch release."""
+"""The first release line that ignores removed configs in all its patch releases, which no request can tell apart."""
 CAPS_MIN_ISR = "3.7"
 """From this release on, a partition with fewer replicas than min.insync.replicas needs only all of them in sync."""
 GROUP_CONFIGS = "4.0"
+"""Earlier releases have no config resources of type GROUP."""
 CLIENT_METRICS_DEFAULTS = "4.1"
 """Earlier releases describe only the values that a client metrics subscription sets."""
 WRITABLE_THROTTLE_RATES = "4.3"
@@ -34,14 +38,17 @@ WRITABLE_THROTTLE_RATES = "4.3"
 COMMIT_GROUP_NOT_FOUND = "4.0"
 """Earlier releases return ILLEGAL_GENERATION for a member's commit to an unknown group, in every version."""
 TRIMS_STATE_FILTERS = "4.0"
+"""Earlier releases do not strip whitespace from the state filters of ListGroups."""
 GROUP_CONFIG_SYNONYMS = "4.3"
+"""Earlier releases do not list broker configs as the synonyms of a group's configs."""
 REGISTERED_CONTROLLER_CONFIGS = "4.3"
 """Earlier releases alter a controller's configs only if it is in controller.quorum.voters."""
 UNREGISTERS_CONTROLLERS = "4.4"
+"""Earlier releases have the UnregisterController API only with the decommission patch."""
 REJECTS_NON_FINITE_QUOTAS = "4.4"
 """Earlier releases accept NaN for any client quota, and infinity for a fractional one."""
 TIMESTAMP_BOUNDS = "3.6"
-"""Introduced the configs that replace message.timestamp.difference.max.ms."""
+"""Earlier releases lack the configs that replace message.timestamp.difference.max.ms."""
 
 
 class Patch(NamedTuple):
@@ -64,17 +71,19 @@ class Removal(NamedTuple):
     successors: tuple[str, ...] = ()
 
 
-_TIMESTAMPS = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms")
+_TIMESTAMP_BOUND_CONFIGS = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms")
 
 REMOVED_TOPIC_CONFIGS: Mapping[str, Removal] = {
     "message.format.version": Removal("4.0"),
     "message.downconversion.enable": Removal("4.0"),
-    "message.timestamp.difference.max.ms": Removal("4.0", _TIMESTAMPS),
+    "message.timestamp.difference.max.ms": Removal("4.0", _TIMESTAMP_BOUND_CONFIGS),
 }
 REMOVED_BROKER_CONFIGS: Mapping[str, Removal] = {
     "log.message.format.version": Removal("4.0"),
     "log.message.downconversion.enable": Removal("4.0"),
-    "log.message.timestamp.difference.max.ms": Removal("4.0", tuple(f"log.{name}" for name in _TIMESTAMPS)),
+    "log.message.timestamp.difference.max.ms": Removal(
+        "4.0", tuple(f"log.{name}" for name in _TIMESTAMP_BOUND_CONFIGS)
+    ),
     "delegation.token.master.key": Removal("4.0", ("delegation.token.secret.key",)),
     "metrics.jmx.blacklist": Removal("4.0", ("metrics.jmx.exclude",)),
     "metrics.jmx.whitelist": Removal("4.0", ("metrics.jmx.include",)),
@@ -94,7 +103,10 @@ REMOVED_CLASSES: Mapping[str, Removal] = {
 
 
 class Notice(NamedTuple):
-    """A change that the operator must check. With ``config`` it concerns only nodes that set it, for any listener."""
+    """A change that the operator must check.
+
+    If ``config`` is set, the notice concerns only the nodes that set that config, with or without a listener prefix.
+    """
 
     release: str
     text: str
@@ -116,7 +128,10 @@ NOTICES = (
 
 
 class Requirement(NamedTuple):
-    """From ``release`` on, a node that sets ``config`` starts only with ``needs`` set or ``waiver`` true."""
+    """A config that requires another one.
+
+    From ``release`` on, a node that sets ``config`` starts only if it also sets ``needs``, or sets ``waiver`` to true.
+    """
 
     release: str
     config: str
@@ -139,3 +154,4 @@ FEATURE_EFFECTS: Mapping[str, str] = {
     "share.version": "enables share groups, whose state topic needs 3 brokers by default",
     "streams.version": "enables the streams rebalance protocol",
 }
+"""What enabling each feature does, as a phrase that follows the feature's name."""

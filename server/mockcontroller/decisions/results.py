@@ -13,32 +13,27 @@ from mockcontroller.state.node import NodeState
 
 
 class ReadResult(NamedTuple):
-    """The result of a read handler.
-
-    ``version`` overrides the request's version for encoding. ``beside`` is a request that is sent to the active
-    controller in the background.
-    """
+    """The result of a read handler."""
 
     body: Message
     version: int | None = None
+    """The version in which the response is encoded, if not the request's version."""
     beside: RequestContext | None = None
+    """A request to send to the active controller in the background."""
 
 
-# Created for every write, so it must be cheap: see ``exchange.requests``.
+# Not frozen, because one is created for every write and a frozen dataclass is slower to create.
 @dataclass(slots=True)
 class ControllerResult:
-    """The result of a write handler.
-
-    ``batches`` are appended in order, and ``body`` is sent once the whole log is committed, or at once unless
-    ``waits``.
-
-    ``lost`` is sent instead if leadership is lost before the commit. The default is NOT_CONTROLLER (41).
-    """
+    """The result of a write handler."""
 
     body: Message
     batches: tuple[PendingBatch, ...] = ()
+    """The batches to append, in order."""
     waits: bool = True
+    """Whether ``body`` is sent only once the whole log is committed, rather than at once."""
     lost: Message | None = None
+    """The response to send instead if leadership is lost before the commit. The default is NOT_CONTROLLER (41)."""
 
     @classmethod
     def writes(cls, body: Message, *batches: PendingBatch) -> Self:
@@ -47,46 +42,45 @@ class ControllerResult:
 
     @classmethod
     def nothing_to_write(cls, body: Message) -> Self:
-        """Nothing has to change. Respond once the pending records are committed."""
+        """Append nothing, and respond once the pending records are committed."""
         return cls(body)
 
     @classmethod
     def at_once(cls, body: Message) -> Self:
-        """A response between quorum members, which needs no commit."""
-        return cls(body, (), False)
+        """Respond without waiting for a commit, as quorum members do to each other."""
+        return cls(body, waits=False)
 
     @classmethod
     def reject(cls, body: Message) -> Self:
-        """An error response, sent at once."""
-        return cls(body, (), False)
+        """Send an error response without waiting for a commit."""
+        return cls(body, waits=False)
 
-    # Released names.
+    # An alias for the name that earlier releases of this package had.
     refuses = reject
 
 
 class ForwardedRequest(NamedTuple):
     """A request from inside an Envelope, or one that a broker forwards.
 
-    It is dispatched like any other, and ``wrap`` builds the outer response.
+    The request is dispatched like any other, and ``wrap`` builds the outer response.
     """
 
     context: RequestContext
     wrap: Callable[[Message, int], Message]
-    """Receives the inner response's body and version."""
+    """Builds the outer response from the inner response's body and version."""
     to_leader: bool = False
-    """Whether it goes to the active controller instead of this node. The client waits until there is one."""
+    """Whether the request goes to the active controller instead of this node. The client waits until there is one."""
 
 
 class DeferredResult(NamedTuple):
-    """A request that must wait for an event, long work or another node.
-
-    ``step`` does that while other requests are served. ``then`` receives its result and decides on the state of that
-    time. ``changes_voters`` blocks other voter changes meanwhile.
-    """
+    """The result of a handler that must wait for an event, long work or another node."""
 
     step: Callable[[], Awaitable[Any]]
+    """Does the waiting or the work, while other requests are served."""
     then: Callable[[NodeState, Any], HandlerResult]
+    """Receives the state after ``step`` and the value that ``step`` returned, and decides the request."""
     changes_voters: bool = False
+    """Whether other voter changes are rejected meanwhile."""
 
 
 HandlerResult = ReadResult | ControllerResult | ForwardedRequest | DeferredResult

@@ -1,14 +1,14 @@
-"""Checks all configs before metadata.version changes: is every value allowed at the new level?
+"""Checks, before metadata.version changes, that every config value is allowed at the new level.
 
-It covers the static configs that brokers registered, fenced or not, and all dynamic ones, even if overridden.
-A constraint also reaches the synonyms of its config, and the values that topics inherit.
+The audit covers the static configs that brokers registered, whether they are fenced or not, and all dynamic configs,
+even overridden ones. A constraint also applies to the synonyms of its config, and to the values that topics inherit.
 
-It also lists the brokers and values that were not reported, and so could not be checked.
+The audit also lists the brokers and values that were not reported, and so could not be checked.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple
 
@@ -20,15 +20,19 @@ from mockcontroller.decisions.configs.findings import Finding
 from mockcontroller.decisions.configs.inheritance import audit_inherited, audit_overrides
 from mockcontroller.decisions.configs.rules import ConfigRules
 from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
+from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
+
+_FindViolations = Callable[[int, str, str], list[Violation]]
+"""Returns the violations for a resource type, a config name and a value."""
 
 
 class Omission(NamedTuple):
     """Configs of a broker that can't be checked.
 
-    ``names`` are those whose values the broker withheld as sensitive. If there are none, the broker reported
-    no configs at all.
+    ``names`` lists the configs whose values the broker withheld as sensitive. It is empty if the broker reported no
+    configs at all.
     """
 
     broker_id: int
@@ -37,16 +41,18 @@ class Omission(NamedTuple):
 
     @property
     def text(self) -> str:
-        """One line."""
+        """A one-line description with the broker, the reason and the level."""
         return f"broker {self.broker_id} {self.reason}: they are not audited for level {self.level}"
 
     @property
     def reason(self) -> str:
+        """Why the configs can't be checked, as a phrase that follows the broker's name."""
         if not self.names:
             return "reported no static configs"
         return f"did not report the values of {', '.join(self.names)}, which are sensitive"
 
     def as_json(self) -> dict[str, object]:
+        """Return the omission as a JSON object."""
         return {"nodeId": self.broker_id, "names": list(self.names) or None, "reason": self.reason}
 
 
@@ -58,48 +64,70 @@ class Audit(NamedTuple):
 
 
 def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[str] | None = None) -> Audit:
-    """Check every config: those of each broker in the order of their ids, those in the log, and the inherited ones.
+    """Check every config against the rules for metadata.version ``level``.
 
-    ``topic_names`` replace those of the image.
+    The findings list static configs first, in the order of the broker ids, then dynamic configs, and then the values
+    that topics inherit. ``topic_names`` replaces the topics of the image.
     """
     findings: list[Finding] = []
     omissions: list[Omission] = []
 
+    # Cached, because most brokers have the same value for most configs.
     @cache
-    def violations(kind: int, name: str, value: str) -> list[Violation]:
-        # Most brokers have the same value for most configs.
-        return rules.violations(kind, name, value, level)
+    def find_violations(resource_type: int, name: str, value: str) -> list[Violation]:
+        return rules.violations(resource_type, name, value, level)
 
     for broker_id, broker in image.brokers.items():
-        owner = Resource(ConfigResourceType.BROKER, str(broker_id))
-        untold = tuple(name for name, value in broker.static_configs if value is None)
-        if untold or not broker.static_configs:
-            omissions.append(Omission(broker_id, level, untold))
-        for name, value in broker.static_configs:
-            if value is not None:
-                findings += [
-                    Finding(owner, True, violation) for violation in violations(ConfigResourceType.BROKER, name, value)
-                ]
-        standing_in = find_synonym_violations(dict(broker.static_configs), rules.broker, level)
-        findings += [Finding(owner, True, violation) for violation in standing_in]
+        withheld_names = tuple(name for name, value in broker.static_configs if value is None)
+        if withheld_names or not broker.static_configs:
+            omissions.append(Omission(broker_id, level, withheld_names))
+        findings += _audit_static_configs(broker, rules, level, find_violations)
+
+    findings += _audit_dynamic_configs(image, rules, level, find_violations)
+
+    if topic_names is None:
+        topic_names = [topic.name for topic in image.topics.all()]
+    findings += audit_inherited(image, topic_names, rules, level)
+    return Audit(_deduplicate(findings), tuple(omissions))
+
+
+def _audit_static_configs(
+    broker: BrokerRegistration, rules: ConfigRules, level: int, find_violations: _FindViolations
+) -> list[Finding]:
+    violations: list[Violation] = []
+    for name, value in broker.static_configs:
+        if value is not None:
+            violations += find_violations(ConfigResourceType.BROKER, name, value)
+    violations += find_synonym_violations(dict(broker.static_configs), rules.broker, level)
+
+    owner = Resource(ConfigResourceType.BROKER, str(broker.broker_id))
+    return [Finding(owner, static=True, violation=violation) for violation in violations]
+
+
+def _audit_dynamic_configs(
+    image: Image, rules: ConfigRules, level: int, find_violations: _FindViolations
+) -> Iterator[Finding]:
     for resource, configs in image.configs.items():
         if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
             continue
         for name, value in sorted(configs.items()):
-            findings += [Finding(resource, False, violation) for violation in violations(resource.type, name, value)]
+            for violation in find_violations(resource.type, name, value):
+                yield Finding(resource, static=False, violation=violation)
         if resource.type == ConfigResourceType.TOPIC:
-            findings += audit_overrides(resource, configs, rules, level)
-    if topic_names is None:
-        topic_names = [topic.name for topic in image.topics.all()]
-    findings += audit_inherited(image, topic_names, rules, level)
-    # One change corrects a value, however many brokers and rules it concerns.
-    first_findings: dict[object, Finding] = {}
+            yield from audit_overrides(resource, configs, rules, level)
+
+
+def _deduplicate(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Keep the first finding for each value, since one change corrects it for all brokers and rules."""
+    first_findings: dict[tuple[Resource, bool, str], Finding] = {}
     for finding in findings:
         first_findings.setdefault((finding.resource, finding.static, finding.violation.config), finding)
-    return Audit(tuple(first_findings.values()), tuple(omissions))
+    return tuple(first_findings.values())
 
 
 def find_version_update(situation: FeatureContext, updates: Sequence[Update]) -> Update | None:
-    """The update that gives the cluster another metadata.version. ``None`` if there is none."""
-    found = next((update for update in sort_updates(updates) if update.feature == METADATA_VERSION), None)
-    return None if found is None or found.level == situation.level(METADATA_VERSION) else found
+    """Return the update that changes metadata.version, or ``None`` if no update does."""
+    for update in sort_updates(updates):
+        if update.feature == METADATA_VERSION and update.level != situation.level(METADATA_VERSION):
+            return update
+    return None

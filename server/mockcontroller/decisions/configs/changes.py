@@ -2,21 +2,21 @@
 
 These are the checks of one resource, in the order that was measured on real 4.4.0 controllers:
 
-1. UNSUPPORTED_VERSION (35) for a type of resources that doesn't exist.
+1. UNSUPPORTED_VERSION (35) for an unknown resource type.
 2. INVALID_REQUEST (42) for a resource that the request names twice.
-3. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without ALTER_CONFIGS permission.
+3. CLUSTER_AUTHORIZATION_FAILED (31), TOPIC_AUTHORIZATION_FAILED (29) or GROUP_AUTHORIZATION_FAILED (30) without
+   ALTER_CONFIGS permission.
 4. NOT_CONTROLLER (41) for the whole request, if the node is not active and a resource has passed the checks so far.
-5. What the operation itself rejects.
+5. Any error of the operation itself.
 6. INVALID_CONFIG (40) with ELR enabled, if min.insync.replicas is altered for a broker or deleted cluster-wide.
 7. INVALID_REQUEST (42) for an invalid broker id, or an unnamed topic, group or metrics subscription.
-8. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
-9. INVALID_CONFIG (40) for bad values of a topic, a group or a subscription. Those of a topic are checked each by itself
-   and then together. For a config that no subscription has, and for an interval that is out of range, it is
-   INVALID_REQUEST (42).
+8. INVALID_TOPIC_EXCEPTION (17) for an invalid topic name.
+9. INVALID_CONFIG (40) for invalid values of a topic, a group or a subscription. A topic's values are checked one by one
+   and then together. For a subscription, an unknown config or an interval out of range gets INVALID_REQUEST (42).
 10. BROKER_ID_NOT_REGISTERED (102) or UNKNOWN_TOPIC_OR_PARTITION (3) for a broker or topic that doesn't exist.
 11. POLICY_VIOLATION (44) for the whole request, if it would write more than 10,000 records.
 
-With validation on, the values of brokers are checked as well, and only values that change are checked.
+With ``--config-validation``, the values of brokers are checked as well, and only values that change are checked.
 """
 
 from __future__ import annotations
@@ -49,55 +49,82 @@ from mockcontroller.options.configs import MIN_INSYNC_REPLICAS, check_topic_name
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
-    from kafkaproto.config.definitions import ConfigDef
+    from kafkaproto.config.definitions import ConfigDef, Violation
 
 KNOWN_TYPES = frozenset(ConfigResourceType)
-"""The types of resources that have configs, and that of loggers."""
+"""All config resource types, including that of broker loggers."""
 
 NO_TOPIC = Resource(ConfigResourceType.TOPIC, "")
+"""The topic resource with an empty name. Unlike the broker resource with that name, it does not hold defaults."""
 
 INTERVAL = "interval.ms"
+"""The push interval of a client metrics subscription."""
 
+_MIN_COMPACTION_LAG = "min.compaction.lag.ms"
+_MAX_COMPACTION_LAG = "max.compaction.lag.ms"
+_REMOTE_STORAGE_ENABLE = "remote.storage.enable"
 
 NewValues = Mapping[str, str | None]
-"""The wanted value of each config, by name. ``None`` takes the value away."""
+"""The requested value of each config, by name. ``None`` deletes the config."""
+
+Result = tuple[Resource, int, str | None]
+"""A resource with its error code and error message."""
 
 
 class Decision(NamedTuple):
-    """``refusals`` has an entry for each resource of the request. It is ``None`` if the resource's changes are made.
-
-    ``batches`` has the records of these changes. If the request names a resource twice, it gets one result if its type
-    is in ``merged``, and two otherwise.
-    """
+    """The decision on a request that alters configs."""
 
     refusals: list[Rejection | None]
+    """The error of each resource of the request, or ``None`` if the resource's changes are accepted."""
     batches: tuple[PendingBatch, ...] = ()
+    """The records of the accepted changes."""
     merged: Collection[int] = ()
+    """The resource types that get a single result if the request names a resource twice. Other types get two."""
 
 
-Result = tuple[Resource, int, str | None]
-"""Resource, error code and text."""
+class _Authorization(NamedTuple):
+    """The ACLs that protect the configs of a resource, and the error if they deny access."""
+
+    acl_resource_type: AclResourceType
+    error_code: ErrorCode
+    noun: str
+
+
+_CLUSTER_AUTHORIZATION = _Authorization(AclResourceType.CLUSTER, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "cluster")
+_AUTHORIZATIONS: Mapping[int, _Authorization] = {
+    ConfigResourceType.TOPIC: _Authorization(AclResourceType.TOPIC, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "topic"),
+    ConfigResourceType.GROUP: _Authorization(AclResourceType.GROUP, ErrorCode.GROUP_AUTHORIZATION_FAILED, "group"),
+}
+"""The authorization of each config resource type that has ACLs of its own. Other types use the cluster's ACLs."""
 
 
 def build_result(
     node: NodeState, resources: Sequence[Resource], decision: Decision, respond: Callable[[Iterable[Result]], Message]
 ) -> ControllerResult:
-    """The outcome of either request. If the commit fails, every resource gets NOT_CONTROLLER."""
-    lost = Decision([node.not_controller()] * len(resources))
-    waits = None in decision.refusals
-    return ControllerResult(
-        respond(_results(resources, decision)), decision.batches, waits=waits, lost=respond(_results(resources, lost))
-    )
+    """Build the handler's result for a decision. ``respond`` builds a response from the results of the resources.
+
+    If the commit fails, every resource gets NOT_CONTROLLER.
+    """
+    decision_if_lost = Decision([node.not_controller()] * len(resources))
+    is_any_accepted = None in decision.refusals
+    response = respond(_iter_results(resources, decision))
+    response_if_lost = respond(_iter_results(resources, decision_if_lost))
+    return ControllerResult(response, decision.batches, waits=is_any_accepted, lost=response_if_lost)
 
 
-def _results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
-    found = {
-        (resource, None if resource.type in decision.merged else place): rejection
-        for place, (resource, rejection) in enumerate(zip(resources, decision.refusals, strict=True))
-    }
-    for (resource, _), rejection in found.items():
-        code, text = (ErrorCode.NONE, None) if rejection is None else rejection
-        yield resource, int(code), text
+def _iter_results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
+    rejections: dict[tuple[Resource, int | None], Rejection | None] = {}
+    for index, (resource, rejection) in enumerate(zip(resources, decision.refusals, strict=True)):
+        # Without their indexes, the repeats of a resource share one key and so one result.
+        occurrence = None if resource.type in decision.merged else index
+        rejections[resource, occurrence] = rejection
+
+    for (resource, _), rejection in rejections.items():
+        if rejection is None:
+            yield resource, int(ErrorCode.NONE), None
+        else:
+            code, message = rejection
+            yield resource, int(code), message
 
 
 def decide(
@@ -109,64 +136,73 @@ def decide(
     validate_only: bool,
     loggers: Callable[[int], Rejection | None] | None = None,
 ) -> Decision:
-    """``wanted`` gives the new values for the resource at that place of the request. It may raise ``ApiError``.
+    """Validate the changes to each resource, and build the records of those that are accepted.
 
-    ``loggers`` alters the levels of loggers at that place. It is ``None`` for the request that can't do so.
+    Both callbacks take an index into ``resources``. ``wanted`` returns the new values of that resource, or raises
+    ``ApiError``. ``loggers`` alters the levels of a logger resource, and is ``None`` for AlterConfigs, which can't
+    alter loggers.
     """
     counts = Counter(resources)
     rejections: list[Rejection | None] = []
-    requested: list[int] = []
-    for place, resource in enumerate(resources):
+    remaining_indexes: list[int] = []
+    for index, resource in enumerate(resources):
         if loggers is not None and resource.type == ConfigResourceType.BROKER_LOGGER:
-            rejections.append(loggers(place))
+            rejections.append(loggers(index))
             continue
-        rejection = _rejection_at_once(node, context, resource, counts[resource])
+        rejection = _precheck_resource(node, context, resource, counts[resource])
         rejections.append(rejection)
         if rejection is None:
-            requested.append(place)
-    if requested and not node.is_active:
+            remaining_indexes.append(index)
+    if remaining_indexes and not node.is_active:
         return Decision([node.not_controller()] * len(resources))
+
     records: list[ConfigRecord] = []
-    for place in requested:
-        resource = resources[place]
+    for index in remaining_indexes:
+        resource = resources[index]
+        current = node.pending.configs.get(resource, {})
         try:
-            found = list(_records(node.pending.configs.get(resource, {}), resource, wanted(place)))
-            _check_result(node, resource, found)
-            records += found
+            resource_records = list(_iter_config_records(current, resource, wanted(index)))
+            _check_records(node, resource, resource_records)
         except ApiError as error:
-            rejections[place] = error.rejection
+            rejections[index] = error.rejection
+        else:
+            records += resource_records
     if len(records) > RECORDS_MAX:
         return Decision([TOO_MANY_RECORDS] * len(resources))
-    batches = (
-        (PendingBatch.data(*records, *build_clear_elr_records(node, records)),) if records and not validate_only else ()
-    )
-    return Decision(rejections, batches, KNOWN_TYPES if loggers is None else PARTS)
+
+    batches: tuple[PendingBatch, ...] = ()
+    if records and not validate_only:
+        batches = (PendingBatch.data(*records, *build_clear_elr_records(node, records)),)
+    merged_types = KNOWN_TYPES if loggers is None else PARTS
+    return Decision(rejections, batches, merged_types)
 
 
 def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
-    """The records that follow these configs while eligible leader replicas are finalized (KIP-966).
+    """Build the ClearElrRecords that follow these records if eligible leader replicas are enabled (KIP-966).
 
-    A change of min.insync.replicas, of a topic or of the cluster, changes which replicas may lead, so that what
-    partitions remember of them is void.
+    Changing min.insync.replicas for a topic or for the cluster changes which replicas may lead, so the ELR of each
+    affected partition becomes invalid.
     """
     if not node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0):
         return []
-    changed = dict.fromkeys(record.resource_name for record in records if record.name == MIN_INSYNC_REPLICAS)
-    return [ClearElrRecord(topic_name=name) for name in changed]
+    resource_names = dict.fromkeys(record.resource_name for record in records if record.name == MIN_INSYNC_REPLICAS)
+    return [ClearElrRecord(topic_name=name) for name in resource_names]
 
 
 def is_known_type(node: NodeState, resource: Resource) -> bool:
-    """Whether the node's release has resources of this type."""
+    """Return whether the node's release has resources of this type."""
     if resource.type == ConfigResourceType.GROUP:
         return is_since(node.config.release, GROUP_CONFIGS)
     return resource.type in KNOWN_TYPES
 
 
-def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Rejection | None:
-    """Make the checks that come before the one whether the node is active."""
+def _precheck_resource(
+    node: NodeState, context: RequestContext, resource: Resource, occurrences: int
+) -> Rejection | None:
+    """Make the checks that any controller makes, whether it is active or not."""
     if not is_known_type(node, resource):
         return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
-    if count > 1:
+    if occurrences > 1:
         return ErrorCode.INVALID_REQUEST, "the resource appears twice in the request"
     rejection = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if rejection is None and resource.type == ConfigResourceType.BROKER_LOGGER:
@@ -177,65 +213,69 @@ def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resou
 def check_permission(
     node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation
 ) -> Rejection | None:
-    """The error (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
-    code, what, protected = _AUTHORIZED_BY.get(resource.type, _BY_CLUSTER)
-    pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)
+    """Return an authorization error if the client may not perform the operation on the resource's configs."""
+    acl_resource_type, error_code, noun = _AUTHORIZATIONS.get(resource.type, _CLUSTER_AUTHORIZATION)
+    pattern = CLUSTER if acl_resource_type == AclResourceType.CLUSTER else AclPattern(acl_resource_type, resource.name)
     if node.permits(context, operation, pattern):
         return None
-    return code, f"the principal lacks permission for the configs of the {what}"
+    return error_code, f"the principal lacks permission for the configs of the {noun}"
 
 
-_BY_CLUSTER = (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "cluster", AclResourceType.CLUSTER)
-_AUTHORIZED_BY: Mapping[int, tuple[ErrorCode, str, AclResourceType]] = {
-    ConfigResourceType.TOPIC: (ErrorCode.TOPIC_AUTHORIZATION_FAILED, "topic", AclResourceType.TOPIC),
-    ConfigResourceType.GROUP: (ErrorCode.GROUP_AUTHORIZATION_FAILED, "group", AclResourceType.GROUP),
-}
-"""The error code, noun and ACL resource type by config resource type. Other types use the cluster's ACLs."""
-
-
-def _records(current: Mapping[str, str], resource: Resource, values: NewValues) -> Iterator[ConfigRecord]:
+def _iter_config_records(current: Mapping[str, str], resource: Resource, values: NewValues) -> Iterator[ConfigRecord]:
     for name, value in values.items():
         # Kafka writes a broker's config even if nothing changes, so that the broker reads its files again.
         if resource.type == ConfigResourceType.BROKER or current.get(name) != value:
             yield ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
 
 
-def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigRecord]) -> None:
-    eligible_replicas = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
-    if eligible_replicas and resource.type == ConfigResourceType.BROKER:
-        for record in records:
-            if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
-                what = "of one broker can't be altered" if resource.name else "of the cluster can't be deleted"
-                text = f"{MIN_INSYNC_REPLICAS} {what} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
-                raise ApiError(ErrorCode.INVALID_CONFIG, text)
+def _check_records(node: NodeState, resource: Resource, records: Sequence[ConfigRecord]) -> None:
+    """Raise ``ApiError`` if the records fail one of the checks 6 to 10 in the module docstring."""
+    is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
+    if is_elr_enabled and resource.type == ConfigResourceType.BROKER:
+        _check_min_isr_with_elr(resource, records)
     if resource == NO_TOPIC:
         raise ApiError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)
+
     current = node.pending.configs.get(resource, {})
-    changed = {
-        record.name: record.value
-        for record in records
-        if record.value is not None and current.get(record.name) != record.value
-    }
-    result = {**current, **{record.name: record.value for record in records}}
+    result = dict(current)
+    changed: dict[str, str] = {}
+    for record in records:
+        if record.value is None:
+            result.pop(record.name, None)
+        elif record.value != current.get(record.name):
+            result[record.name] = record.value
+            changed[record.name] = record.value
     if resource.type == ConfigResourceType.TOPIC and is_since(node.config.release, IGNORES_REMOVED_CONFIGS):
-        result |= dict.fromkeys(REMOVED_TOPIC_CONFIGS.keys() - changed.keys())
-    check_values(node, resource, {name: value for name, value in result.items() if value is not None}, changed)
+        # A config that Kafka has removed is checked only if the request changes it.
+        for name in REMOVED_TOPIC_CONFIGS.keys() - changed.keys():
+            result.pop(name, None)
+
+    check_values(node, resource, result, changed)
     _check_exists(node, resource)
 
 
+def _check_min_isr_with_elr(resource: Resource, records: Iterable[ConfigRecord]) -> None:
+    """Raise ``ApiError`` if min.insync.replicas is altered for a single broker, or deleted for the cluster."""
+    for record in records:
+        if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
+            restriction = "of one broker can't be altered" if resource.name else "of the cluster can't be deleted"
+            message = f"{MIN_INSYNC_REPLICAS} {restriction} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
+            raise ApiError(ErrorCode.INVALID_CONFIG, message)
+
+
 def check_name(resource: Resource) -> None:
-    """Raise ``ApiError`` for a name that no such resource can have."""
+    """Raise ``ApiError`` if the resource's name is invalid for its type."""
     if resource.type == ConfigResourceType.TOPIC:
-        fault = check_topic_name(resource.name)
-        if fault is not None:
-            raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
+        problem = check_topic_name(resource.name)
+        if problem is not None:
+            raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem)
     elif resource.type in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
         if not resource.name:
-            what = "groups" if resource.type == ConfigResourceType.GROUP else "subscriptions to client metrics"
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"{what} have no default configs, so each needs a name")
+            noun = "groups" if resource.type == ConfigResourceType.GROUP else "subscriptions to client metrics"
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{noun} have no default configs, so each needs a name")
     elif resource.name:
-        broker_id = whole_number(resource.name, 32)
+        broker_id = whole_number(resource.name, bits=32)
         if broker_id is None or broker_id < 0:
             raise ApiError(
                 ErrorCode.INVALID_REQUEST, f"invalid broker id {resource.name!r}: expected an integer from 0 on"
@@ -243,78 +283,108 @@ def check_name(resource: Resource) -> None:
 
 
 def check_values(node: NodeState, resource: Resource, result: Mapping[str, str], changed: Mapping[str, str]) -> None:
-    """Raise ``ApiError`` for a bad value.
+    """Raise ``ApiError`` if a config of the resource is unknown or has an invalid value.
 
-    With validation on, only changed values are checked. Otherwise all are, except broker configs.
+    ``result`` has all configs of the resource after the change, and ``changed`` has those that get a new value. With
+    ``--config-validation``, only ``changed`` is checked. Otherwise all of ``result`` is checked, except for a broker.
     """
     settings = node.config.configs
-    broker = resource.type == ConfigResourceType.BROKER
-    looked_at = changed if settings.validation else {} if broker else result
-    if not looked_at:
+    is_broker = resource.type == ConfigResourceType.BROKER
+    if is_broker and not settings.validation:
         return
+    values = changed if settings.validation else result
+    if not values:
+        return
+
     # Imported only when there is a value to check, because the definitions take time to read.
     from kafkaproto.config.builtin import definitions
     from mockcontroller.decisions.configs.rules import rules_of
 
     part = PARTS[resource.type]
-    own = {"broker": rules_of(settings).broker, "topic": rules_of(settings).topic}
-    known = own.get(part) or definitions(part, settings.release)
-    metrics = resource.type == ConfigResourceType.CLIENT_METRICS
-    unknown = [] if broker else [name for name in looked_at if known.key_of(name) is None]
-    if unknown:
-        code = ErrorCode.INVALID_REQUEST if metrics else ErrorCode.INVALID_CONFIG
-        raise ApiError(code, f"no {part.replace('_', ' ')} has a config {unknown[0]}")
+    rules = rules_of(settings)
+    if is_broker or resource.type == ConfigResourceType.TOPIC:
+        config_def = rules.of(resource.type)
+    else:
+        config_def = definitions(part, settings.release)
+
+    is_subscription = resource.type == ConfigResourceType.CLIENT_METRICS
+    for name in values:
+        if not is_broker and config_def.key_of(name) is None:
+            code = ErrorCode.INVALID_REQUEST if is_subscription else ErrorCode.INVALID_CONFIG
+            raise ApiError(code, f"no {part.replace('_', ' ')} has a config {name}")
+
     level = node.pending.features.metadata_version if settings.validation else None
-    violations = [violation for name, value in looked_at.items() for violation in known.violations(name, value, level)]
+    violations: list[Violation] = []
+    for name, value in values.items():
+        violations += config_def.violations(name, value, level)
     if violations:
-        out_of_range = metrics and any(violation.config == INTERVAL for violation in violations)
-        parsed = all(_is_parsed(known, violation.config, looked_at[violation.config]) for violation in violations)
-        code = ErrorCode.INVALID_REQUEST if out_of_range and parsed else ErrorCode.INVALID_CONFIG
+        is_range_error = _is_interval_out_of_range(config_def, values, violations)
+        code = ErrorCode.INVALID_REQUEST if is_subscription and is_range_error else ErrorCode.INVALID_CONFIG
         raise ApiError(code, "; ".join(str(violation) for violation in violations))
+
     if resource.type == ConfigResourceType.TOPIC:
-        _check_together(known, result, looked_at)
+        _check_topic_consistency(config_def, result, values)
 
 
-def _check_together(known: ConfigDef, result: Mapping[str, str], looked_at: Mapping[str, str]) -> None:
-    """Raise ``ApiError`` if values of a topic contradict each other, or this node can't have them.
+def _is_interval_out_of_range(
+    config_def: ConfigDef, values: Mapping[str, str], violations: Sequence[Violation]
+) -> bool:
+    """Return whether interval.ms is among the violations, and every rejected value at least has the correct type."""
+    names = [violation.config for violation in violations]
+    return all(_is_parsable(config_def, name, values[name]) for name in names) and INTERVAL in names
 
-    Dynamic broker configs are ignored.
+
+def _check_topic_consistency(config_def: ConfigDef, result: Mapping[str, str], checked: Mapping[str, str]) -> None:
+    """Raise ``ApiError`` if a topic's values contradict each other, or need a capability that the node lacks.
+
+    A rule applies only if one of its configs is in ``checked``. Dynamic broker configs are ignored.
     """
-    if not looked_at.keys().isdisjoint(_LAGS):
-        texts = [result.get(name) or known.keys[name].default_text or "" for name in _LAGS]
-        # With validation on, a value that is not altered is not checked, and may be no number at all.
-        if all(_is_parsed(known, name, text) for name, text in zip(_LAGS, texts, strict=True)):
-            least, most = (int(text.strip()) for text in texts)
-            if least > most:
-                text = f"{_LAGS[0]}={least} is above {_LAGS[1]}={most}"
-                raise ApiError(ErrorCode.INVALID_CONFIG, text)
-    if known.parse(_TIERED, looked_at.get(_TIERED, "false")):
-        text = f"{_TIERED}: this node has no remote log storage (remote.log.storage.system.enable)"
-        raise ApiError(ErrorCode.INVALID_CONFIG, text)
+    if _MIN_COMPACTION_LAG in checked or _MAX_COMPACTION_LAG in checked:
+        _check_compaction_lags(config_def, result)
+
+    if config_def.parse(_REMOTE_STORAGE_ENABLE, checked.get(_REMOTE_STORAGE_ENABLE, "false")):
+        message = f"{_REMOTE_STORAGE_ENABLE}: this node has no remote log storage (remote.log.storage.system.enable)"
+        raise ApiError(ErrorCode.INVALID_CONFIG, message)
 
 
-_LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")
-_TIERED = "remote.storage.enable"
+def _check_compaction_lags(config_def: ConfigDef, values: Mapping[str, str]) -> None:
+    """Raise ``ApiError`` if the minimum compaction lag is above the maximum."""
+    texts = []
+    for name in (_MIN_COMPACTION_LAG, _MAX_COMPACTION_LAG):
+        text = values.get(name) or config_def.keys[name].default_text or ""
+        # With --config-validation, an unchanged value has not been checked, and may not be a number.
+        if not _is_parsable(config_def, name, text):
+            return
+        texts.append(text)
+
+    min_lag, max_lag = (int(text.strip()) for text in texts)
+    if min_lag > max_lag:
+        message = f"{_MIN_COMPACTION_LAG}={min_lag} is above {_MAX_COMPACTION_LAG}={max_lag}"
+        raise ApiError(ErrorCode.INVALID_CONFIG, message)
 
 
-def _is_parsed(known: ConfigDef, name: str, value: str) -> bool:
-    """Whether the text is a value of the config's type. It may still break a rule."""
+def _is_parsable(config_def: ConfigDef, name: str, text: str) -> bool:
+    """Return whether the text is a value of the config's type. Such a value may still violate a rule."""
     from kafkaproto.config.values import ConfigError
 
     try:
-        parsed = known.parse(name, value)
+        value = config_def.parse(name, text)
     except ConfigError:
         return False
-    return not isinstance(parsed, tuple) or "" not in parsed
+    is_list_with_empty_entry = isinstance(value, tuple) and "" in value
+    return not is_list_with_empty_entry
 
 
 def _check_exists(node: NodeState, resource: Resource) -> None:
+    """Raise ``ApiError`` if the resource is a topic that does not exist, or a node that is not registered."""
     image = node.pending
     if resource.type == ConfigResourceType.TOPIC:
         if image.topics.id_of(resource.name) is None:
             raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {resource.name}")
     elif resource.type == ConfigResourceType.BROKER and resource.name:
-        number = int(resource.name)
-        by_registration = is_since(node.config.release, REGISTERED_CONTROLLER_CONFIGS) and number in image.registrations
-        if not (by_registration or number in image.brokers or number in node.config.static_voters):
-            raise ApiError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {number} is registered")
+        node_id = int(resource.name)
+        is_controller = node_id in node.config.static_voters
+        if is_since(node.config.release, REGISTERED_CONTROLLER_CONFIGS) and node_id in image.registrations:
+            is_controller = True
+        if not is_controller and node_id not in image.brokers:
+            raise ApiError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {node_id} is registered")

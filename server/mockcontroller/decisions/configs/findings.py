@@ -10,37 +10,42 @@ from mockcontroller.metadata.configs import Resource
 
 
 class Finding(NamedTuple):
-    """A value that is not allowed.
-
-    ``resource`` says what it belongs to, and ``static`` whether a broker reported it when it registered.
-    """
+    """A config value that violates a rule."""
 
     resource: Resource
+    """The topic or broker that has the value."""
     static: bool
+    """Whether a broker reported the value when it registered, as opposed to a dynamic config."""
     violation: Violation
 
     @property
     def broker_id(self) -> int | None:
-        """``None`` for the config of a topic, and for the default of all brokers."""
-        kind, name = self.resource
-        return int(name) if kind == ConfigResourceType.BROKER and name.isascii() and name.isdigit() else None
+        """The id of the broker that has the value, or ``None`` for a topic or the default of all brokers."""
+        resource_type, name = self.resource
+        if resource_type == ConfigResourceType.BROKER and name.isascii() and name.isdigit():
+            return int(name)
+        return None
 
     @property
     def owner(self) -> str:
-        """What the value belongs to, as text."""
-        kind, name = self.resource
-        if kind == ConfigResourceType.TOPIC:
+        """The resource's name in messages, such as ``topic orders`` or ``broker 1``."""
+        resource_type, name = self.resource
+        if resource_type == ConfigResourceType.TOPIC:
             return f"topic {name}"
         return f"broker {name}" if name else "the default of all brokers"
 
     @property
     def reason(self) -> str:
-        """One line with the node or topic, the config, its value as it may be shown, and the rule."""
-        return f"{self.owner}, {'static' if self.static else 'dynamic'} {self.violation}"
+        """A one-line description with the owner, the config, its value unless that is sensitive, and the rule."""
+        origin = "static" if self.static else "dynamic"
+        return f"{self.owner}, {origin} {self.violation}"
 
     def as_json(self) -> dict[str, object]:
-        broken = self.violation
+        """Return the finding as a JSON object."""
         return {
-            "owner": self.owner, "static": self.static, "name": broken.config, "value": broken.value,
-            "rules": list(broken.rules),
-        }  # fmt: skip
+            "owner": self.owner,
+            "static": self.static,
+            "name": self.violation.config,
+            "value": self.violation.value,
+            "rules": list(self.violation.rules),
+        }

@@ -1,4 +1,4 @@
-"""Audits the values that topics have in effect: those that they inherit, and those that override a broker config."""
+"""Audits the effective values of topics: values that they inherit, and values that override a broker config."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from mockcontroller.metadata.image import Image
 
 
 class _Layer(NamedTuple):
-    """One source of a broker's configs."""
+    """A source of a broker's configs, such as its static configs or the cluster-wide dynamic ones."""
 
     owner: Resource
     configs: Mapping[str, str | None]
@@ -24,45 +24,59 @@ class _Layer(NamedTuple):
 
 
 def audit_overrides(topic: Resource, configs: Mapping[str, str], rules: ConfigRules, level: int) -> Iterator[Finding]:
-    """A broker config's constraint also applies to a topic's own value, unless that config has constraints itself."""
+    """Yield a finding for each value of the topic that violates a constraint of the broker config it overrides.
+
+    A topic config that has constraints of its own is skipped, because those take precedence.
+    """
     for name, text in sorted(configs.items()):
-        key, synonym = rules.topic.keys.get(name), broker_synonym(name)
+        key = rules.topic.keys.get(name)
+        synonym = broker_synonym(name)
         if key is None or key.mv_validators or synonym is None:
             continue
         rule = find_broken_constraint(rules.broker, synonym, text, level)
         if rule is not None:
-            yield Finding(topic, False, Violation(name, text, (f"overrides {synonym}, which {rule}",)))
+            violation = Violation(name, text, (f"overrides {synonym}, which {rule}",))
+            yield Finding(topic, static=False, violation=violation)
 
 
 def audit_inherited(image: Image, topic_names: Collection[str], rules: ConfigRules, level: int) -> Iterator[Finding]:
-    """A topic config's constraint applies to the value of each broker, if any topic lacks its own."""
+    """Yield a finding for each inherited value that violates a constraint of a topic config.
+
+    If any topic lacks its own value, the constraint applies to the value of each broker. For a config without a broker
+    synonym, it applies to the default.
+    """
     for name, key in rules.topic.keys.items():
         if key.mv_validator_at(level) is None:
             continue
         topics = (Resource(ConfigResourceType.TOPIC, topic_name) for topic_name in sorted(topic_names))
-        inheriting = [topic for topic in topics if name not in image.configs.get(topic, {})]
+        inheriting_topics = [topic for topic in topics if name not in image.configs.get(topic, {})]
         synonym = broker_synonym(name)
         if synonym is None:
-            yield from _audit_topic_default(key, inheriting, rules, level)
-        elif inheriting:
-            for layers in _list_layers(image, rules):
-                yield from _audit_broker_value(name, synonym, layers, inheriting, rules, level)
+            yield from _audit_topic_default(key, inheriting_topics, rules, level)
+        elif inheriting_topics:
+            for layers in _iter_broker_layers(image, rules):
+                yield from _audit_broker_value(name, synonym, layers, inheriting_topics, rules=rules, level=level)
 
 
 def _audit_topic_default(
-    key: ConfigKey, inheriting: Sequence[Resource], rules: ConfigRules, level: int
+    key: ConfigKey, inheriting_topics: Sequence[Resource], rules: ConfigRules, level: int
 ) -> list[Finding]:
+    """Return a finding for each of the topics if the config's default violates its constraint."""
     default = key.default_text
-    rule = None if default is None else find_broken_constraint(rules.topic, key.name, default, level)
-    if default is None or rule is None:
+    if default is None:
         return []
-    return [
-        Finding(topic, False, Violation(key.name, default, (f"is the default, and {rule}",))) for topic in inheriting
-    ]
+    rule = find_broken_constraint(rules.topic, key.name, default, level)
+    if rule is None:
+        return []
+    violation = Violation(key.name, default, (f"is the default, and {rule}",))
+    return [Finding(topic, static=False, violation=violation) for topic in inheriting_topics]
 
 
-def _list_layers(image: Image, rules: ConfigRules) -> Iterator[list[_Layer]]:
-    """Each broker's configs, in the order of precedence. Kafka's defaults stand in for those that it did not report."""
+def _iter_broker_layers(image: Image, rules: ConfigRules) -> Iterator[list[_Layer]]:
+    """Yield the layers of each broker's configs, in order of precedence.
+
+    The last layer has Kafka's defaults, which apply to the configs that the broker did not report.
+    """
     cluster_wide = _Layer(ALL_BROKERS, image.configs.get(ALL_BROKERS, {}))
     defaults = _Layer(ALL_BROKERS, {name: key.default_text for name, key in rules.broker.keys.items()})
     if not image.brokers:
@@ -74,18 +88,43 @@ def _list_layers(image: Image, rules: ConfigRules) -> Iterator[list[_Layer]]:
         yield [dynamic, cluster_wide, static, defaults]
 
 
+def _merge_layers(layers: Sequence[_Layer]) -> dict[str, str]:
+    """Return the value of each config from the first layer that has one."""
+    merged: dict[str, str] = {}
+    for layer in reversed(layers):
+        for name, text in layer.configs.items():
+            if text is not None:
+                merged[name] = text
+    return merged
+
+
 def _audit_broker_value(
-    name: str, synonym: str, layers: Sequence[_Layer], inheriting: Sequence[Resource], rules: ConfigRules, level: int
+    topic_config: str,
+    broker_config: str,
+    layers: Sequence[_Layer],
+    inheriting_topics: Sequence[Resource],
+    *,
+    rules: ConfigRules,
+    level: int,
 ) -> Iterator[Finding]:
-    merged = {key: text for layer in reversed(layers) for key, text in layer.configs.items() if text is not None}
-    value = find_effective_value(merged, synonym)
-    rule = None if value is None else find_broken_constraint(rules.topic, name, value.text, level)
-    if value is None or rule is None:
+    """Yield a finding if one broker's value of ``broker_config`` violates the constraint of ``topic_config``."""
+    merged = _merge_layers(layers)
+    value = find_effective_value(merged, broker_config)
+    if value is None:
         return
-    layer = next(layer for layer in layers if layer.configs.get(value.source) is not None)
-    others = f" and {len(inheriting) - 1} more" if len(inheriting) > 1 else ""
-    text = f"is inherited by topic {inheriting[0].name}{others} as {name}, which {rule}"
-    violation = Violation(value.source, merged[value.source], (text,))
-    if layer is layers[-1]:
-        violation = Violation(synonym, value.text, (f"is Kafka's default, and {text}",))
-    yield Finding(layer.owner, layer.is_static, violation)
+    rule = find_broken_constraint(rules.topic, topic_config, value.text, level)
+    if rule is None:
+        return
+
+    topics = f"topic {inheriting_topics[0].name}"
+    if len(inheriting_topics) > 1:
+        topics += f" and {len(inheriting_topics) - 1} more"
+    explanation = f"is inherited by {topics} as {topic_config}, which {rule}"
+
+    source_layer = next(layer for layer in layers if layer.configs.get(value.source) is not None)
+    is_default = source_layer is layers[-1]
+    if is_default:
+        violation = Violation(broker_config, value.text, (f"is Kafka's default, and {explanation}",))
+    else:
+        violation = Violation(value.source, merged[value.source], (explanation,))
+    yield Finding(source_layer.owner, source_layer.is_static, violation)

@@ -1,4 +1,4 @@
-"""The loggers of a node. To DescribeConfigs and IncrementalAlterConfigs they are resources of type 8 (KIP-412).
+"""A node's loggers, which DescribeConfigs and IncrementalAlterConfigs treat as BROKER_LOGGER resources (KIP-412).
 
 These are Python's loggers below ``mockcontroller``, which corresponds to Kafka's ``root``. Levels have Kafka's names,
 apply to the whole process, and are not in the metadata log.
@@ -35,23 +35,26 @@ LEVELS: Mapping[str, int] = {
     "DEBUG": logging.DEBUG,
     "TRACE": logging.DEBUG // 2,
 }
-"""Kafka's levels, with Python's numbers for them."""
+"""The Python level for each of Kafka's level names, from the least to the most verbose."""
 _PACKAGE = "mockcontroller"
 
 
 def list_loggers() -> dict[str, logging.Logger]:
-    """The loggers by the names that clients see."""
+    """Return the loggers by the names that clients see."""
     names = sorted(name for name in logging.Logger.manager.loggerDict if name.startswith(f"{_PACKAGE}."))
-    return {ROOT: logging.getLogger(_PACKAGE), **{name: logging.getLogger(name) for name in names}}
+    loggers = {ROOT: logging.getLogger(_PACKAGE)}
+    for name in names:
+        loggers[name] = logging.getLogger(name)
+    return loggers
 
 
 def describe_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeConfigsResourceResult]:
-    """Each logger with its level. Raises ``ApiError`` if the resource is another node."""
+    """Yield each logger with its level. Raises ``ApiError`` if the resource names another node."""
     _check_node(node, resource)
     for name, logger in list_loggers().items():
         yield DescribeConfigsResourceResult(
             name=name,
-            value=_level_name(logger.getEffectiveLevel()),
+            value=_find_level_name(logger.getEffectiveLevel()),
             config_source=int(ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG),
             documentation="",
         )
@@ -60,34 +63,41 @@ def describe_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeCo
 def alter_loggers(
     node: NodeState, context: RequestContext, resource: Resource, changes: Sequence[AlterableConfig], *, dry_run: bool
 ) -> Rejection | None:
-    """Make all changes or none. Returns the error, if there is one."""
+    """Apply all the changes and return ``None``, or apply none of them and return the error."""
     rejection = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if rejection is not None:
         return rejection
+
     try:
         _check_node(node, resource)
-        found = list_loggers()
+        loggers = list_loggers()
         for change in changes:
-            _check_change(change, found)
+            _check_change(change, loggers)
     except ApiError as error:
         return error.rejection
-    if not dry_run:
-        for change in changes:
-            deleted = change.config_operation == ConfigOperation.DELETE
-            found[change.name].setLevel(logging.NOTSET if deleted else LEVELS[change.value or ""])
+
+    if dry_run:
+        return None
+    for change in changes:
+        logger = loggers[change.name]
+        if change.config_operation == ConfigOperation.DELETE:
+            logger.setLevel(logging.NOTSET)
+        else:
+            assert change.value is not None, "_check_change rejects a null level"
+            logger.setLevel(LEVELS[change.value])
     return None
 
 
 def _check_node(node: NodeState, resource: Resource) -> None:
-    if whole_number(resource.name, 32) != node.node_id:
+    if whole_number(resource.name, bits=32) != node.node_id:
         text = f"node {node.node_id} has loggers of its own, none of node {resource.name!r}"
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
 
 
-def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) -> None:
+def _check_change(change: AlterableConfig, loggers: Mapping[str, logging.Logger]) -> None:
     if change.config_operation not in (ConfigOperation.SET, ConfigOperation.DELETE):
         raise ApiError(ErrorCode.INVALID_REQUEST, "a level can only be set or deleted")
-    if change.name not in found:
+    if change.name not in loggers:
         raise ApiError(ErrorCode.INVALID_CONFIG, f"there is no logger {change.name}")
     if change.config_operation == ConfigOperation.DELETE:
         if change.name == ROOT:
@@ -100,6 +110,6 @@ def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) 
         raise ApiError(ErrorCode.INVALID_CONFIG, text)
 
 
-def _level_name(level: int) -> str:
-    """The highest of Kafka's levels that lets at least as much through."""
+def _find_level_name(level: int) -> str:
+    """Return the name of the highest Kafka level that is not above this Python level."""
     return next((name for name, number in LEVELS.items() if number <= level), "TRACE")

@@ -1,10 +1,11 @@
-"""The rules for the values of configs: Kafka's own, and those of the file that ``--config-constraints`` names.
+"""The rules for config values: Kafka's own rules, and the constraints of ``--config-constraints``.
 
 The module is imported when the first value is checked.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -18,12 +19,13 @@ from mockcontroller.options.configs import ConfigSettings
 
 
 class ReleaseConfigDef(ConfigDef):
-    """The definitions of one release."""
+    """Config definitions that record which Kafka release they belong to."""
 
     release: str
 
 
 def release_of_definitions(configs: ConfigDef) -> str:
+    """Return the release that the definitions belong to, or the latest release if they do not record one."""
     return configs.release if isinstance(configs, ReleaseConfigDef) else RELEASES[-1]
 
 
@@ -34,44 +36,65 @@ class ConfigRules(NamedTuple):
     topic: ConfigDef
 
     def of(self, resource_type: int) -> ConfigDef:
-        """The definitions of topics, or those of brokers."""
+        """Return the topic definitions for a topic resource, and the broker definitions for any other type."""
         return self.topic if resource_type == ConfigResourceType.TOPIC else self.broker
 
     def violations(self, resource_type: int, name: str, value: str, metadata_version: int | None) -> list[Violation]:
-        """The rules that the value violates. Without a metadata.version, only Kafka's own apply.
+        """Return the rules that the value violates.
 
-        A config that has no definition breaks none.
+        Without a metadata.version, only Kafka's own rules apply. A config without a definition has no rules.
         """
         return self.of(resource_type).violations(name, value, metadata_version)
 
     def list_of(self, resource_type: int, name: str) -> ConfigKey | None:
-        """The config of exactly that name, if its values are lists, to which entries can be added.
+        """Return the definition of a config of type LIST, or ``None`` for any other config.
 
-        ``None`` for all others. As at a real controller, this includes configs with the prefix of a listener.
+        The name must match exactly. As on a real controller, a name with a listener prefix does not match.
         """
         key = self.of(resource_type).keys.get(name)
-        return key if key is not None and key.type is ConfigType.LIST else None
+        if key is None or key.type is not ConfigType.LIST:
+            return None
+        return key
 
 
 def rules_of(settings: ConfigSettings) -> ConfigRules:
-    """The rules of a node."""
-    return _rules(settings.constraints, settings.release)
+    """Return the rules of a node with these settings."""
+    return _build_rules(settings.constraints, settings.release)
 
 
-# In one process, few nodes at a time have rules of their own.
+# A small cache is enough, because few nodes in one process have different rules at the same time.
 @lru_cache(maxsize=16)
-def _rules(constraints: Constraints | None, release: str) -> ConfigRules:
-    return ConfigRules(*(_definitions(part, constraints, release) for part in ("broker", "topic")))
+def _build_rules(constraints: Constraints | None, release: str) -> ConfigRules:
+    return ConfigRules(
+        broker=_build_definitions("broker", constraints, release),
+        topic=_build_definitions("topic", constraints, release),
+    )
 
 
-def _definitions(part: str, constraints: Constraints | None, release: str) -> ConfigDef:
-    keys, is_broker = definitions(part, release).keys, part == "broker"
+def _build_definitions(part: str, constraints: Constraints | None, release: str) -> ConfigDef:
+    """Build the release's definitions for ``part``, which is ``broker`` or ``topic``, with the constraints added."""
+    keys = definitions(part, release).keys
     if constraints is not None:
-        # A constraint may name a config that only a later release has. Brokers of that release may report it.
-        later = {name: key for name, key in definitions(part).keys.items() if name not in keys}
-        constrain = constraints.broker if is_broker else constraints.topic
-        keys = constrain(ConfigDef({**keys, **later}, listener_overrides=is_broker)).keys
-        keys = {name: key for name, key in keys.items() if name not in later or (is_broker and key is not later[name])}
-    configs = ReleaseConfigDef(keys, listener_overrides=is_broker)
+        keys = _add_constraints(keys, part, constraints)
+    configs = ReleaseConfigDef(keys, listener_overrides=part == "broker")
     configs.release = release
     return configs
+
+
+def _add_constraints(keys: Mapping[str, ConfigKey], part: str, constraints: Constraints) -> dict[str, ConfigKey]:
+    """Return the keys of a release with the constraints applied."""
+    is_broker = part == "broker"
+    # A constraint may name a config that only a later release has, so those configs must be defined too.
+    newer_keys = {name: key for name, key in definitions(part).keys.items() if name not in keys}
+    constrain = constraints.broker if is_broker else constraints.topic
+    constrained = constrain(ConfigDef({**keys, **newer_keys}, listener_overrides=is_broker))
+
+    result: dict[str, ConfigKey] = {}
+    for name, key in constrained.keys.items():
+        if name in newer_keys:
+            # Only a constrained broker config stays defined, because brokers of the later release may report it.
+            is_constrained = key is not newer_keys[name]
+            if not (is_broker and is_constrained):
+                continue
+        result[name] = key
+    return result

@@ -1,15 +1,15 @@
-"""Finds the value of each config and where it comes from, as a real node reports it.
+"""Finds the value and the source of each config, as a real node reports them.
 
-A value was set, or the node was started with it, or it is the default. What was set for brokers counts only if a
-running node would take it. These don't count:
+A value is dynamic, static or the default. A dynamic broker config counts only if a running node would apply it. A node
+does not apply any of these:
 
-* A value that breaks a rule of its config.
-* A config that can't be changed while the node runs.
-* A config that only a listener has.
-* In the default of all brokers: a config that each broker has for itself.
+* A value that violates a rule of its config.
+* A read-only config.
+* A config without a listener prefix that can be changed only per listener.
+* A per-broker config that is set as the default of all brokers.
 
-Values are not compared with each other. A real node may also keep an old value because it can't put the new one to
-work. That is left out here.
+Values are not compared with each other. A real node may also keep an old value because it fails to apply the new one,
+which is not simulated.
 
 The module is imported at the first request for configs, because the definitions take time to read.
 """
@@ -42,16 +42,19 @@ from mockcontroller.decisions.release_changes import (
     WRITABLE_THROTTLE_RATES,
 )
 
-READ_ONLY, PER_BROKER = "read-only", "per-broker"
-_AT_LISTENER = re.compile(r"listener\.name\.[^.]*\.(.*)")
-_RETENTION = "retention.ms"
-_FOR_EVER = -1
+# The update modes of broker configs that restrict dynamic changes.
+READ_ONLY = "read-only"
+PER_BROKER = "per-broker"
+
+_LISTENER_CONFIG = re.compile(r"listener\.name\.[^.]*\.(?P<suffix>.*)")
+_RETENTION_MS = "retention.ms"
+_UNLIMITED_RETENTION = "-1"
 
 
 class Candidate(NamedTuple):
-    """A value that a config could have. Of several candidates the first one counts.
+    """A config's value from one source. In a list of candidates, the first takes precedence.
 
-    ``name`` is the name under which the value was given. It may be a synonym of the config's name.
+    ``name`` is the name under which the value was set. It may be a synonym of the config's name.
     """
 
     name: str
@@ -60,7 +63,7 @@ class Candidate(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """One config: the value in force, and all that it could have. ``key`` is ``None`` if it has no definition."""
+    """A config with its effective value and all its candidates. ``key`` is ``None`` if it has no definition."""
 
     name: str
     key: ConfigKey | None
@@ -70,18 +73,20 @@ class Entry(NamedTuple):
 
     @property
     def source(self) -> ConfigSource:
-        """Where the value in force comes from."""
+        """The source of the effective value."""
         return self.candidates[0].source if self.candidates else ConfigSource.DEFAULT_CONFIG
 
     @property
     def sensitive(self) -> bool:
-        """As in Kafka, a config without a definition counts as sensitive, since its value may be a secret."""
+        """Whether the value may be a secret. As in Kafka, that includes every config without a definition."""
         return self.key is None or self.key.is_sensitive
 
     @property
     def type(self) -> int:
-        """Kafka's number for the type, or 0 if the type is not known."""
-        return 0 if self.key is None else list(ConfigType).index(self.key.type) + 1
+        """The wire code of the config's type, or 0 if the type is unknown."""
+        if self.key is None:
+            return 0
+        return list(ConfigType).index(self.key.type) + 1
 
 
 class _RawEntry(Entry):
@@ -92,9 +97,10 @@ class _RawEntry(Entry):
 
 
 class NodeConfigs:
-    """The configs of one node. ``own`` are those set for this node, and ``defaults`` those set for all brokers.
+    """Resolves the configs of one node, and the topic and group configs that inherit from them.
 
-    The node was started with ``static``.
+    ``broker`` has the definitions. ``own`` has the dynamic configs of this node, ``defaults`` the dynamic configs of
+    all brokers, and ``static`` the configs that the node was started with.
     """
 
     def __init__(
@@ -102,182 +108,232 @@ class NodeConfigs:
     ) -> None:
         self._broker = broker
         self._release = release_of_definitions(broker)
-        self._set = own, defaults
-        self._defaults = dict(_taken(broker, defaults, for_all=True))
-        self._values = (
-            (dict(_taken(broker, own)), ConfigSource.DYNAMIC_BROKER_CONFIG),
-            (self._defaults, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
+        self._applied_defaults = _select_applied(broker, defaults, for_all=True)
+        self._applied_layers = (
+            (_select_applied(broker, own), ConfigSource.DYNAMIC_BROKER_CONFIG),
+            (self._applied_defaults, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
             (static, ConfigSource.STATIC_BROKER_CONFIG),
         )
+        """The values that the node applies, with their sources, in order of precedence."""
+        self._stored_layers = (
+            (own, ConfigSource.DYNAMIC_BROKER_CONFIG),
+            (defaults, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
+            (static, ConfigSource.STATIC_BROKER_CONFIG),
+        )
+        """The same layers, including the values that the node does not apply."""
 
     def entries(self) -> Iterator[Entry]:
-        """All configs by name, also those without a definition. Internal configs are left out, unless they were set."""
-        found = {name for values, _ in self._values for name in values}
-        found |= {name for name, key in self._broker.keys.items() if not key.internal_config}
-        for name in sorted(found):
-            yield self._entry(name, self.in_force(name), self.candidates(name))
+        """Yield the node's configs in name order, including those without a definition.
+
+        Internal configs are omitted unless they are set.
+        """
+        names = {name for name, key in self._broker.keys.items() if not key.internal_config}
+        for values, _ in self._applied_layers:
+            names.update(values)
+        for name in sorted(names):
+            yield self._build_entry(name, self.in_force(name), self.candidates(name))
 
     def default_entries(self) -> Iterator[Entry]:
-        """The cluster-wide dynamic broker configs."""
-        for name, value in sorted(self._defaults.items()):
-            yield self._entry(name, value, [Candidate(name, value, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)])
+        """Yield the cluster-wide dynamic broker configs."""
+        for name, value in sorted(self._applied_defaults.items()):
+            yield self._build_entry(name, value, [Candidate(name, value, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)])
 
     def topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
-        """The configs of a topic that has ``own``. Internal configs are left out, unless they were set."""
+        """Yield the configs of a topic, given the topic definitions and the topic's own values.
+
+        Internal configs are omitted unless they are set.
+        """
         for name, key in sorted(topic.keys.items()):
-            if name in own or not key.internal_config:
-                mine = _parsed(topic, key, own[name]) if name in own else None
-                found = [] if mine is None else [Candidate(name, mine, ConfigSource.DYNAMIC_TOPIC_CONFIG)]
-                synonym = broker_synonym(name, release=self._release)
-                found += self.candidates(synonym) if synonym else []
-                yield Entry(name, key, self._of_topic(key) if mine is None else mine, found)
+            if key.internal_config and name not in own:
+                continue
+            synonym = broker_synonym(name, release=self._release)
+            candidates = self.candidates(synonym) if synonym else []
+            value = _normalize_value(topic, key, own[name]) if name in own else None
+            if value is None:
+                value = self._find_inherited_value(key)
+            else:
+                candidates.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_TOPIC_CONFIG))
+            yield Entry(name, key, value, candidates)
 
     def group_entries(self, own: Mapping[str, str]) -> Iterator[Entry]:
-        """The configs of a group that has ``own``. Internal configs are left out, unless they were set."""
-        groups = definitions("group", self._release)
-        for name, key in sorted(groups.keys.items()):
-            if name in own or not key.internal_config:
-                synonym = broker_synonym(name, "group")
-                value = self.in_force(synonym) if synonym else key.default_text
-                if synonym and self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST:
-                    # The node has several to choose from. A group that names none gets the first.
-                    value = (value or "").partition(",")[0]
-                found = [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
-                if not is_since(self._release, GROUP_CONFIG_SYNONYMS):
-                    found = [] if name in own else found
-                elif synonym:
-                    found = self.candidates(synonym)
-                if name in own:
-                    value = _parsed(groups, key, own[name])
-                    found.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_GROUP_CONFIG))
-                yield Entry(name, key, value, found)
+        """Yield the configs of a group, given the group's own values.
+
+        Internal configs are omitted unless they are set.
+        """
+        group = definitions("group", self._release)
+        reports_synonyms = is_since(self._release, GROUP_CONFIG_SYNONYMS)
+        for name, key in sorted(group.keys.items()):
+            if key.internal_config and name not in own:
+                continue
+            synonym = broker_synonym(name, "group")
+            value = self.in_force(synonym) if synonym else key.default_text
+            if synonym and self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST:
+                # The broker config lists the choices, and a group that does not choose gets the first.
+                value, _, _ = (value or "").partition(",")
+
+            candidates: list[Candidate] = []
+            if reports_synonyms and synonym:
+                candidates = self.candidates(synonym)
+            elif reports_synonyms or name not in own:
+                candidates = [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
+
+            if name in own:
+                value = _normalize_value(group, key, own[name])
+                candidates.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_GROUP_CONFIG))
+            yield Entry(name, key, value, candidates)
 
     def new_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
-        """The same for the response to the topic's creation, for which Kafka finds values in another way.
+        """Yield the configs of a topic for the CreateTopics response.
 
-        Everything counts that was set for brokers, and the default is that of the topic's own config.
+        Kafka resolves them differently than in `topic_entries`: every stored broker value counts, even if the node
+        does not apply it, and the default is that of the topic config.
         """
-        sources = (
-            (self._set[0], ConfigSource.DYNAMIC_BROKER_CONFIG),
-            (self._set[1], ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
-            self._values[-1],
-        )
         for name, key in sorted(topic.keys.items()):
-            if name in own or not key.internal_config:
-                synonym = broker_synonym(name, release=self._release)
-                names = {synonym: 1, **broker_fallbacks(name)} if synonym else {}
-                found = [Candidate(name, own[name], ConfigSource.DYNAMIC_TOPIC_CONFIG)] if name in own else []
-                found += [
-                    Candidate(entry, _times(values[entry], unit), source)
-                    for values, source in sources
-                    for entry, unit in names.items()
-                    if entry in values
-                ]
-                yield Entry(name, key, found[0].value if found else key.default_text, found)
+            if key.internal_config and name not in own:
+                continue
+            candidates: list[Candidate] = []
+            if name in own:
+                candidates.append(Candidate(name, own[name], ConfigSource.DYNAMIC_TOPIC_CONFIG))
+
+            synonym = broker_synonym(name, release=self._release)
+            if synonym:
+                factors = {synonym: 1, **broker_fallbacks(name)}
+                for values, source in self._stored_layers:
+                    for broker_name, factor in factors.items():
+                        if broker_name in values:
+                            candidates.append(Candidate(broker_name, _scale(values[broker_name], factor), source))
+
+            value = candidates[0].value if candidates else key.default_text
+            yield Entry(name, key, value, candidates)
 
     def candidates(self, name: str) -> list[Candidate]:
-        """The candidate values of a broker config, including its synonyms.
-
-        In order of precedence, with the default last.
-        """
+        """Return the candidates of a broker config and its synonyms, in order of precedence with the default last."""
         suffix = listener_suffix(name)
         names = (name, suffix) if suffix else synonyms(name)
-        found = [
-            Candidate(name, values[name], source) for values, source in self._values for name in names if name in values
-        ]
-        for config_name in names:
-            key = self._broker.keys.get(config_name)
+
+        candidates: list[Candidate] = []
+        for values, source in self._applied_layers:
+            candidates += [Candidate(synonym, values[synonym], source) for synonym in names if synonym in values]
+        for synonym in names:
+            key = self._broker.keys.get(synonym)
             if key is not None and key.default_text is not None:
-                found.append(Candidate(config_name, key.default_text, ConfigSource.DEFAULT_CONFIG))
-        # As in Kafka, synonyms that come before the config's own name are left out.
-        return found[next((place for place, candidate in enumerate(found) if candidate.name == name), len(found)) :]
+                candidates.append(Candidate(synonym, key.default_text, ConfigSource.DEFAULT_CONFIG))
+
+        # As in Kafka, synonyms that come before the config's own name are omitted.
+        for position, candidate in enumerate(candidates):
+            if candidate.name == name:
+                return candidates[position:]
+        return []
 
     def in_force(self, name: str) -> str | None:
-        """The value of a broker config. ``None`` if it has none."""
+        """Return the effective value of a broker config, or ``None`` if it has no value."""
         key = self._broker.keys.get(name)
-        for values, _ in self._values:
-            if name in values:
-                return values[name] if key is None or key.internal_config else _parsed(self._broker, key, values[name])
+        for values, _ in self._applied_layers:
+            if name not in values:
+                continue
+            if key is None or key.internal_config:
+                return values[name]
+            return _normalize_value(self._broker, key, values[name])
         return None if key is None else key.default_text
 
-    def _entry(self, name: str, value: str | None, candidates: list[Candidate]) -> Entry:
-        read_only = update_mode(name, self._release) == READ_ONLY and not _is_users(self._broker, name)
+    def _build_entry(self, name: str, value: str | None, candidates: list[Candidate]) -> Entry:
         if name in THROTTLE_RATES.keys:
             read_only = not is_since(self._release, WRITABLE_THROTTLE_RATES)
+        else:
+            read_only = update_mode(name, self._release) == READ_ONLY and not _is_user_defined(self._broker, name)
         key = self._broker.key_of(name) or THROTTLE_RATES.key_of(name)
         return Entry(name, key, value, candidates, read_only)
 
-    def _of_topic(self, key: ConfigKey) -> str | None:
+    def _find_inherited_value(self, key: ConfigKey) -> str | None:
+        """Return the effective value of a topic config for a topic that does not set it."""
         synonym = broker_synonym(key.name, release=self._release)
         if synonym is None:
             return key.default_text
-        for name, unit in {synonym: 1, **broker_fallbacks(key.name)}.items():
-            value = self.in_force(name)
-            if value is not None:
-                value = _times(value, unit)
-                # A node makes -1 of every negative number.
-                return str(_FOR_EVER) if key.name == _RETENTION and value.startswith("-") else value
+
+        factors = {synonym: 1, **broker_fallbacks(key.name)}
+        for broker_name, factor in factors.items():
+            value = self.in_force(broker_name)
+            if value is None:
+                continue
+            value = _scale(value, factor)
+            # A real node reports every negative retention as -1.
+            if key.name == _RETENTION_MS and value.startswith("-"):
+                return _UNLIMITED_RETENTION
+            return value
         return key.default_text
 
 
 def metrics_entries(own: Mapping[str, str], release: str = RELEASES[-1]) -> Iterator[Entry]:
-    """The configs of a subscription to client metrics that has ``own``."""
+    """Yield the configs of a client metrics subscription, given the subscription's own values."""
     if not is_since(release, CLIENT_METRICS_DEFAULTS):
         for name, text in sorted(own.items()):
-            yield _RawEntry(name, None, text, [])
+            yield _RawEntry(name, key=None, value=text, candidates=[])
         return
+
     metrics = definitions("client_metrics", release)
     for name, key in sorted(metrics.keys.items()):
-        value = _parsed(metrics, key, own[name]) if name in own else key.default_text
-        found = [Candidate(name, value, ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG)] if name in own else []
-        yield Entry(name, key, value, found)
+        if name in own:
+            value = _normalize_value(metrics, key, own[name])
+            yield Entry(name, key, value, [Candidate(name, value, ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG)])
+        else:
+            yield Entry(name, key, key.default_text, candidates=[])
 
 
-def _taken(broker: ConfigDef, values: Mapping[str, str], *, for_all: bool = False) -> Iterator[tuple[str, str]]:
-    """Of values that were set, those that a running node takes."""
-    return (
-        (name, value)
+def _select_applied(broker: ConfigDef, values: Mapping[str, str], *, for_all: bool = False) -> Mapping[str, str]:
+    """Return the dynamic broker configs that a running node applies."""
+    return {
+        name: value
         for name, value in values.items()
         if check_dynamic_value(broker, name, value, for_all=for_all) is None
-    )
+    }
 
 
 def check_dynamic_value(broker: ConfigDef, name: str, value: str, *, for_all: bool = False) -> str | None:
-    """Why a running node doesn't take the value, if it was set for that node, or ``for_all`` brokers."""
+    """Return why a running node does not apply a dynamic broker config, or ``None`` if it does.
+
+    ``for_all`` means that the value is set as the default of all brokers.
+    """
     mode = update_mode(name, release_of_definitions(broker))
-    if name in broker.keys and not _is_users(broker, name):
+    if name in broker.keys and not _is_user_defined(broker, name):
         if mode == READ_ONLY:
             return "can't be changed while a broker runs"
         if only_at_listeners(name):
             return "can be changed only for one listener, with the prefix listener.name.NAME."
-    if for_all and (mode == PER_BROKER or _is_a_listeners_own(name)):
+    if for_all and (mode == PER_BROKER or _is_per_broker_listener_config(name)):
         return "each broker has its own"
-    violations = broker.violations(name, value, None) or THROTTLE_RATES.violations(name, value, None)
+
+    violations = broker.violations(name, value, metadata_version=None)
+    if not violations:
+        violations = THROTTLE_RATES.violations(name, value, metadata_version=None)
     if violations:
         return "; ".join(str(violation) for violation in violations)
-    return "an entry appears twice" if _has_repeats(broker, name, value) else None
+    if _has_duplicates(broker, name, value):
+        return "an entry appears twice"
+    return None
 
 
-def _has_repeats(broker: ConfigDef, name: str, value: str) -> bool:
-    """Whether the value is a list with repeated entries. A running node takes no such list."""
+def _has_duplicates(broker: ConfigDef, name: str, value: str) -> bool:
+    """Return whether the value is a list with duplicate entries."""
     key = broker.key_of(name)
+    # ``ConfigDef.parse`` removes duplicates, and ``parse_value`` keeps them.
     return key is not None and parse_value(name, key.type, value) != broker.parse(name, value)
 
 
-def _is_users(broker: ConfigDef, name: str) -> bool:
-    """Whether the config was defined by the user, not by Kafka. Such configs may always be altered."""
+def _is_user_defined(broker: ConfigDef, name: str) -> bool:
+    """Return whether the user defined the config, rather than Kafka. Such a config can always be altered."""
     return name in broker.keys and name not in definitions("broker", release_of_definitions(broker)).keys
 
 
-def _is_a_listeners_own(name: str) -> bool:
-    found = _AT_LISTENER.fullmatch(name)
-    return found is not None and not cluster_wide_at_listeners(found[1])
+def _is_per_broker_listener_config(name: str) -> bool:
+    """Return whether the name has a listener prefix, and the config can't be set cluster-wide for a listener."""
+    match = _LISTENER_CONFIG.fullmatch(name)
+    return match is not None and not cluster_wide_at_listeners(match["suffix"])
 
 
-def _parsed(configs: ConfigDef, key: ConfigKey, text: str) -> str | None:
-    """The value as Kafka writes it, after it has read the text.
+def _normalize_value(configs: ConfigDef, key: ConfigKey, text: str) -> str | None:
+    """Parse the text and format it again, as Kafka does when it describes a config.
 
-    A static value may be unparsable, and is then kept unchanged.
+    A sensitive value is returned unchanged, and so is a static value that can't be parsed.
     """
     if key.is_sensitive:
         return text
@@ -287,12 +343,16 @@ def _parsed(configs: ConfigDef, key: ConfigKey, text: str) -> str | None:
         return text
 
 
-def _times(value: str, unit: int) -> str:
-    """The value times ``unit``. A non-numeric value counts as 0."""
-    if unit == 1:
+def _scale(value: str, factor: int) -> str:
+    """Convert a broker config's value to the unit of a topic config, such as hours to milliseconds.
+
+    If a conversion is needed, a value that is not a number counts as 0.
+    """
+    if factor == 1:
         return value
     try:
         number = parse_value("", ConfigType.INT, value)
     except ConfigError:
-        number = 0
-    return str(int(str(number)) * unit)
+        return "0"
+    assert isinstance(number, int)
+    return str(number * factor)

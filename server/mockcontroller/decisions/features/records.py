@@ -1,8 +1,8 @@
-"""The records of an accepted feature update.
+"""Builds the records of an accepted feature update.
 
-They form one batch: the config changes that enabling eligible leader replicas implies, then a FeatureLevelRecord for
-each update. From 4.1 on, kraft.version is written in a control batch before it, and a NoOpRecord takes its place so
-that there is an offset to wait for.
+The records form one batch: the config changes that enabling eligible leader replicas implies, then a FeatureLevelRecord
+for each update. From 4.1 on, kraft.version is written in a preceding control batch. A NoOpRecord then replaces its
+FeatureLevelRecord, so that there is an offset to wait for.
 """
 
 from __future__ import annotations
@@ -26,31 +26,37 @@ def update_batches(
     voters: Sequence[Voter],
     static_min_isr: str = DEFAULT_MIN_INSYNC_REPLICAS,
 ) -> tuple[PendingBatch, ...]:
-    """The batches that make the updates. If kraft.version is raised, ``voters`` are recorded."""
-    wanted = sort_updates(updates)
+    """Build the batches that apply the updates.
+
+    ``voters`` are recorded if kraft.version is raised. ``static_min_isr`` becomes the cluster-wide min.insync.replicas
+    if eligible leader replicas are enabled and the cluster has no such value.
+    """
+    updates = sort_updates(updates)
     batches = []
-    if raises_kraft_version(situation, wanted):
-        level = next(update.level for update in wanted if update.feature == KRAFT_VERSION)
-        batches.append(
-            PendingBatch.control_batch(
-                KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
-            )
-        )
-    records = [*_safety_records(situation.image.configs, wanted, static_min_isr), *_level_records(situation, wanted)]
+    if raises_kraft_version(situation, updates):
+        level = next(update.level for update in updates if update.feature == KRAFT_VERSION)
+        version_record = KRaftVersionRecord(kraft_version=level)
+        voters_record = VotersRecord(voters=[voter.entry() for voter in voters])
+        batches.append(PendingBatch.control_batch(version_record, voters_record))
+
+    records = [
+        *_iter_elr_config_records(situation.image.configs, updates, static_min_isr),
+        *_iter_level_records(situation, updates),
+    ]
     if records:
         batches.append(PendingBatch.data(*records))
     return tuple(batches)
 
 
 def raises_kraft_version(situation: FeatureContext, updates: Sequence[Update]) -> bool:
-    """Whether a static quorum becomes dynamic."""
+    """Return whether the updates raise kraft.version, which makes a static quorum dynamic."""
     return any(
         situation.is_raft_feature(update.feature) and update.level > situation.level(KRAFT_VERSION)
         for update in updates
     )
 
 
-def _level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Message]:
+def _iter_level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Message]:
     for update in updates:
         if not situation.is_raft_feature(update.feature):
             yield FeatureLevelRecord(name=update.feature, feature_level=update.level)
@@ -58,18 +64,25 @@ def _level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iter
             yield NoOpRecord()
 
 
-def _safety_records(configs: Configs, updates: Sequence[Update], static_min_isr: str) -> Iterator[ConfigRecord]:
-    """ELR requires a cluster-wide min.insync.replicas, and forbids per-broker values (KIP-966)."""
-    if not any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates):
+def _iter_elr_config_records(
+    configs: Configs, updates: Sequence[Update], static_min_isr: str
+) -> Iterator[ConfigRecord]:
+    """Yield the config changes that are needed if the updates enable eligible leader replicas.
+
+    ELR requires a cluster-wide min.insync.replicas, and forbids per-broker values (KIP-966).
+    """
+    enables_elr = any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates)
+    if not enables_elr:
         return
     if MIN_INSYNC_REPLICAS not in configs.get(ALL_BROKERS, {}):
-        yield _config(ALL_BROKERS, static_min_isr)
+        yield _build_min_isr_record(ALL_BROKERS, value=static_min_isr)
     for resource, values in configs.items():
-        if resource.type == ConfigResourceType.BROKER and resource != ALL_BROKERS and MIN_INSYNC_REPLICAS in values:
-            yield _config(resource, None)
+        is_single_broker = resource.type == ConfigResourceType.BROKER and resource != ALL_BROKERS
+        if is_single_broker and MIN_INSYNC_REPLICAS in values:
+            yield _build_min_isr_record(resource, value=None)
 
 
-def _config(resource: Resource, value: str | None) -> ConfigRecord:
+def _build_min_isr_record(resource: Resource, value: str | None) -> ConfigRecord:
     return ConfigRecord(
         resource_type=int(resource.type), resource_name=resource.name, name=MIN_INSYNC_REPLICAS, value=value
     )

@@ -32,10 +32,13 @@ from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import FeatureRange
 
 LACKS_IT = (0, 0)
-"""The range of a node that does not have the feature. A node that says 0–0 is treated the same."""
-
+"""The range of a node that does not have the feature. A node that advertises 0 to 0 is treated the same."""
 
 _UPGRADE_TYPES = frozenset(int(upgrade_type) for upgrade_type in UpgradeType)
+
+# The parameters of java.util.HashMap.
+_INITIAL_BUCKETS = 16
+_LOAD_FACTOR = 0.75
 
 
 class Cause(StrEnum):
@@ -49,36 +52,40 @@ class Cause(StrEnum):
     NOT_REGISTERED = "not-registered"
     DIRECTION = "direction"
     WAY_BACK = "way-back"
+    """The feature cannot be downgraded from its current level."""
     UNKNOWN_FEATURE = "unknown-feature"
     DEPENDENCY = "dependency"
     MIGRATION = "migration"
     SILENT_VOTER = "silent-voter"
+    """A voter has not reported its kraft.version range to the current leader."""
     TOO_OLD = "too-old"
     LEVEL_FLOOR = "level-floor"
 
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """A requested level. ``upgrade_type`` is the number that was sent, which may be none of Kafka's."""
+    """A requested feature level. ``upgrade_type`` is the code that the client sent, which may be invalid."""
 
     feature: str
     level: int
     upgrade_type: int = UpgradeType.UPGRADE
 
     def refused(self, reason: str) -> str:
-        """One line, with the feature, the level, and the reason."""
+        """Format the message that rejects this update for the given reason."""
         return f"{self.feature} can't be set to level {self.level}: {reason}"
 
 
 @dataclass(frozen=True, slots=True)
 class FeatureContext:
-    """What a decision is based on. ``static_voters`` is the deciding node's own ``controller.quorum.voters``."""
+    """The state on which a controller decides feature updates."""
 
     image: Image
     facts: ReleaseFacts
     node_id: int
     static_voters: tuple[int, ...] = ()
+    """The deciding node's own ``controller.quorum.voters``."""
     patched: bool = True
+    """Whether the deciding node has the decommission patch."""
     silent_voters: frozenset[int] = frozenset()
     """Voters that have not reported their kraft.version range to the current leader."""
     release: str | None = None
@@ -87,30 +94,30 @@ class FeatureContext:
     """Ranges from the ApiVersions responses of controllers. They take precedence over registrations."""
 
     def is_since(self, release: str) -> bool:
-        """Whether the rules of that release, or of a later one, apply."""
+        """Return whether the rules of that release, or of a later one, apply."""
         return is_since(self.release or self.facts.release, release)
 
     def is_raft_feature(self, feature: str) -> bool:
-        """Whether the raft layer finalizes the feature, rather than a FeatureLevelRecord."""
+        """Return whether the Raft layer finalizes the feature, rather than a FeatureLevelRecord."""
         return feature == KRAFT_VERSION and self.is_since(KRAFT_VERSION_UPGRADE)
 
     def level(self, feature: str) -> int:
-        """The level in effect, or 0 if there is none. That of kraft.version is recorded with the quorum."""
+        """Return the finalized level of a feature, or 0 if it has none. The quorum state holds kraft.version."""
         if feature == KRAFT_VERSION:
             return self.image.quorum.kraft_version
         return self.image.features.get(feature, 0)
 
     @property
     def asks_controllers(self) -> bool:
-        """Whether controllers register at this metadata.version, so that they can be asked."""
+        """Whether controllers register at this metadata.version, so that their ranges can be checked."""
         return self.image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
 
     def counts(self, controller_id: int) -> bool:
-        """Whether a registered controller counts in decisions. On an unpatched node each one does."""
+        """Return whether a registered controller counts in decisions. On an unpatched node, all of them count."""
         return not self.patched or self.image.registrations.counts_for_upgrades(controller_id)
 
     def skipped(self) -> tuple[int, ...]:
-        """Registered controllers that don't count, because they are decommissioned. In ascending order."""
+        """Return the ids of the controllers that don't count because they are decommissioned, in ascending order."""
         if not self.asks_controllers:
             return ()
         return tuple(
@@ -122,40 +129,50 @@ class FeatureContext:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """One reason to reject one update.
-
-    If it is a node, ``node_id`` and ``supported`` are set. ``supported`` has the lowest and highest level, or is
-    ``None`` if nothing is known. If it is a dependency, ``needs`` has the feature and the level that are needed, and
-    ``needs_version`` the name of that level if it is one of metadata.version.
-    """
+    """A reason to reject an update."""
 
     update: Update
     cause: Cause
     node_id: int | None = None
+    """The node that causes the rejection, if a node does."""
     supported: tuple[int, int] | None = None
+    """The lowest and highest level that the node supports, or ``None`` if they are unknown."""
     current: int = 0
+    """The feature's current level, if the direction of the change causes the rejection."""
     needs: tuple[str, int] | None = None
+    """The feature and level that the update depends on, if a dependency causes the rejection."""
     needs_version: str = ""
+    """The name of the level in ``needs``, if it is a metadata.version."""
 
     @property
     def text(self) -> str:
-        """One line, like that of `Update.refused`."""
+        """The complete message, with the feature, the level and the reason."""
         return self.update.refused(self.reason)
 
     @property
     def reason(self) -> str:
         """The reason as text, with the range if a node is the cause."""
+        direction = "a downgrade" if self.update.level < self.current else "an upgrade"
+        is_unsafe = self.update.upgrade_type == UpgradeType.UNSAFE_DOWNGRADE
+        loss_warning = "" if is_unsafe else ", as metadata might get lost"
         return _REASONS[self.cause].format(
-            level=self.update.level,
             type=self.update.upgrade_type,
             node=self.node_id,
-            support=_support(self.supported),
+            support=_describe_support(self.supported),
             current=self.current,
-            direction="a downgrade" if self.update.level < self.current else "an upgrade",
-            needs=f"{self.needs[0]} at level {self.needs[1]}" if self.needs else "",
-            version=f" ({self.needs_version})" if self.needs_version else "",
-            safe="" if self.update.upgrade_type == UpgradeType.UNSAFE_DOWNGRADE else ", as metadata might get lost",
+            direction=direction,
+            dependency=self._describe_dependency(),
+            loss_warning=loss_warning,
         )
+
+    def _describe_dependency(self) -> str:
+        text = ""
+        if self.needs:
+            feature, level = self.needs
+            text = f"{feature} at level {level}"
+        if self.needs_version:
+            text += f" ({self.needs_version})"
+        return text
 
 
 _REASONS: Mapping[Cause, str] = {
@@ -167,9 +184,9 @@ _REASONS: Mapping[Cause, str] = {
     Cause.NOT_REGISTERED: "controller {node} is in controller.quorum.voters and has not registered, so its supported "
     "levels are unknown",
     Cause.DIRECTION: "it is at level {current}, so this would be {direction}",
-    Cause.WAY_BACK: "it cannot be downgraded from level {current}{safe}",
+    Cause.WAY_BACK: "it cannot be downgraded from level {current}{loss_warning}",
     Cause.UNKNOWN_FEATURE: "the active controller {node} knows no such feature",
-    Cause.DEPENDENCY: "it needs {needs}{version}",
+    Cause.DEPENDENCY: "it needs {dependency}",
     Cause.MIGRATION: "the migration from ZooKeeper is not finalized",
     Cause.SILENT_VOTER: "voter {node} has not reported support for it to the current leader",
     Cause.LEVEL_FLOOR: "Kafka 4.0 and later fail to start on a log that has a metadata.version below 7 (3.3-IV3)",
@@ -177,142 +194,180 @@ _REASONS: Mapping[Cause, str] = {
 }
 
 
-def _support(supported: tuple[int, int] | None) -> str:
+class _NodeRanges(NamedTuple):
+    """The feature ranges of a node that must support an update."""
+
+    cause: Cause
+    """The cause to report if the node does not support the update."""
+    node_id: int
+    ranges: Mapping[str, tuple[int, int]] | None
+    """The lowest and highest level of each feature, or ``None`` if they are unknown."""
+
+
+def _describe_support(supported: tuple[int, int] | None) -> str:
     if supported is None or supported == LACKS_IT:
         return "does not have this feature"
-    return f"supports only level {supported[0]} to {supported[1]}"
+    lowest, highest = supported
+    return f"supports only level {lowest} to {highest}"
 
 
 def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Rejection]:
-    """Every reason to reject these updates, in the order of the checks.
+    """Yield every reason to reject these updates, in the order of the checks.
 
-    A check is made only if the feature has passed those before it. But every node that doesn't support the level is
-    named.
+    A check is made only if the update has passed the preceding checks, except that every node that doesn't support the
+    level is reported.
     """
-    wanted = sort_updates(updates)
-    proposed = {**situation.image.features, **{update.feature: update.level for update in wanted}}
-    requested = list(_iter_node_ranges(situation))
-    for update in wanted:
-        found = False
-        for rejection in _unsupported(requested, update):
-            found = True
+    updates = sort_updates(updates)
+    proposed_levels = dict(situation.image.features)
+    for update in updates:
+        proposed_levels[update.feature] = update.level
+    nodes = list(_iter_node_ranges(situation))
+
+    for update in updates:
+        is_supported = True
+        for rejection in _check_support(nodes, update):
+            is_supported = False
             yield rejection
-        if not found:
-            yield from _against_rules(situation, update, proposed)
+        if is_supported:
+            yield from _check_rules(situation, update, proposed_levels)
 
 
 def sort_updates(updates: Iterable[Update]) -> list[Update]:
-    """The updates in the order in which a real controller goes through them, which is that of a Java hash map.
+    """Sort the updates as a real controller iterates over them, which is in the order of a Java ``HashMap``.
 
-    The order decides which rejection is the first, and in which order the records are written. If a feature is there
-    twice, the last update counts.
+    The order decides which rejection is the first, and in which order the records are written. If a feature appears
+    twice, its last update counts.
     """
-    last = {update.feature: update for update in updates}
-    buckets = 16
-    while len(last) > buckets * 3 // 4:
-        buckets *= 2
-    return sorted(last.values(), key=lambda update: _spread(update.feature) & (buckets - 1))
+    by_feature = {update.feature: update for update in updates}
+    bucket_count = _INITIAL_BUCKETS
+    while len(by_feature) > bucket_count * _LOAD_FACTOR:
+        bucket_count *= 2
+    return sorted(by_feature.values(), key=lambda update: _find_bucket(update.feature, bucket_count))
 
 
-def _spread(text: str) -> int:
-    value = hash_string(text)
-    return value ^ (value >> 16)
+def _find_bucket(key: str, bucket_count: int) -> int:
+    """Return the bucket of a key in a Java ``HashMap``, which mixes the high half of the hash into the low half."""
+    hash_code = hash_string(key)
+    return (hash_code ^ (hash_code >> 16)) % bucket_count
 
 
-def _unsupported(requested: Sequence[_Asked], update: Update) -> Iterator[Rejection]:
+def _check_support(nodes: Sequence[_NodeRanges], update: Update) -> Iterator[Rejection]:
+    """Yield the rejections of checks 1 to 4 in the module docstring."""
     if update.upgrade_type not in _UPGRADE_TYPES:
         yield Rejection(update, Cause.UPGRADE_TYPE)
-    elif update.level < 0:
+        return
+    if update.level < 0:
         yield Rejection(update, Cause.LEVEL)
-    else:
-        for cause, node_id, ranges in requested:
-            supported = None if ranges is None else ranges.get(update.feature, LACKS_IT)
-            if supported is None or not supported[0] <= update.level <= supported[1]:
-                yield Rejection(update, cause, node_id, supported)
+        return
+
+    for cause, node_id, ranges in nodes:
+        if ranges is None:
+            yield Rejection(update, cause, node_id)
+            continue
+        supported = ranges.get(update.feature, LACKS_IT)
+        lowest, highest = supported
+        if not lowest <= update.level <= highest:
+            yield Rejection(update, cause, node_id, supported)
 
 
-class _Asked(NamedTuple):
-    """A node whose ranges are checked. ``supported`` is ``None`` if they are unknown."""
-
-    cause: Cause
-    node_id: int
-    supported: Mapping[str, tuple[int, int]] | None
-
-
-def _iter_node_ranges(situation: FeatureContext) -> Iterator[_Asked]:
-    """In the order of the checks."""
-    yield _Asked(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
+def _iter_node_ranges(situation: FeatureContext) -> Iterator[_NodeRanges]:
+    """Yield the ranges of every node that must support an update, in the order of the checks."""
+    yield _NodeRanges(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
     for broker_id, broker in situation.image.brokers.items():
-        yield _Asked(Cause.BROKER, broker_id, range_map(broker.features))
+        yield _NodeRanges(Cause.BROKER, broker_id, range_map(broker.features))
     for controller_id, ranges in situation.advertised.items():
-        yield _Asked(Cause.CONTROLLER, controller_id, ranges)
+        yield _NodeRanges(Cause.CONTROLLER, controller_id, ranges)
     if not situation.asks_controllers:
         return
-    seen = {situation.node_id, *situation.advertised}
+
+    covered_ids = {situation.node_id, *situation.advertised}
     for controller_id, controller in situation.image.registrations.items():
-        if controller_id not in seen and situation.counts(controller_id):
-            seen.add(controller_id)
-            yield _Asked(Cause.CONTROLLER, controller_id, range_map(controller.features))
+        if controller_id not in covered_ids and situation.counts(controller_id):
+            covered_ids.add(controller_id)
+            yield _NodeRanges(Cause.CONTROLLER, controller_id, range_map(controller.features))
     for voter_id in sorted(situation.static_voters):
-        if voter_id not in seen:
-            yield _Asked(Cause.NOT_REGISTERED, voter_id, None)
+        if voter_id not in covered_ids:
+            yield _NodeRanges(Cause.NOT_REGISTERED, voter_id, ranges=None)
 
 
 def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:
-    """The ranges by feature. For a repeated name the last entry counts, as in Kafka's map."""
+    """Return the lowest and highest level by feature name. As in Kafka, the last entry of a repeated name counts."""
     return {feature.name: (feature.lowest, feature.highest) for feature in features}
 
 
-def _against_rules(situation: FeatureContext, update: Update, proposed: Mapping[str, int]) -> Iterator[Rejection]:
-    of_raft = situation.is_raft_feature(update.feature)
-    current = situation.level(KRAFT_VERSION) if of_raft else situation.image.features.get(update.feature, 0)
-    upgrade = update.upgrade_type == UpgradeType.UPGRADE
-    if (update.level < current and upgrade) or (update.level > current and not upgrade):
+def _check_rules(situation: FeatureContext, update: Update, proposed_levels: Mapping[str, int]) -> Iterator[Rejection]:
+    """Yield the rejections of checks 5 and 6 in the module docstring."""
+    is_raft_feature = situation.is_raft_feature(update.feature)
+    current = situation.level(KRAFT_VERSION) if is_raft_feature else situation.image.features.get(update.feature, 0)
+    is_upgrade = update.upgrade_type == UpgradeType.UPGRADE
+    contradicts_type = update.level < current if is_upgrade else update.level > current
+
+    if contradicts_type:
         yield Rejection(update, Cause.DIRECTION, current=current)
     elif update.feature == METADATA_VERSION:
-        if situation.image.features.is_migrating and not situation.is_since(KRAFT_ONLY):
-            yield Rejection(update, Cause.MIGRATION)
-        elif update.level < FEATURE_RECORDS_LEVEL:
-            yield Rejection(update, Cause.TOO_OLD)
-        elif not can_downgrade(situation.facts, update.feature, current, update.level):
-            yield Rejection(update, Cause.WAY_BACK, current=current)
-    elif of_raft:
-        if update.level < current:
-            yield Rejection(update, Cause.WAY_BACK, current=current)
-        elif update.level > current:
-            yield from (Rejection(update, Cause.SILENT_VOTER, voter) for voter in sorted(situation.silent_voters))
+        yield from _check_metadata_version(situation, update, current)
+    elif is_raft_feature:
+        yield from _check_kraft_version(situation, update, current)
     elif situation.is_since(ATOMIC_FEATURE_UPDATES):
-        yield from _check_dependencies(situation, update, proposed)
+        yield from _check_dependencies(situation, update, proposed_levels)
 
 
-def _check_dependencies(situation: FeatureContext, update: Update, proposed: Mapping[str, int]) -> Iterator[Rejection]:
-    if update.feature not in situation.facts.features:
+def _check_metadata_version(situation: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
+    if situation.image.features.is_migrating and not situation.is_since(KRAFT_ONLY):
+        yield Rejection(update, Cause.MIGRATION)
+    elif update.level < FEATURE_RECORDS_LEVEL:
+        yield Rejection(update, Cause.TOO_OLD)
+    elif not can_downgrade(situation.facts, update.feature, current, update.level):
+        yield Rejection(update, Cause.WAY_BACK, current=current)
+
+
+def _check_kraft_version(situation: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
+    if update.level < current:
+        yield Rejection(update, Cause.WAY_BACK, current=current)
+    elif update.level > current:
+        for voter_id in sorted(situation.silent_voters):
+            yield Rejection(update, Cause.SILENT_VOTER, voter_id)
+
+
+def _check_dependencies(
+    situation: FeatureContext, update: Update, proposed_levels: Mapping[str, int]
+) -> Iterator[Rejection]:
+    facts = situation.facts
+    if update.feature not in facts.features:
         yield Rejection(update, Cause.UNKNOWN_FEATURE, situation.node_id)
-    else:
-        lowest = situation.facts.metadata_versions[0].level
-        if update.level >= 1 and proposed.get(METADATA_VERSION, 0) < lowest:
-            # Kafka checks this before the feature's dependencies and before metadata.version.
-            yield _depends(situation.facts, update, (METADATA_VERSION, lowest))
-            return
-        for needs in _dependencies(situation.facts, update).items():
-            if proposed.get(needs[0], 0) < needs[1]:
-                yield _depends(situation.facts, update, needs)
+        return
+
+    # Kafka checks the lowest metadata.version of its release before the feature's own dependencies.
+    lowest_level = facts.metadata_versions[0].level
+    if update.level >= 1 and proposed_levels.get(METADATA_VERSION, 0) < lowest_level:
+        yield _reject_for_dependency(facts, update, METADATA_VERSION, lowest_level)
+        return
+
+    for feature, level in _find_dependencies(facts, update).items():
+        if proposed_levels.get(feature, 0) < level:
+            yield _reject_for_dependency(facts, update, feature, level)
 
 
-def _depends(facts: ReleaseFacts, update: Update, needs: tuple[str, int]) -> Rejection:
-    known = (version.version for version in facts.metadata_versions if needs == (METADATA_VERSION, version.level))
-    return Rejection(update, Cause.DEPENDENCY, needs=needs, needs_version=next(known, ""))
+def _reject_for_dependency(facts: ReleaseFacts, update: Update, feature: str, level: int) -> Rejection:
+    """Build the rejection of an update that needs ``feature`` at ``level``."""
+    version_name = ""
+    if feature == METADATA_VERSION:
+        version_name = next((version.version for version in facts.metadata_versions if version.level == level), "")
+    return Rejection(update, Cause.DEPENDENCY, needs=(feature, level), needs_version=version_name)
 
 
-def _dependencies(facts: ReleaseFacts, update: Update) -> Mapping[str, int]:
-    levels = facts.features[update.feature].levels
-    return next((level.depends for level in levels if level.level == update.level), {})
+def _find_dependencies(facts: ReleaseFacts, update: Update) -> Mapping[str, int]:
+    """Return the level of each feature that the update depends on."""
+    for feature_level in facts.features[update.feature].levels:
+        if feature_level.level == update.level:
+            return feature_level.depends
+    return {}
 
 
 def can_downgrade(facts: ReleaseFacts, feature: str, current: int, level: int) -> bool:
-    """Whether a feature can go back from its current level to a lower one.
+    """Return whether a feature can be downgraded from its current level to a lower one.
 
-    metadata.version can't if metadata would get lost, and kraft.version never can.
+    metadata.version can't be downgraded if metadata would be lost, and kraft.version can never be downgraded.
     """
     if feature == METADATA_VERSION:
         return not metadata_changed(facts, level, current)
@@ -320,5 +375,5 @@ def can_downgrade(facts: ReleaseFacts, feature: str, current: int, level: int) -
 
 
 def metadata_changed(facts: ReleaseFacts, lower: int, higher: int) -> bool:
-    """Whether the form of metadata changed anywhere from ``lower`` (exclusive) to ``higher`` (inclusive)."""
+    """Return whether the metadata format changed at any level from ``lower`` (exclusive) to ``higher`` (inclusive)."""
     return any(version.metadata_changed for version in facts.metadata_versions if lower < version.level <= higher)

@@ -6,7 +6,8 @@ lost in between, the event has not happened yet, and its retry completes the wor
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+import uuid
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
 
@@ -16,16 +17,18 @@ from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionEven
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.log import PendingBatch
+from mockcontroller.metadata.topics import Topic
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
 
 _SCAN_SIZE = 20 * BATCH_SIZE
+"""How many partitions are examined for one batch, so that a sparse event does not stall other clients either."""
 
 
 def decide_after(
     node: NodeState, find_event: Callable[[], PartitionEvent | None], decide: Callable[[], ControllerResult]
 ) -> ControllerResult | DeferredResult:
-    """Call ``decide`` at once, or after the bulk of a large event is written."""
+    """Call ``decide``, after first writing most of the partition changes if the event is large."""
     event = find_event()
     if event is None or not event.is_large(node):
         return decide()
@@ -33,30 +36,49 @@ def decide_after(
 
 
 async def apply_in_batches(node: NodeState, find_event: Callable[[], PartitionEvent | None]) -> None:
-    """Visit each partition once. ``find_event`` is called for each batch, since other requests run in between.
+    """Visit each partition once, and commit the event's changes in batches.
 
-    Raises ``NotLeaderError`` if leadership is lost.
+    ``find_event`` is called again for each batch, because other requests run in between. Raises ``NotLeaderError`` if
+    leadership is lost.
     """
-    keys = ((topic.topic_id, index) for topic in list(node.pending.topics.all()) for index in list(topic.partitions))
+    keys = _iter_partition_keys(list(node.pending.topics.all()))
 
     def build_batch() -> Sequence[Message] | None:
-        event, first = find_event(), next(keys, None)
-        if event is None or first is None:
+        event = find_event()
+        first_key = next(keys, None)
+        if event is None or first_key is None:
             return None
-        concerned = []
-        for topic_id, index in chain([first], islice(keys, _SCAN_SIZE)):
+
+        affected = []
+        for topic_id, index in chain([first_key], islice(keys, _SCAN_SIZE)):
+            # The topic may have been deleted since the last batch.
             partition = node.pending.topics.partitions(topic_id).get(index)
-            if partition is not None and event.concerns(partition) and event.back in (None, *partition.replicas):
-                concerned.append(TopicPartitionState(topic_id, partition))
-                if len(concerned) == BATCH_SIZE:
-                    break
-        return event.build_records(node, concerned)
+            if partition is None or not event.concerns(partition):
+                continue
+            # A returning broker can lead only the partitions of which it has a replica.
+            if event.back is not None and event.back not in partition.replicas:
+                continue
+            affected.append(TopicPartitionState(topic_id, partition))
+            if len(affected) == BATCH_SIZE:
+                break
+        return event.build_records(node, affected)
 
     await write_batches(node, build_batch)
 
 
+def _iter_partition_keys(topics: Sequence[Topic]) -> Iterator[tuple[uuid.UUID, int]]:
+    """Yield the topic id and index of each partition of the topics."""
+    for topic in topics:
+        # The indexes are copied, because other requests may add partitions while this generator is suspended.
+        for index in list(topic.partitions):
+            yield topic.topic_id, index
+
+
 async def write_batches(node: NodeState, build_batch: Callable[[], Sequence[Message] | None]) -> None:
-    """Commit one batch after another, each built on the current pending image, until the result is ``None``."""
+    """Commit one batch after another until ``build_batch`` returns ``None``.
+
+    Each batch is built on the pending image of that moment.
+    """
     records: Sequence[Message] | None = ()
 
     def decide(_: NodeState) -> Sequence[PendingBatch]:
@@ -71,17 +93,19 @@ async def write_batches(node: NodeState, build_batch: Callable[[], Sequence[Mess
 async def fence_brokers(node: NodeState, brokers: Collection[BrokerRegistration]) -> None:
     """Fence brokers together, except any that registers again or sends a heartbeat meanwhile."""
 
-    def list_silent() -> list[BrokerRegistration]:
+    def list_expired_brokers() -> list[BrokerRegistration]:
         unchanged = (broker for broker in brokers if node.pending.brokers.get(broker.broker_id) == broker)
         return [broker for broker in unchanged if not node.sessions.alive(broker, node.epoch)]
 
     def find_event() -> PartitionEvent:
-        return PartitionEvent.leaving(*(broker.broker_id for broker in list_silent()))
+        broker_ids = [broker.broker_id for broker in list_expired_brokers()]
+        return PartitionEvent.leaving(*broker_ids)
 
     def decide(_: NodeState) -> Sequence[PendingBatch]:
-        silent = list_silent()
-        records = [*find_event().build_records(node), *(fencing_record(broker, FENCED) for broker in silent)]
-        node.sessions.end(silent)
+        expired = list_expired_brokers()
+        records: list[Message] = [*find_event().build_records(node)]
+        records += [fencing_record(broker, FENCED) for broker in expired]
+        node.sessions.end(expired)
         return [data_batch(node, *records)] if records else ()
 
     if find_event().is_large(node):
@@ -90,6 +114,7 @@ async def fence_brokers(node: NodeState, brokers: Collection[BrokerRegistration]
 
 
 async def _write(node: NodeState, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> None:
+    """Commit the batches that ``decide`` returns. Raises ``NotLeaderError`` if the node is not the leader."""
     if not node.leads or node.raft.leader is None:
         raise NotLeaderError
     await node.raft.leader.write(decide)

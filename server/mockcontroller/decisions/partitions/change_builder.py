@@ -16,55 +16,54 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, KEPT_LEADER_EPOCH_LEVEL
 
 NO_LEADER = -1
-RECOVERED, RECOVERING = 0, 1
-"""Leader recovery states. An uncleanly elected leader recovers first."""
+
+# The leader recovery states. A leader is RECOVERING after an unclean election.
+RECOVERED = 0
+RECOVERING = 1
 
 
 class Election(Enum):
     """The election type. All but ``PREFERRED`` keep the current leader if possible."""
 
     ONLINE = auto()
-    """The first replica that has all committed records."""
+    """Elect the first replica that has all committed records."""
     PREFERRED = auto()
-    """The same, but the first replica before all others."""
+    """Like ``ONLINE``, but the preferred replica takes precedence over the current leader."""
     UNCLEAN = auto()
-    """Failing that, any live replica, which may lose records."""
+    """Like ``ONLINE``, but fall back to any live replica, which may lose records."""
 
 
 class PartitionContext(NamedTuple):
-    """The inputs of a change besides the partition's own state.
-
-    * ``may_lead``: whether a replica's broker is active and its directory online.
-    * ``directory_of`` has the directory for a new replica on a broker.
-    * ``min_isr`` is the topic's min.insync.replicas, or the number of its replicas if that is lower.
-    * ``elr``: whether eligible leader replicas are enabled.
-    """
+    """The inputs of a change besides the partition's own state."""
 
     may_lead: Callable[[int], bool]
+    """Returns whether a broker is active and the directory of its replica is online."""
     directory_of: Callable[[int], uuid.UUID]
+    """Returns the directory for a new replica on a broker."""
     min_isr: int
+    """The topic's min.insync.replicas, or its replication factor if that is lower."""
     elr: bool
+    """Whether eligible leader replicas are enabled."""
     metadata_version: int
 
 
 class PartitionChange(NamedTuple):
-    """A requested change. Fields that are ``None`` stay as they are.
-
-    ``directories`` are assignments that a broker reports, and ``crashed`` is a broker after an unclean shutdown.
-    """
+    """A requested change to a partition. A field that is ``None`` keeps the partition's current value."""
 
     isr: Sequence[int] | None = None
     replicas: Sequence[int] | None = None
     removing: Sequence[int] | None = None
     adding: Sequence[int] | None = None
     directories: Mapping[int, uuid.UUID] = {}
+    """The directory assignments that brokers report, by broker id."""
     recovery_state: int | None = None
     crashed: int | None = None
+    """The id of a broker that had an unclean shutdown."""
     election: Election = Election.ONLINE
 
 
 class _Placement(NamedTuple):
-    """The replicas, with those being added and removed."""
+    """A partition's replicas, and the subsets that are in sync, being removed and being added."""
 
     isr: list[int]
     replicas: list[int]
@@ -75,130 +74,171 @@ class _Placement(NamedTuple):
 def build_change_record(
     old: PartitionRecord, topic_id: uuid.UUID, wish: PartitionChange, around: PartitionContext
 ) -> PartitionChangeRecord | None:
-    """The record that applies the change as far as the rules allow, or ``None`` if nothing changes."""
-    isr, replicas, removing, adding = _finished(_requested(old, wish))
-    eligible = _eligible(old, isr, wish.crashed, around)
-    leader, clean = _elected(old, wish.election, replicas, isr, eligible, around)
-    elected = leader != old.leader
+    """Build the record that applies the change ``wish`` to the partition ``old``, as far as the rules allow.
+
+    Returns ``None`` if nothing changes.
+    """
+    placement = _complete_reassignment(_apply_change(old, wish))
+    isr, replicas, removing, adding = placement
+    elr = _compute_elr(old, isr, wish.crashed, around)
     recovery_state = old.leader_recovery_state if wish.recovery_state is None else wish.recovery_state
-    if elected and not clean:
-        isr, eligible, recovery_state = [leader], [], RECOVERING
-    elif leader in eligible:
-        isr, eligible = [leader], [replica for replica in eligible if replica != leader]
+
+    leader, is_clean = _elect_leader(old, wish.election, placement, elr, around)
+    leader_changed = leader != old.leader
+    if leader_changed and not is_clean:
+        isr = [leader]
+        elr = []
+        recovery_state = RECOVERING
+    elif leader in elr:
+        isr = [leader]
+        elr = [replica for replica in elr if replica != leader]
     if not isr and not around.elr:
-        # Without eligible leader replicas the last one in sync is remembered in the ISR.
+        # Without eligible leader replicas, the ISR keeps the last in-sync replica.
         isr = old.isr
-    lost_replica = not set(old.replicas) <= set(replicas)
-    left_isr = around.metadata_version < KEPT_LEADER_EPOCH_LEVEL and not set(old.isr) <= set(isr)
-    # Naming the leader bumps the leader epoch, which makes brokers reload the partition.
-    named = elected or lost_replica or left_isr
-    new: dict[str, object] = {
+
+    # A record that names the leader bumps the leader epoch, which makes brokers reload the partition.
+    replica_removed = not set(old.replicas) <= set(replicas)
+    isr_shrink_bumps_epoch = around.metadata_version < KEPT_LEADER_EPOCH_LEVEL and not set(old.isr) <= set(isr)
+    bumps_epoch = leader_changed or replica_removed or isr_shrink_bumps_epoch
+    recorded_leader = leader if bumps_epoch else None
+
+    new_values: dict[str, object] = {
         "isr": isr,
         "replicas": replicas,
         "removing_replicas": removing,
         "adding_replicas": adding,
         "leader_recovery_state": recovery_state,
-        "eligible_leader_replicas": eligible,
-        "last_known_elr": _last_known(old, leader if named else None, around),
+        "eligible_leader_replicas": elr,
+        "last_known_elr": _compute_last_known_elr(old, recorded_leader, around),
     }
-    found = {name: value for name, value in new.items() if value != (getattr(old, name) or type(value)())}
-    if named:
-        found["leader"] = leader
+    changes: dict[str, object] = {}
+    for name, value in new_values.items():
+        old_value = getattr(old, name)
+        # A null list in the old record means the same as an empty list.
+        if value != old_value and (value or old_value):
+            changes[name] = value
+    if bumps_epoch:
+        changes["leader"] = leader
     if around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL and (wish.directories or replicas != old.replicas):
-        before = old.directories or [ZERO_UUID] * len(old.replicas)
-        known = {**dict(zip(old.replicas, before, strict=True)), **wish.directories}
-        directories = [known[replica] if replica in known else around.directory_of(replica) for replica in replicas]
-        if directories != before:
-            found["directories"] = directories
-    if not found:
+        directories = _reassign_directories(old, replicas, wish.directories, around)
+        if directories is not None:
+            changes["directories"] = directories
+
+    if not changes:
         return None
-    return PartitionChangeRecord(topic_id=topic_id, partition_id=old.partition_id, **found)  # type: ignore[arg-type]
+    return PartitionChangeRecord(topic_id=topic_id, partition_id=old.partition_id, **changes)  # type: ignore[arg-type]
 
 
 def reassign(old: PartitionRecord, target: Sequence[int]) -> PartitionChange:
-    """Start a reassignment. Old replicas stay until the new ones are in sync."""
-    removing, adding = sorted(set(old.replicas) - set(target)), sorted(set(target) - set(old.replicas))
-    # As in Kafka, the adding and removing lists of an earlier reassignment are kept.
+    """Return the change that starts a reassignment. Old replicas stay until the new ones are in sync."""
+    removing = sorted(set(old.replicas) - set(target))
+    adding = sorted(set(target) - set(old.replicas))
+    # As in Kafka, an empty list does not replace the list of an earlier reassignment.
     return PartitionChange(replicas=[*target, *removing], removing=removing or None, adding=adding or None)
 
 
 def cancel_reassignment(old: PartitionRecord, election: Election) -> PartitionChange:
-    """Revert to the original replicas. If none is in sync, the first one leads."""
+    """Return the change that reverts to the original replicas. If none of them is in sync, the first one leads."""
     replicas = [replica for replica in old.replicas if replica not in old.adding_replicas]
-    isr = [replica for replica in old.isr if replica not in old.adding_replicas] or replicas[:1]
+    isr = [replica for replica in old.isr if replica not in old.adding_replicas]
+    if not isr:
+        isr = replicas[:1]
     return PartitionChange(isr=isr, replicas=replicas, removing=[], adding=[], election=election)
 
 
 def is_reassigning(partition: PartitionRecord) -> bool:
-    """Whether a reassignment is in progress."""
+    """Return whether a reassignment is in progress."""
     return bool(partition.removing_replicas or partition.adding_replicas)
 
 
-def _requested(old: PartitionRecord, change: PartitionChange) -> _Placement:
-    def either(requested: Sequence[int] | None, before: Sequence[int]) -> list[int]:
-        return list(before if requested is None else requested)
-
-    return _Placement(
-        either(change.isr, old.isr),
-        either(change.replicas, old.replicas),
-        either(change.removing, old.removing_replicas),
-        either(change.adding, old.adding_replicas),
-    )
+def _apply_change(old: PartitionRecord, change: PartitionChange) -> _Placement:
+    """Return the placement that the change requests, with the partition's current lists where it requests none."""
+    isr = old.isr if change.isr is None else change.isr
+    replicas = old.replicas if change.replicas is None else change.replicas
+    removing = old.removing_replicas if change.removing is None else change.removing
+    adding = old.adding_replicas if change.adding is None else change.adding
+    return _Placement(list(isr), list(replicas), list(removing), list(adding))
 
 
-def _finished(placed: _Placement) -> _Placement:
-    """The placement after a reassignment, if that can end now: once all new replicas are in sync.
+def _complete_reassignment(placement: _Placement) -> _Placement:
+    """Return the final placement if a reassignment can complete, and otherwise the placement unchanged.
 
-    If there will be fewer replicas than before, all that stay must be in sync.
+    A reassignment completes once all added replicas are in sync. If it reduces the number of replicas, all remaining
+    replicas must be in sync.
     """
-    isr, replicas, removing, adding = placed
+    isr, replicas, removing, adding = placement
     if not removing and not adding:
-        return placed
-    isr = [replica for replica in isr if replica not in removing]
-    replicas = [replica for replica in replicas if replica not in removing]
-    awaited = set(adding) if len(adding) >= len(removing) else {*adding, *replicas}
-    return _Placement(isr, replicas, [], []) if isr and replicas and awaited <= set(isr) else placed
+        return placement
+
+    final_isr = [replica for replica in isr if replica not in removing]
+    final_replicas = [replica for replica in replicas if replica not in removing]
+    must_be_in_sync = set(adding)
+    if len(adding) < len(removing):
+        must_be_in_sync.update(final_replicas)
+    if final_isr and final_replicas and must_be_in_sync <= set(final_isr):
+        return _Placement(final_isr, final_replicas, removing=[], adding=[])
+    return placement
 
 
-def _eligible(old: PartitionRecord, isr: Sequence[int], crashed: int | None, around: PartitionContext) -> list[int]:
-    """The replicas that have left the ISR, and still have everything that was committed.
+def _compute_elr(old: PartitionRecord, isr: Sequence[int], crashed: int | None, context: PartitionContext) -> list[int]:
+    """Return the eligible leader replicas: those that have left the ISR but still have all committed records.
 
-    This holds while the ISR is below min.insync.replicas.
+    There are such replicas only while the ISR is smaller than min.insync.replicas.
     """
-    if not around.elr or len(isr) >= around.min_isr:
+    if not context.elr or len(isr) >= context.min_isr:
         return []
-    return sorted({*old.isr, *(old.eligible_leader_replicas or ())} - {*isr, crashed})
+    old_elr = old.eligible_leader_replicas or ()
+    return sorted({*old.isr, *old_elr} - {*isr, crashed})
 
 
-def _elected(
-    old: PartitionRecord,
-    election: Election,
-    replicas: Sequence[int],
-    isr: Sequence[int],
-    eligible: Sequence[int],
-    around: PartitionContext,
+def _elect_leader(
+    old: PartitionRecord, election: Election, placement: _Placement, elr: Sequence[int], context: PartitionContext
 ) -> tuple[int, bool]:
-    """The leader, and whether it has everything that was committed."""
+    """Return the new leader or `NO_LEADER`, and whether the election is clean, which means that it loses no records."""
+    replicas = placement.replicas
+    complete_replicas = placement.isr or elr
     preferred = replicas[:1] if election is Election.PREFERRED else ()
     for replica in (*preferred, old.leader, *replicas):
-        if replica in (isr or eligible) and around.may_lead(replica):
+        if replica in complete_replicas and context.may_lead(replica):
             return replica, True
-    last_known = old.last_known_elr or ()
-    if around.elr and not isr and not eligible and len(last_known) == 1:
-        (last,) = last_known
+
+    last_known_elr = old.last_known_elr or ()
+    if context.elr and not complete_replicas and len(last_known_elr) == 1:
+        last_leader = last_known_elr[0]
         # After a cancelled reassignment it may no longer be a replica. A real controller then fails and resigns.
-        if last in replicas and around.may_lead(last):
-            return last, False
-    alive = filter(around.may_lead, replicas if election is Election.UNCLEAN else ())
-    leader = next(alive, NO_LEADER)
-    return leader, leader == NO_LEADER
+        if last_leader in replicas and context.may_lead(last_leader):
+            return last_leader, False
+
+    if election is Election.UNCLEAN:
+        for replica in replicas:
+            if context.may_lead(replica):
+                return replica, False
+    return NO_LEADER, True
 
 
-def _last_known(old: PartitionRecord, named: int | None, around: PartitionContext) -> list[int]:
-    """The last leader of a leaderless partition, so that it can lead again. ``named`` is the record's leader."""
-    before = old.last_known_elr or []
-    if not around.elr or named is None:
-        return before
-    if named == NO_LEADER:
-        return before or [old.leader]
+def _compute_last_known_elr(old: PartitionRecord, recorded_leader: int | None, context: PartitionContext) -> list[int]:
+    """Return the new last known ELR, which holds the last leader of a leaderless partition so that it can lead again.
+
+    ``recorded_leader`` is the leader that the change record names, or ``None`` if it names none.
+    """
+    last_known_elr = old.last_known_elr or []
+    if not context.elr or recorded_leader is None:
+        return last_known_elr
+    if recorded_leader == NO_LEADER:
+        return last_known_elr or [old.leader]
     return []
+
+
+def _reassign_directories(
+    old: PartitionRecord, replicas: Sequence[int], reported: Mapping[int, uuid.UUID], context: PartitionContext
+) -> list[uuid.UUID] | None:
+    """Return the directory of each replica, or ``None`` if the list does not change."""
+    old_directories = old.directories or [ZERO_UUID] * len(old.replicas)
+    assigned = dict(zip(old.replicas, old_directories, strict=True))
+    assigned.update(reported)
+    for replica in replicas:
+        if replica not in assigned:
+            assigned[replica] = context.directory_of(replica)
+
+    directories = [assigned[replica] for replica in replicas]
+    return None if directories == old_directories else directories

@@ -22,21 +22,26 @@ from mockcontroller.state.node import NodeState
 
 
 class _Rack(NamedTuple):
-    """The brokers of one rack that take replicas. Those without a rack make one together."""
+    """The brokers of one rack that take replicas. All brokers without a rack count as one rack."""
 
     unfenced: list[int]
     fenced: list[int]
 
-    def broker(self, number: int, start: int) -> int | None:
-        """The rack's broker at this position, with the unfenced ones rotated by ``start``."""
-        if number < len(self.unfenced):
-            return self.unfenced[(start + number) % len(self.unfenced)]
-        number -= len(self.unfenced)
-        return self.fenced[number] if number < len(self.fenced) else None
+    def pick_broker(self, position: int, rotation: int) -> int | None:
+        """Return the id of the broker at this position, or ``None`` if the rack has too few brokers.
+
+        The unfenced brokers come first, rotated by ``rotation``, and the fenced brokers follow.
+        """
+        if position < len(self.unfenced):
+            return self.unfenced[(rotation + position) % len(self.unfenced)]
+        fenced_position = position - len(self.unfenced)
+        if fenced_position < len(self.fenced):
+            return self.fenced[fenced_position]
+        return None
 
 
 class ReplicaPlacer:
-    """Places replicas for one request, on the brokers that are there then."""
+    """Places the replicas for one request, on the brokers that are registered when the placer is created."""
 
     def __init__(self, node: NodeState) -> None:
         self._active: set[int] = set()
@@ -53,67 +58,80 @@ class ReplicaPlacer:
             # A broker that has shut down keeps its controlled-shutdown flag, and counts like any fenced broker.
             elif broker.fenced or broker.active:
                 usable.append(broker)
-        # Clients cannot reach a copied broker, so any other one is preferred as the leader.
+
+        # Clients cannot reach a broker that was copied from another cluster, so other brokers are preferred as leaders.
         brokers = node.pending.brokers
-        leaders = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied} or self._active
+        leaders = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied}
+        if not leaders:
+            leaders = self._active
         self._racks = _group_by_rack(usable, leaders)
         self._unfenced_count = len(leaders - self._cordoned)
         self._fenced_count = len(usable) - self._unfenced_count
         self._has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
 
     def place(self, first: int, partitions: int, replicas: int) -> list[list[int]]:
-        """The replicas of ``partitions`` new partitions, starting at index ``first``.
+        """Return the broker ids for each of ``partitions`` new partitions, starting at index ``first``.
 
         Raises ``ApiError`` with INVALID_REPLICATION_FACTOR (38) if there are too few brokers.
         """
-        unfenced, fenced = self._unfenced_count, self._fenced_count
+        unfenced = self._unfenced_count
+        fenced = self._fenced_count
         if not unfenced or replicas > unfenced + fenced:
             text = f"replication factor {replicas} exceeds the usable brokers: {unfenced} unfenced, {fenced} fenced"
             raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
-        return [self._spread(index, replicas) for index in range(first, first + partitions)]
+        return [self._choose_brokers(index, replicas) for index in range(first, first + partitions)]
 
-    def _spread(self, index: int, replicas: int) -> list[int]:
-        """The brokers of one partition: one of each rack in turn, until there are enough."""
-        turn, first = divmod(index, len(self._racks))
-        racks = self._racks[first:] + self._racks[:first]
+    def _choose_brokers(self, partition_index: int, replica_count: int) -> list[int]:
+        """Choose the brokers of one partition, taking one from each rack in turn."""
+        rotation, first_rack = divmod(partition_index, len(self._racks))
+        racks = self._racks[first_rack:] + self._racks[:first_rack]
         if not racks[0].unfenced:
             # The first replica leads, so its rack must have an unfenced broker.
-            leading = next(position for position, rack in enumerate(racks) if rack.unfenced)
-            racks.insert(0, racks.pop(leading))
-        found: list[int] = []
-        for number in count():
+            leader_rack = next(position for position, rack in enumerate(racks) if rack.unfenced)
+            racks.insert(0, racks.pop(leader_rack))
+
+        broker_ids: list[int] = []
+        for position in count():
             for rack in racks:
-                broker = rack.broker(number, turn)
-                if broker is not None:
-                    found.append(broker)
-                    if len(found) == replicas:
-                        return found
-        raise AssertionError("there are enough")
+                broker_id = rack.pick_broker(position, rotation)
+                if broker_id is not None:
+                    broker_ids.append(broker_id)
+                    if len(broker_ids) == replica_count:
+                        return broker_ids
+        raise AssertionError("unreachable: the loop ends only by returning")
 
     def check(self, index: int, replicas: Sequence[int], *, leads: bool = True) -> None:
         """Raise ``ApiError`` with INVALID_REPLICA_ASSIGNMENT (39) if a partition can't be put on these brokers.
 
-        With ``leads`` one of them must be able to lead it at once.
+        With ``leads``, one of the brokers must be able to lead the partition at once.
         """
-        chosen = frozenset(replicas)
-        fault = ""
+        broker_ids = frozenset(replicas)
+        unregistered = [broker_id for broker_id in broker_ids if broker_id not in self._directories]
+        cordoned = broker_ids & self._cordoned
         if not replicas:
-            fault = "no replica"
-        elif unregistered := [broker_id for broker_id in chosen if broker_id not in self._directories]:
-            fault = f"broker {min(unregistered)} is not registered"
-        elif len(chosen) < len(replicas):
-            fault = "duplicate broker"
-        elif chosen & self._cordoned:
-            fault = f"all log directories of broker {min(chosen & self._cordoned)} are cordoned"
-        elif leads and not chosen & self._active:
-            fault = "all its brokers are fenced"
-        if fault:
-            raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, f"partition {index}: {fault}")
+            problem = "no replica"
+        elif unregistered:
+            problem = f"broker {min(unregistered)} is not registered"
+        elif len(broker_ids) < len(replicas):
+            problem = "duplicate broker"
+        elif cordoned:
+            problem = f"all log directories of broker {min(cordoned)} are cordoned"
+        elif leads and broker_ids.isdisjoint(self._active):
+            problem = "all its brokers are fenced"
+        else:
+            return
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, f"partition {index}: {problem}")
 
     def records(self, topic_id: uuid.UUID, first: int, placed: Iterable[Sequence[int]]) -> Iterator[PartitionRecord]:
-        """New partitions with these replicas. The first one that is unfenced leads."""
+        """Yield a record for each list of replicas in ``placed``, starting at partition index ``first``.
+
+        The first active replica of each partition becomes its leader.
+        """
         for index, replicas in enumerate(placed, first):
             in_sync = [replica for replica in replicas if replica in self._active]
+            directories = []
+            if self._has_directories:
+                directories = [self._directories[replica] for replica in replicas]
             yield PartitionRecord(
                 topic_id=topic_id,
                 partition_id=index,
@@ -122,22 +140,22 @@ class ReplicaPlacer:
                 leader=in_sync[0],
                 leader_epoch=0,
                 partition_epoch=0,
-                directories=[self._directories[replica] for replica in replicas] if self._has_directories else [],
+                directories=directories,
             )
 
 
 def _group_by_rack(brokers: Iterable[BrokerRegistration], leaders: Container[int]) -> list[_Rack]:
-    """Group brokers, with the racks in the order of their names. All but ``leaders`` count as fenced."""
+    """Group the brokers into racks, ordered by rack name. Brokers that are not in ``leaders`` count as fenced."""
     racks: dict[str, _Rack] = {}
     for broker in brokers:
-        rack = racks.setdefault(broker.rack or "", _Rack([], []))
+        rack = racks.setdefault(broker.rack or "", _Rack(unfenced=[], fenced=[]))
         members = rack.unfenced if broker.broker_id in leaders else rack.fenced
         members.append(broker.broker_id)
     return [racks[name] for name in sorted(racks)]
 
 
 def _is_cordoned(broker: BrokerRegistration) -> bool:
-    """Whether all its log directories are cordoned. A broker that reports none is not."""
+    """Return whether the broker has log directories, and all of them are cordoned."""
     if not broker.log_dirs or not broker.cordoned_log_dirs:
         return False
     return set(broker.log_dirs) <= set(broker.cordoned_log_dirs)

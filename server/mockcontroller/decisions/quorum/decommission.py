@@ -1,6 +1,6 @@
-"""The record that takes a controller's registration out of feature decisions.
+"""Builds the record that excludes a controller's registration from feature decisions.
 
-It deletes the registration, or writes it again with the marker.
+The record either deletes the registration, or writes it again with the decommission marker.
 """
 
 from __future__ import annotations
@@ -12,29 +12,33 @@ from mockcontroller.metadata.registrations import ControllerRegistration, Featur
 from mockcontroller.options.behaviour import Behaviour
 
 PERMISSIVE_HIGHEST = 2**15 - 1
-"""Highest level that a registration can name."""
-MARKER = FeatureRange(DECOMMISSION_MARKER, 1, 1)
+"""The highest level that a registration can name, since levels are int16."""
+MARKER = FeatureRange(DECOMMISSION_MARKER, lowest=1, highest=1)
+"""The pseudo-feature that marks a registration as decommissioned."""
 
 
 def build_removal_record(
     registration: ControllerRegistration, behaviour: Behaviour, metadata_version: int, facts: ReleaseFacts
 ) -> Message | None:
-    """The record that a node of that release and behaviour writes. ``None`` if the registration is marked already."""
+    """Build the record with which a node of that release and behaviour deletes or marks the registration.
+
+    Returns ``None`` if the registration would be marked and already is.
+    """
     if behaviour.deletes(metadata_version):
         return UnregisterControllerRecord(controller_id=registration.controller_id)
-    return (
-        None if registration.decommissioned else mark_decommissioned(registration, behaviour.encoding, facts).record()
-    )
+    if registration.decommissioned:
+        return None
+    return mark_decommissioned(registration, behaviour.encoding, facts).record()
 
 
 def mark_decommissioned(
     registration: ControllerRegistration, encoding: str, facts: ReleaseFacts
 ) -> ControllerRegistration:
-    """The registration as a node of that release marks it. Only its features change.
+    """Return the registration as a node of that release marks it. Only its features change.
 
-    Real features stay in their order, and the marker comes last. With ``A+G``, every feature that the writing release
-    has gets a permissive range, and those that are missing are added before the marker. Then unpatched nodes find
-    nothing that blocks an upgrade.
+    Real features stay in their order, and the marker comes last. With the encoding ``A+G``, every feature of the
+    writing release also gets a permissive range, and missing features are added before the marker. Unpatched nodes,
+    which ignore the marker, then find nothing that blocks an upgrade.
 
     No name is written twice. If the registration repeats a name, the last range counts, as on real nodes, which keep
     features in a map.
@@ -43,6 +47,7 @@ def mark_decommissioned(
     if encoding == "A+G":
         ranges = facts.feature_ranges()
         for name in (METADATA_VERSION, *facts.features):
-            features[name] = FeatureRange(name, ranges.get(name, (0, 0))[0], PERMISSIVE_HIGHEST)
+            lowest, _ = ranges.get(name, (0, 0))
+            features[name] = FeatureRange(name, lowest, PERMISSIVE_HIGHEST)
     features.pop(MARKER.name, None)
     return registration._replace(features=(*features.values(), MARKER))

@@ -13,17 +13,17 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
 
 LAST_EPOCH_FROM_ELSEWHERE = 2**31 - 2**20
-"""Epochs are int32. After a later one too few would be left for the elections here."""
+"""The highest epoch that is accepted from another node. Epochs are int32, and local elections need some headroom."""
 
 
 class NodeEndpoint(Protocol):
-    """Each response has a class of its own for this."""
+    """The struct for a leader's endpoint. Each Raft response defines its own class with these fields."""
 
     def __init__(self, *, node_id: int, host: str, port: int) -> None: ...
 
 
 class Partition(Protocol):
-    """So is what each response says of the log."""
+    """The struct for the metadata partition. Each Raft response defines its own class with these fields."""
 
     leader_id: int
     leader_epoch: int
@@ -35,22 +35,28 @@ E = TypeVar("E", bound=NodeEndpoint)
 def respond_as_voter(
     node: NodeState, context: RequestContext, response_type: type[Message], decide: Callable[[Any], Partition]
 ) -> ControllerResult:
-    """Handle Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages are alike.
+    """Handle Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages have the same structure.
 
-    ``decide`` maps the request's partition to the response's, to which the leader is added.
+    ``decide`` takes the request's partition and returns the response's partition. The leader and its epoch are added
+    to that partition afterwards.
     """
+    # The messages of the three APIs share field names, but no base class.
     request: Any = context.request.body
     response: Any = response_type()
-    requested = [
-        (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
-    ]
-    rejection = check_metadata_partition(node, request.cluster_id, requested)
-    if rejection is not None:
-        response.error_code = int(rejection)
+
+    requested = []
+    for topic in request.topics:
+        indexes = [partition.partition_index for partition in topic.partitions]
+        requested.append((topic.topic_name, indexes))
+    error_code = check_metadata_partition(node, request.cluster_id, requested)
+    if error_code is not None:
+        response.error_code = int(error_code)
         return ControllerResult.reject(response)
-    found = decide(request.topics[0].partitions[0])
-    found.leader_id, found.leader_epoch = node.leader_id, node.epoch
-    response.topics = [response.STRUCTS["TopicData"](topic_name=METADATA_TOPIC, partitions=[found])]
+
+    response_partition = decide(request.topics[0].partitions[0])
+    response_partition.leader_id = node.leader_id
+    response_partition.leader_epoch = node.epoch
+    response.topics = [response.STRUCTS["TopicData"](topic_name=METADATA_TOPIC, partitions=[response_partition])]
     if context.request.api_version >= 1:
         response.node_endpoints = leader_endpoints(node, response.STRUCTS["NodeEndpoint"])
     return ControllerResult.at_once(response)
@@ -59,34 +65,46 @@ def respond_as_voter(
 def check_metadata_partition(
     node: NodeState, cluster_id: str | None, asked: Iterable[tuple[object, list[int]]]
 ) -> ErrorCode | None:
-    """104 for another cluster's id, where null means any; 42 unless partition 0 of __cluster_metadata alone is asked
-    for.  ``asked`` has each topic, by name or id, with its partitions.
+    """Return an error unless the request is for this cluster, and only for partition 0 of __cluster_metadata.
+
+    A null cluster id matches any cluster. ``asked`` has each requested topic, by name or id, with its partitions.
     """
     if cluster_id is not None and cluster_id != node.cluster_id:
         return ErrorCode.INCONSISTENT_CLUSTER_ID
-    return None if list(asked) in ([(METADATA_TOPIC, [0])], [(METADATA_TOPIC_ID, [0])]) else ErrorCode.INVALID_REQUEST
+    requested = list(asked)
+    if requested in ([(METADATA_TOPIC, [0])], [(METADATA_TOPIC_ID, [0])]):
+        return None
+    return ErrorCode.INVALID_REQUEST
 
 
 def check_new_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
-    """74 for an epoch that is over, and 42 for one that is too high."""
+    """Return an error if another node proposes an epoch that is older than this node's, or too high."""
     if epoch < node.epoch:
         return ErrorCode.FENCED_LEADER_EPOCH
-    return ErrorCode.INVALID_REQUEST if epoch > LAST_EPOCH_FROM_ELSEWHERE else None
+    if epoch > LAST_EPOCH_FROM_ELSEWHERE:
+        return ErrorCode.INVALID_REQUEST
+    return None
 
 
 def check_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
-    """74 for a past epoch, and 75 for an unknown one."""
+    """Return an error unless the epoch is this node's current epoch."""
     if epoch == node.epoch:
         return None
     return ErrorCode.FENCED_LEADER_EPOCH if epoch < node.epoch else ErrorCode.UNKNOWN_LEADER_EPOCH
 
 
 def check_leader(node: NodeState, epoch: int) -> ErrorCode | None:
-    """The same, and 6 if this node doesn't lead."""
-    return check_epoch(node, epoch) or (None if node.leads else ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    """Return an error unless this node is the leader in that epoch."""
+    epoch_error = check_epoch(node, epoch)
+    if epoch_error is not None:
+        return epoch_error
+    return None if node.leads else ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
 def leader_endpoints(node: NodeState, kind: type[E]) -> list[E]:
-    """Where the leader is: one entry, or none if it is unknown."""
+    """Return a list with the leader's endpoint as a struct of class ``kind``, or an empty list if it is unknown."""
     address = node.leader_address
-    return [] if address is None else [kind(node_id=node.leader_id, host=address[0], port=address[1])]
+    if address is None:
+        return []
+    host, port = address
+    return [kind(node_id=node.leader_id, host=host, port=port)]

@@ -1,6 +1,7 @@
-"""The checks that AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter have in common, in their order.
+"""The checks that AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter share, in the order in which they apply.
 
-Only one change is made at a time. While it waits for a node or for its commit, others get REQUEST_TIMED_OUT (7).
+Only one change is made at a time. While a change waits for a node or for its commit, other changes get
+REQUEST_TIMED_OUT (7).
 """
 
 from __future__ import annotations
@@ -22,36 +23,35 @@ Rejection = tuple[ErrorCode, str]
 
 
 def check_cluster_id(node: NodeState, cluster_id: str | None) -> Rejection | None:
-    """INCONSISTENT_CLUSTER_ID (104) if the client means another cluster. Null means any."""
+    """Reject a request for another cluster. A null cluster id matches any cluster."""
     if cluster_id is None or cluster_id == node.cluster_id:
         return None
     return ErrorCode.INCONSISTENT_CLUSTER_ID, f"this cluster's id is {node.cluster_id}, not {cluster_id!r}"
 
 
 def check_leader(node: NodeState) -> Rejection | None:
-    """6, with an empty text as on real nodes."""
-    return None if node.leads else (ErrorCode.NOT_LEADER_OR_FOLLOWER, "")
+    """Reject the request if this node is not the leader. As on real nodes, the error message is empty."""
+    if node.leads:
+        return None
+    return ErrorCode.NOT_LEADER_OR_FOLLOWER, ""
 
 
 def check_voter_key(voter_id: int, directory_id: uuid.UUID) -> Rejection | None:
-    """INVALID_REQUEST (42) if no voter can have this id or this directory id."""
+    """Reject a negative voter id, and a directory id that is zero."""
     if voter_id >= 0 and directory_id != ZERO_UUID:
         return None
     return ErrorCode.INVALID_REQUEST, "a voter is named by an id from 0 on and by the id of its metadata directory"
 
 
 def check_endpoint(node: NodeState, listeners: Iterable[AddListener | UpdateListener]) -> Rejection | None:
-    """INVALID_REQUEST (42) if the voter can't be reached under the name of the leader's listener."""
+    """Reject a voter that has no endpoint with the name of the leader's listener."""
     if endpoint_of(node, endpoints(listeners)) is not None:
         return None
     return ErrorCode.INVALID_REQUEST, f"the voter has no endpoint for the listener {node.config.listener_name}"
 
 
 def check_no_pending_change(node: NodeState) -> Rejection | None:
-    """REQUEST_TIMED_OUT (7) while another change waits for its new voter.
-
-    The same if the leader has not committed the start of its epoch.
-    """
+    """Reject the request while another change waits for its voter, or the leader's epoch start is uncommitted."""
     if node.voter_change_epoch == node.epoch:
         return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters waits for the new voter to respond"
     if not node.is_active:
@@ -60,7 +60,7 @@ def check_no_pending_change(node: NodeState) -> Rejection | None:
 
 
 def check_dynamic_quorum(node: NodeState) -> Rejection | None:
-    """UNSUPPORTED_VERSION (35) at kraft.version 0, where the voters are configured and not recorded."""
+    """Reject the request at kraft.version 0, where the voters are configured and not recorded in the log."""
     if node.pending.quorum.kraft_version > 0:
         return None
     return (
@@ -70,14 +70,17 @@ def check_dynamic_quorum(node: NodeState) -> Rejection | None:
 
 
 def check_voters_committed(node: NodeState) -> Rejection | None:
-    """REQUEST_TIMED_OUT (7) if the last change isn't committed yet."""
+    """Reject the request while the previous change of the voters is uncommitted."""
     if node.pending.quorum.recorded_voters == node.committed.quorum.recorded_voters:
         return None
     return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters is not committed yet"
 
 
 def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Rejection | None:
-    """7: too many of the voters that these would be are dead.  A real leader tries until the client gives up."""
+    """Reject a change to this voter set if no majority of the set is alive to commit it.
+
+    A real leader keeps trying until the client gives up, so the error is REQUEST_TIMED_OUT (7).
+    """
     if node.raft.has_majority([voter.voter_id for voter in voters]):
         return None
     return (
@@ -87,33 +90,36 @@ def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Rejection | 
 
 
 def find_first_error(*refusals: Rejection | None) -> Rejection | None:
-    """The first error, in the order of the checks. All checks were made, since they are cheap."""
+    """Return the first of these check results that is an error, or ``None`` if all checks passed."""
     return next((rejection for rejection in refusals if rejection is not None), None)
 
 
 def endpoints(listeners: Iterable[AddListener | UpdateListener]) -> tuple[tuple[str, str, int], ...]:
-    """The endpoints as a voter's record has them.
+    """Return the name, host and port of each listener, as a VotersRecord stores them.
 
-    Names are in capitals. If a name is there twice, the last endpoint counts.
+    Names are in upper case. If a name appears twice, the last endpoint counts.
     """
-    return tuple(
-        {
-            listener.name.upper(): (listener.name.upper(), listener.host, listener.port) for listener in listeners
-        }.values()
-    )
+    endpoints_by_name = {}
+    for listener in listeners:
+        name = listener.name.upper()
+        endpoints_by_name[name] = (name, listener.host, listener.port)
+    return tuple(endpoints_by_name.values())
 
 
 def endpoint_of(node: NodeState, found: Iterable[tuple[str, str, int]]) -> tuple[str, int] | None:
-    """Host and port of the endpoint that has the name of the leader's listener."""
-    wanted = node.config.listener_name.upper()
-    return next(((host, port) for name, host, port in found if name.upper() == wanted), None)
+    """Return the host and port of the endpoint that has the name of the leader's listener, or ``None``."""
+    listener_name = node.config.listener_name.upper()
+    for name, host, port in found:
+        if name.upper() == listener_name:
+            return host, port
+    return None
 
 
 def voters_batch(voters: Iterable[Voter]) -> PendingBatch:
-    """The control batch that makes these the voters."""
+    """Build the control batch that records this voter set."""
     return PendingBatch.control_batch(voters_record(voters))
 
 
 def format_voters(voters: Iterable[Voter]) -> str:
-    """The ids of the voters, for messages."""
+    """Format the ids of the voters for an error message."""
     return ", ".join(str(voter.voter_id) for voter in voters)
