@@ -1,4 +1,4 @@
-"""Lets the target's own binaries validate the nodes' configs, the topic configs and the metadata log."""
+"""Validates the node configs, the topic configs and the metadata log with the target release's own classes."""
 
 from __future__ import annotations
 
@@ -26,13 +26,14 @@ from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
 from mockcontroller.upgrade.wording import format_count, format_names
 
-_RECORDS_PER_REPORT = 1_000
+_RECORDS_PER_PROGRESS_REPORT = 1_000
 
 
 class BinaryValidation:
-    """Made before an inspection, so that an invalid option fails first. Calls block, and raise ``ToolError``.
+    """Runs the target release's validator over the results of an inspection.
 
-    ``inputs`` are those to inspect with: they make the inspection keep its records.
+    Create it before the inspection, so that an invalid option fails early, and inspect with its ``inputs``, which make
+    the inspection keep a copy of the records. All calls block, and raise ``ToolError`` if the validator fails.
     """
 
     def __init__(self, inputs: Inputs) -> None:
@@ -49,69 +50,85 @@ class BinaryValidation:
         self._validator.close()
 
     def add_verdicts(self, facts: ClusterFacts) -> ClusterFacts:
+        """Return the facts with the validator's objections. Inputs that are unknown are not validated."""
         release = self._validator.release
-        self.inputs.on_notice(
-            f"Kafka {release} validates the configs and {format_count(len(self._copy.records), 'metadata record')}"
-        )
+        record_count = format_count(len(self._copy.records), "metadata record")
+        self.inputs.on_notice(f"Kafka {release} validates the configs and {record_count}")
+
+        node_objections: dict[int, tuple[Objection, ...]] = {}
+        topic_objections: tuple[Objection, ...] = ()
+        log_objections: tuple[Objection, ...] = ()
         try:
-            nodes = {
-                node_id: self._validate_node(config.next)
-                for node_id, config in facts.static_configs.items()
-                if not isinstance(config.next, Unknown)
-            }
-            topics = () if isinstance(facts.dynamic_configs, Unknown) else self._validate_topics(facts.dynamic_configs)
-            log = () if isinstance(facts.log, Unknown) else self._replay_log()
+            for node_id, config in facts.static_configs.items():
+                if not isinstance(config.next, Unknown):
+                    node_objections[node_id] = self._validate_node(config.next)
+            if not isinstance(facts.dynamic_configs, Unknown):
+                topic_objections = self._validate_topics(facts.dynamic_configs)
+            if not isinstance(facts.log, Unknown):
+                log_objections = self._replay_log()
         except KafkaUnavailable as error:
             raise ToolError(f"{OPTION} {self.inputs.kafka_home}: {error}") from None
-        return replace(facts, verdicts=BinaryVerdicts(release, nodes, topics, log))
+        return replace(facts, verdicts=BinaryVerdicts(release, node_objections, topic_objections, log_objections))
 
     def _validate_node(self, properties: Properties) -> tuple[Objection, ...]:
-        configs = definitions("broker", self._validator.release)
+        values, unknowns = self._split_properties(properties)
+        objections = [Objection(name, unknown) for name, unknown in unknowns.items()]
+        for rejection in self._validator.validate_node(values):
+            doubt = None
+            if not rejection.subject:
+                doubt = self._find_doubt(properties, unknowns.keys(), rejection.reason)
+            if doubt is None:
+                objections.append(_convert_rejection(rejection))
+            else:
+                reason = Unknown(f"{doubt}, Kafka rejects them: {rejection.reason.rstrip('.')}")
+                objections.append(Objection(subject=None, reason=reason))
+        return tuple(objections)
+
+    def _split_properties(self, properties: Properties) -> tuple[dict[str, str], dict[str, Unknown]]:
+        """Return the values to pass to Kafka, and the defined configs whose values are unknown."""
+        broker_definitions = definitions("broker", self._validator.release)
         node_config = NodeConfig(hide_unknowns(properties), self._validator.release)
-        known: dict[str, str] = {}
+        values: dict[str, str] = {}
         unknowns: dict[str, Unknown] = {}
         for name, value in properties.items():
             # Only the node's own listeners show where a listener name with dots ends.
-            key = configs.key_of(name) or node_config.find_key(name)
+            key = broker_definitions.key_of(name) or node_config.find_key(name)
             if not isinstance(value, Unknown):
-                known[name] = value
+                values[name] = value
             elif key is not None and key.is_sensitive:
-                # Kafka checks only whether it is set.
-                known[name] = HIDDEN
+                # Kafka checks only whether a sensitive config is set, so a placeholder is enough.
+                values[name] = HIDDEN
             elif key is not None:
                 unknowns[name] = value
-        objections = [Objection(name, unknown) for name, unknown in unknowns.items()]
-        for rejection in self._validator.validate_node(known):
-            doubt = None if rejection.subject else self._find_doubt(properties, unknowns.keys(), rejection.reason)
-            if doubt is None:
-                objections.append(_convert(rejection))
-            else:
-                objections.append(
-                    Objection(None, Unknown(f"{doubt}, Kafka rejects them: {rejection.reason.rstrip('.')}"))
-                )
-        return tuple(objections)
+        return values, unknowns
 
     def _find_doubt(self, properties: Properties, unknown_names: Iterable[str], reason: str) -> str | None:
-        """Why a contradiction may only follow from what Kafka was not given."""
+        """Describe the missing input that may have caused a rejection of the whole config, or return ``None``."""
         if not is_whole_file(properties):
             return "without the rest of the file"
+
         config = NodeConfig(hide_unknowns(properties), self._validator.release)
+        # Running the rules fills ``config.undecided`` with the unknown configs that they read.
         list(find_contradictions(config))
-        needed = sorted(name for name in unknown_names if name in config.undecided or name in reason)
-        return f"without the unknown {format_names('config', needed)}" if needed else None
+        needed_names = sorted(name for name in unknown_names if name in config.undecided or name in reason)
+        if not needed_names:
+            return None
+        return f"without the unknown {format_names('config', needed_names)}"
 
     def _validate_topics(self, configs: DynamicConfigs) -> tuple[Objection, ...]:
-        """Topics with the same configs share one request, and those with the same rejection one objection."""
+        """Validate each distinct set of topic configs once, and return one objection per distinct rejection."""
         topics_by_configs: dict[frozenset[tuple[str, str]], list[str]] = {}
-        for owner, values in configs.items():
-            if owner.type == ConfigResourceType.TOPIC:
-                topics_by_configs.setdefault(frozenset(values.items()), []).append(owner.name)
+        for resource, values in configs.items():
+            if resource.type == ConfigResourceType.TOPIC:
+                topics_by_configs.setdefault(frozenset(values.items()), []).append(resource.name)
+
         topics_by_rejection: dict[Rejection, list[str]] = {}
-        for items, topics in topics_by_configs.items():
-            for rejection in self._validator.validate_topic(dict(items)):
+        for config_items, topics in topics_by_configs.items():
+            for rejection in self._validator.validate_topic(dict(config_items)):
                 topics_by_rejection.setdefault(rejection, []).extend(topics)
+
         return tuple(
-            _convert(rejection)._replace(topics=tuple(sorted(topics)))
+            _convert_rejection(rejection)._replace(topics=tuple(sorted(topics)))
             for rejection, topics in topics_by_rejection.items()
         )
 
@@ -120,24 +137,30 @@ class BinaryValidation:
         for rejection in self._validator.replay(self._iter_records()):
             position = None
             if isinstance(rejection.subject, int):
-                offset, _ = self._copy.records[rejection.subject]
-                position = describe_position(offset, in_snapshot=rejection.subject < self._copy.snapshot_count)
+                record_index = rejection.subject
+                offset, _ = self._copy.records[record_index]
+                position = describe_position(offset, in_snapshot=record_index < self._copy.snapshot_count)
             objections.append(Objection(position, rejection.reason))
         return tuple(objections)
 
     def _iter_records(self) -> Iterator[tuple[int, bytes]]:
-        """Each value with its index. The pipe holds few of them, so this advances as Kafka does."""
-        progress = Progress(sum(len(value) for _, value in self._copy.records))
+        """Yield the index and value of each record, and report the progress.
+
+        The pipe to the validator buffers few records, so the progress follows Kafka's replay closely.
+        """
+        total_bytes = sum(len(value) for _, value in self._copy.records)
+        progress = Progress(total_bytes)
         for index, (_, value) in enumerate(self._copy.records):
             yield index, value
             progress.records += 1
             progress.bytes += len(value)
-            if progress.records % _RECORDS_PER_REPORT == 0:
+            if progress.records % _RECORDS_PER_PROGRESS_REPORT == 0:
                 self.inputs.on_replay_progress(progress)
 
 
-def _convert(rejection: Rejection) -> Objection:
-    name = None if rejection.subject is None else str(rejection.subject)
+def _convert_rejection(rejection: Rejection) -> Objection:
+    subject = None if rejection.subject is None else str(rejection.subject)
     if rejection.missing_plugin:
-        return Objection(name, Unknown(f"it names a plugin that is not among the jars of {OPTION}"))
-    return Objection(name, rejection.reason)
+        # The node itself may have the plugin, so its absence here proves nothing.
+        return Objection(subject, Unknown(f"it names a plugin that is not among the jars of {OPTION}"))
+    return Objection(subject, rejection.reason)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 
 import trio
 
@@ -28,7 +29,7 @@ from kafkaproto.messages import (
     MetadataResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
-from kafkaproto.messages.describe_configs_response import DescribeConfigsResult
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -43,48 +44,64 @@ from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
 
 _TOPICS_PER_REQUEST = 1_000
-_CONCURRENCY = 16
-_SUCCESSORS = [name for removal in REMOVED_TOPIC_CONFIGS.values() for name in removal.successors]
-_TOPIC_CONFIGS = sorted({MIN_INSYNC_REPLICAS, *list_limit_changes("topic"), *REMOVED_TOPIC_CONFIGS, *_SUCCESSORS})
-"""The topic configs that rules read."""
+_MAX_CONCURRENT_BROKERS = 16
+
+_SUCCESSOR_CONFIGS = tuple(chain.from_iterable(removal.successors for removal in REMOVED_TOPIC_CONFIGS.values()))
+_TOPIC_CONFIGS = sorted(
+    {MIN_INSYNC_REPLICAS, *list_limit_changes("topic"), *REMOVED_TOPIC_CONFIGS, *_SUCCESSOR_CONFIGS}
+)
+"""The topic configs that the planner's rules read. No others are requested."""
+
 _NO_TOPIC_PERMISSION = Unknown("that needs DESCRIBE_CONFIGS permission on the topics")
+_NO_MIN_ISR = Unknown("that needs DESCRIBE_CONFIGS permission on the cluster or its topics")
 _NO_LOG_DIRS = Unknown("that needs DESCRIBE permission on the cluster, and shows whether ACLs hide topics")
 _NOT_LISTED = Unknown("it has replicas, but brokers do not list it, so it is fenced or unregistered", inherent=True)
 
-_PartitionKey = tuple[str, int]
+_PartitionIndex = Mapping[tuple[str, int], MetadataResponsePartition]
+"""Partitions by topic name and partition index."""
+
+_TopicConfigs = Mapping[str, Mapping[str, str] | Unknown]
+"""The dynamic configs of each topic, by topic name."""
 
 
 @dataclass(frozen=True, slots=True)
 class _BrokerView:
-    """What one broker says about itself."""
+    """The facts that one broker reports about itself."""
 
-    led: Mapping[_PartitionKey, MetadataResponsePartition]
+    led_partitions: _PartitionIndex
     hosted_topics: frozenset[str] | Unknown
     min_isr: int | Unknown
     dynamic_configs: Mapping[Resource, Mapping[str, str]] | Unknown
 
 
 async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapping[int, Probe]) -> ClusterFacts:
-    """Add the partitions, the dynamic configs and each broker's hidden topics. Raises ``ClientError``."""
+    """Return the facts with the partitions, the dynamic configs and each broker's hidden topics.
+
+    ``probes`` has the brokers to ask. Raises ``ClientError`` if no bootstrap broker describes the topics.
+    """
     deadline = _make_deadline(discovery)
     bootstrap = await discovery.connect_to_any(deadline)
-    metadata = await _read_metadata(bootstrap, None, deadline)
+    metadata = await _read_metadata(bootstrap, names=None, deadline=deadline)
     partitions = _index_partitions(metadata)
-    names = [topic.name for topic in metadata.topics if topic.name and not topic.error_code]
-    topic_configs = await _read_topic_configs(bootstrap, names, deadline)
-    inheriting = [name for name, configs in topic_configs.items() if _inherits_min_isr(configs)]
-    views = await _ask_brokers(discovery, probes, partitions, inheriting[:1])
+    topic_names = [topic.name for topic in metadata.topics if topic.name and not topic.error_code]
+    topic_configs = await _read_topic_configs(bootstrap, topic_names, deadline)
+
+    # One topic that inherits min.insync.replicas is enough to reveal each broker's value.
+    inheriting_topics = [name for name, configs in topic_configs.items() if _inherits_min_isr(configs)]
+    views = await _ask_brokers(discovery, probes, partitions, sample_topics=inheriting_topics[:1])
+
     brokers = []
     for node_id, broker in facts.brokers.items():
         view = views.get(node_id, Unknown("the broker did not respond"))
-        brokers.append(_apply_view(broker, view, names))
-    grouped = _group_partitions(partitions, topic_configs, views)
-    unlisted_ids = grouped.broker_ids - facts.brokers.keys()
+        brokers.append(_apply_view(broker, view, topic_names))
+    grouped_partitions = _group_partitions(partitions, topic_configs, views)
+    unlisted_ids = grouped_partitions.broker_ids - facts.brokers.keys()
     brokers += [Broker(node_id=node_id, ranges=_NOT_LISTED, fenced=True, running=False) for node_id in unlisted_ids]
+
     return replace(
         facts.with_brokers(*brokers),
-        partitions=grouped,
-        topic_names=tuple(names),
+        partitions=grouped_partitions,
+        topic_names=tuple(topic_names),
         dynamic_configs=_merge_configs(topic_configs, views.values()),
         gaps=(*facts.gaps, *_list_topic_gaps(metadata, topic_configs)),
     )
@@ -95,15 +112,18 @@ def _make_deadline(discovery: Discovery) -> float:
 
 
 async def _read_metadata(connection: Connection, names: Iterable[str] | None, deadline: float) -> MetadataResponse:
-    topics = None if names is None else [MetadataRequestTopic(name=name) for name in names]
+    """Request the metadata of the named topics, or of all topics if ``names`` is ``None``."""
+    topics = None
+    if names is not None:
+        topics = [MetadataRequestTopic(name=name) for name in names]
     # By default, the request would create a topic that has just been deleted.
     request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)
     response = await connection.request(request, MetadataResponse, deadline)
-    check("Metadata", response.error_code, None, connection)
+    check("Metadata", response.error_code, message=None, connection=connection)
     return response
 
 
-def _index_partitions(metadata: MetadataResponse) -> dict[_PartitionKey, MetadataResponsePartition]:
+def _index_partitions(metadata: MetadataResponse) -> _PartitionIndex:
     partitions = {}
     for topic in metadata.topics:
         for partition in topic.partitions:
@@ -114,6 +134,7 @@ def _index_partitions(metadata: MetadataResponse) -> dict[_PartitionKey, Metadat
 async def _describe_topics(
     connection: Connection, names: Sequence[str], deadline: float
 ) -> list[DescribeConfigsResult]:
+    """Describe the configs of the topics, in as many requests as their number requires."""
     results: list[DescribeConfigsResult] = []
     for start in range(0, len(names), _TOPICS_PER_REQUEST):
         resources = [
@@ -122,17 +143,14 @@ async def _describe_topics(
             )
             for name in names[start : start + _TOPICS_PER_REQUEST]
         ]
-        response = await connection.request(
-            DescribeConfigsRequest(resources=resources), DescribeConfigsResponse, deadline
-        )
+        request = DescribeConfigsRequest(resources=resources)
+        response = await connection.request(request, DescribeConfigsResponse, deadline)
         results += response.results
     return results
 
 
-async def _read_topic_configs(
-    connection: Connection, names: Sequence[str], deadline: float
-) -> dict[str, Mapping[str, str] | Unknown]:
-    """Each topic's own values."""
+async def _read_topic_configs(connection: Connection, names: Sequence[str], deadline: float) -> _TopicConfigs:
+    """Return the configs that each topic sets itself, or the reason why they are unknown."""
     configs: dict[str, Mapping[str, str] | Unknown] = dict.fromkeys(names, Unknown("the broker did not describe them"))
     for result in await _describe_topics(connection, names, deadline):
         if result.error_code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
@@ -140,8 +158,11 @@ async def _read_topic_configs(
         elif result.error_code:
             configs[result.resource_name] = Unknown(f"DescribeConfigs returned {error_name(result.error_code)}")
         else:
-            own = (config for config in result.configs if config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG)
-            configs[result.resource_name] = {config.name: config.value or "" for config in own}
+            configs[result.resource_name] = {
+                config.name: config.value or ""
+                for config in result.configs
+                if config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG
+            }
     return configs
 
 
@@ -150,24 +171,22 @@ def _inherits_min_isr(configs: Mapping[str, str] | Unknown) -> bool:
 
 
 async def _ask_brokers(
-    discovery: Discovery,
-    probes: Mapping[int, Probe],
-    partitions: Mapping[_PartitionKey, MetadataResponsePartition],
-    inheriting_topic: Sequence[str],
+    discovery: Discovery, probes: Mapping[int, Probe], partitions: _PartitionIndex, sample_topics: Sequence[str]
 ) -> dict[int, _BrokerView | Unknown]:
-    led_topics: dict[int, set[str]] = {}
-    for (name, _), partition in partitions.items():
-        led_topics.setdefault(partition.leader_id, set()).add(name)
+    """Read the view of each broker concurrently, and return the views in the order of the broker ids."""
+    topics_by_leader: dict[int, set[str]] = {}
+    for (topic_name, _), partition in partitions.items():
+        topics_by_leader.setdefault(partition.leader_id, set()).add(topic_name)
     views: dict[int, _BrokerView | Unknown] = {}
-    limiter = trio.CapacityLimiter(_CONCURRENCY)
+    limiter = trio.CapacityLimiter(_MAX_CONCURRENT_BROKERS)
 
     async def ask(node_id: int, probe: Probe) -> None:
         async with limiter:
             deadline = _make_deadline(discovery)
             try:
                 connection = await discovery.connect(probe.address, deadline)
-                topics = sorted(led_topics.get(node_id, ()))
-                views[node_id] = await _read_view(connection, node_id, topics, inheriting_topic, deadline)
+                led_topics = sorted(topics_by_leader.get(node_id, ()))
+                views[node_id] = await _read_view(connection, node_id, led_topics, sample_topics, deadline)
             except ClientError as error:
                 views[node_id] = explain_failure(BROKER, error)
 
@@ -178,105 +197,135 @@ async def _ask_brokers(
 
 
 async def _read_view(
-    connection: Connection, node_id: int, led_topics: Sequence[str], inheriting_topic: Sequence[str], deadline: float
+    connection: Connection, node_id: int, led_topics: Sequence[str], sample_topics: Sequence[str], deadline: float
 ) -> _BrokerView:
-    described = _index_partitions(await _read_metadata(connection, led_topics, deadline))
-    led = {key: partition for key, partition in described.items() if partition.leader_id == node_id}
+    """Ask one broker for the partitions that it leads, its configs and the topics in its log directories.
+
+    ``sample_topics`` has at most one topic, which does not set min.insync.replicas. If the client may not describe the
+    broker's configs, that topic shows the broker's value.
+    """
+    metadata = await _read_metadata(connection, led_topics, deadline)
+    partitions = _index_partitions(metadata)
+    led_partitions = {key: partition for key, partition in partitions.items() if partition.leader_id == node_id}
+
     dynamic_configs: Mapping[Resource, Mapping[str, str]] | Unknown
     try:
-        configs = await read_own_configs(connection, [node_id], None, deadline, synonyms=True)
+        configs = await read_own_configs(connection, [node_id], names=None, deadline=deadline, synonyms=True)
     except AdminError:
         dynamic_configs = Unknown("that needs DESCRIBE_CONFIGS permission on the cluster")
-        # A topic without its own value shows the broker's.
-        results = await _describe_topics(connection, inheriting_topic, deadline)
-        configs = [config for result in results for config in result.configs]
+        configs = []
+        for result in await _describe_topics(connection, sample_topics, deadline):
+            configs += result.configs
     else:
+        broker = Resource(ConfigResourceType.BROKER, str(node_id))
         dynamic_configs = {
-            Resource(ConfigResourceType.BROKER, str(node_id)): _drop_hidden(
-                select_source(configs, ConfigSource.DYNAMIC_BROKER_CONFIG)
-            ),
-            ALL_BROKERS: _drop_hidden(select_source(configs, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)),
+            broker: _select_visible(configs, ConfigSource.DYNAMIC_BROKER_CONFIG),
+            ALL_BROKERS: _select_visible(configs, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG),
         }
+
+    min_isr = _find_min_isr(configs)
+    hosted_topics = await _read_hosted_topics(connection, deadline)
+    return _BrokerView(led_partitions, hosted_topics, min_isr, dynamic_configs)
+
+
+def _select_visible(configs: Sequence[DescribeConfigsResourceResult], source: ConfigSource) -> dict[str, str]:
+    """Return the values from one source, except for those that the broker hides."""
+    return {name: value for name, value in select_source(configs, source).items() if value is not None}
+
+
+def _find_min_isr(configs: Iterable[DescribeConfigsResourceResult]) -> int | Unknown:
     text = next((config.value for config in configs if config.name == MIN_INSYNC_REPLICAS), None)
-    min_isr = parse_min_isr(text or "") or Unknown(
-        "that needs DESCRIBE_CONFIGS permission on the cluster or its topics"
-    )
-    return _BrokerView(led, await _read_hosted_topics(connection, deadline), min_isr, dynamic_configs)
-
-
-def _drop_hidden(values: Mapping[str, str | None]) -> dict[str, str]:
-    return {name: value for name, value in values.items() if value is not None}
+    min_isr = parse_min_isr(text or "")
+    return _NO_MIN_ISR if min_isr is None else min_isr
 
 
 async def _read_hosted_topics(connection: Connection, deadline: float) -> frozenset[str] | Unknown:
+    """Return the topics that have a replica in the broker's log directories."""
     response = await connection.request(DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse, deadline)
     # Before version 3, a broker rejects the request by returning no directory.
-    if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED or not (response.error_code or response.results):
+    is_silently_denied = not response.error_code and not response.results
+    if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED or is_silently_denied:
         return _NO_LOG_DIRS
-    check("DescribeLogDirs", response.error_code, None, connection)
-    topics = (topic for directory in response.results for topic in directory.topics if topic.partitions)
-    return frozenset(topic.name for topic in topics) - {METADATA_TOPIC}
+    check("DescribeLogDirs", response.error_code, message=None, connection=connection)
+
+    names: set[str] = set()
+    for directory in response.results:
+        names.update(topic.name for topic in directory.topics if topic.partitions)
+    names.discard(METADATA_TOPIC)
+    return frozenset(names)
 
 
 def _apply_view(broker: Broker, view: _BrokerView | Unknown, visible_topics: Collection[str]) -> Broker:
+    """Return the broker with its min.insync.replicas, and with the hosted topics that the client cannot see."""
     if isinstance(view, Unknown):
-        return broker if broker.running is False else replace(broker, hidden_topics=view, reported_min_isr=view)
-    hidden = view.hosted_topics
-    if not isinstance(hidden, Unknown):
-        hidden = hidden.difference(visible_topics)
-    return replace(broker, hidden_topics=hidden, reported_min_isr=view.min_isr)
+        # A stopped broker is not expected to respond.
+        if broker.running is False:
+            return broker
+        return replace(broker, hidden_topics=view, reported_min_isr=view)
+
+    hidden_topics = view.hosted_topics
+    if not isinstance(hidden_topics, Unknown):
+        hidden_topics = hidden_topics.difference(visible_topics)
+    return replace(broker, hidden_topics=hidden_topics, reported_min_isr=view.min_isr)
 
 
 def _group_partitions(
-    partitions: Mapping[_PartitionKey, MetadataResponsePartition],
-    topic_configs: Mapping[str, Mapping[str, str] | Unknown],
-    views: Mapping[int, _BrokerView | Unknown],
+    partitions: _PartitionIndex, topic_configs: _TopicConfigs, views: Mapping[int, _BrokerView | Unknown]
 ) -> Partitions:
-    confirmed: dict[_PartitionKey, MetadataResponsePartition] = {}
+    """Group the partitions by layout. A leader's description of a partition replaces the bootstrap broker's."""
+    confirmed: dict[tuple[str, int], MetadataResponsePartition] = {}
     for view in views.values():
         if not isinstance(view, Unknown):
-            confirmed.update(view.led)
+            confirmed.update(view.led_partitions)
+
     topics_by_layout: dict[Layout, list[str]] = {}
-    for key, listed in partitions.items():
-        name, _ = key
-        partition = confirmed.get(key, listed)
-        configs = topic_configs.get(name, {})
-        # A partition without a leader stays so while none of its in-sync replicas runs.
+    for key, bootstrap_partition in partitions.items():
+        topic_name, _ = key
+        partition = confirmed.get(key, bootstrap_partition)
+        configs = topic_configs.get(topic_name, {})
+        min_isr = configs if isinstance(configs, Unknown) else parse_min_isr(configs.get(MIN_INSYNC_REPLICAS, ""))
+        # A partition stays leaderless while none of its in-sync replicas runs, so it needs no confirmation.
         is_offline = partition.leader_id < 0 and views.keys().isdisjoint(partition.isr_nodes)
         layout = Layout(
             replicas=frozenset(partition.replica_nodes),
             isr=frozenset(partition.isr_nodes),
-            min_isr=configs if isinstance(configs, Unknown) else parse_min_isr(configs.get(MIN_INSYNC_REPLICAS, "")),
+            min_isr=min_isr,
             has_leader=partition.leader_id >= 0,
             is_confirmed=key in confirmed or is_offline,
         )
         if layout.replicas:
-            topics_by_layout.setdefault(layout, []).append(name)
+            topics_by_layout.setdefault(layout, []).append(topic_name)
     return Partitions(topics_by_layout)
 
 
-def _merge_configs(
-    topic_configs: Mapping[str, Mapping[str, str] | Unknown], views: Iterable[_BrokerView | Unknown]
-) -> DynamicConfigs | Unknown:
+def _merge_configs(topic_configs: _TopicConfigs, views: Iterable[_BrokerView | Unknown]) -> DynamicConfigs | Unknown:
+    """Combine the dynamic configs of brokers and topics. The result is unknown if any broker's configs are."""
     merged: dict[Resource, Mapping[str, str]] = {}
     for view in views:
-        configs = view if isinstance(view, Unknown) else view.dynamic_configs
-        if isinstance(configs, Unknown):
-            return configs
-        merged.update(configs)
-    for name, own in topic_configs.items():
-        if not isinstance(own, Unknown) and own:
-            merged[Resource(ConfigResourceType.TOPIC, name)] = own
+        if isinstance(view, Unknown):
+            return view
+        if isinstance(view.dynamic_configs, Unknown):
+            return view.dynamic_configs
+        merged.update(view.dynamic_configs)
+
+    for name, configs in topic_configs.items():
+        if not isinstance(configs, Unknown) and configs:
+            merged[Resource(ConfigResourceType.TOPIC, name)] = configs
     return DynamicConfigs(merged)
 
 
-def _list_topic_gaps(metadata: MetadataResponse, topic_configs: Mapping[str, Mapping[str, str] | Unknown]) -> list[Gap]:
+def _list_topic_gaps(metadata: MetadataResponse, topic_configs: _TopicConfigs) -> list[Gap]:
+    """Return a gap for the topics whose partitions could not be read, and one for those whose configs could not."""
     gaps = []
-    failed = [topic for topic in metadata.topics if topic.error_code]
-    if failed:
-        subject = f"the partitions of {format_names('topic', (topic.name for topic in failed))}"
-        gaps.append(Gap(subject, Unknown(f"Metadata returned {error_name(failed[0].error_code)}"), concerns_stops=True))
-    unreadable = {name: configs for name, configs in topic_configs.items() if isinstance(configs, Unknown)}
-    if unreadable:
-        gaps.append(Gap(f"the configs of {format_names('topic', unreadable)}", next(iter(unreadable.values()))))
+    failed_topics = [topic for topic in metadata.topics if topic.error_code]
+    if failed_topics:
+        names = format_names("topic", (topic.name for topic in failed_topics))
+        reason = Unknown(f"Metadata returned {error_name(failed_topics[0].error_code)}")
+        gaps.append(Gap(f"the partitions of {names}", reason, concerns_stops=True))
+
+    reasons_by_topic = {name: configs for name, configs in topic_configs.items() if isinstance(configs, Unknown)}
+    if reasons_by_topic:
+        names = format_names("topic", reasons_by_topic)
+        first_reason = next(iter(reasons_by_topic.values()))
+        gaps.append(Gap(f"the configs of {names}", first_reason))
     return gaps

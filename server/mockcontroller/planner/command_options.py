@@ -21,93 +21,115 @@ from mockcontroller.upgrade.unknown import Unknown
 BROKER_COMMAND_CONFIG = "--broker-command-config"
 CONTROLLER_COMMAND_CONFIG = "--controller-command-config"
 PLACEHOLDER = "HOST:PORT"
-_MAX_ADDRESSES = 5
+"""The text that a command shows if no address is known."""
+
+_MAX_BOOTSTRAP_ADDRESSES = 5
 
 
 def list_matching_addresses(endpoints: Iterable[Endpoint], config: ClientConfig) -> list[Address]:
-    """The addresses of the listeners that use the client's security protocol."""
+    """Return the addresses of the listeners that use the client's security protocol."""
     return list_addresses(endpoint for endpoint in endpoints if endpoint.security_protocol == config.security_protocol)
 
 
 def list_addresses(endpoints: Iterable[Endpoint]) -> list[Address]:
+    """Return the addresses of the endpoints, except for redacted ones."""
     return [Address(endpoint.host, endpoint.port) for endpoint in endpoints if endpoint.host != LEFT_OUT_HOST]
 
 
 def choose_registered_addresses(nodes: Iterable[Sequence[Endpoint]], config: ClientConfig) -> list[Address]:
-    """One address per node, for nodes that could not be asked."""
-    chosen: list[Address] = []
+    """Choose at most one address from each node's registered endpoints, for nodes that could not be asked.
+
+    Listeners with the client's security protocol are preferred, and wildcard addresses are skipped.
+    """
+    addresses: list[Address] = []
     for endpoints in nodes:
         candidates = list_matching_addresses(endpoints, config) or list_addresses(endpoints)
-        chosen += [address for address in candidates if not address.is_wildcard][:1]
-    return chosen
+        reachable = [address for address in candidates if not address.is_wildcard]
+        if reachable:
+            addresses.append(reachable[0])
+    return addresses
 
 
 def add_connection(
     facts: ClusterFacts,
     inputs: Inputs,
+    *,
     controllers: Sequence[Address],
     brokers: Sequence[Address],
     needed_files: Sequence[NodeFile] = (),
 ) -> ClusterFacts:
-    """The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
+    """Return the facts with the options that the commands of a report need to reach the cluster.
 
-    ``needed_files`` are those that ``ok-to-stop`` cannot do without.
+    The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
+    ``needed_files`` are the node files that ``ok-to-stop`` requires.
     """
-    controller_list = inputs.bootstrap_controllers or _join(controllers)
-    at_controllers = (
-        *format_option("--bootstrap-controller", controller_list),
-        *_format_file("--command-config", inputs.controller_config_file or inputs.config_file),
-        *_format_shared(facts, inputs, is_discovered=inputs.bootstrap_controllers is None),
-    )
+    controller_list = inputs.bootstrap_controllers or _format_addresses(controllers)
     broker_list = inputs.bootstrap_servers
     assumptions = facts.assumptions
-    if broker_list is None and _needs_brokers(facts):
-        broker_list = _join(brokers)
+    if broker_list is None and _tools_need_brokers(facts):
+        broker_list = _format_addresses(brokers)
         assumptions += ("The commands can reach the brokers. Below 3.7-IV0, tools cannot use controllers.",)
-    options = at_controllers
-    if broker_list is not None:
-        options = (
-            *format_option("--bootstrap-server", broker_list),
-            *_format_file("--command-config", inputs.broker_config_file or inputs.config_file),
-            *_format_shared(facts, inputs, is_discovered=inputs.bootstrap_servers is None),
-        )
-    # Unlike Kafka's tools, the planner reads from controllers at every level.
-    planner_bootstrap = format_option("--bootstrap-controller", controller_list)
-    if inputs.bootstrap_servers is not None or (controller_list == PLACEHOLDER and broker_list is not None):
-        planner_bootstrap = format_option("--bootstrap-server", broker_list or PLACEHOLDER)
-    planner_options = (
-        *planner_bootstrap,
-        *_format_file("--command-config", inputs.config_file),
-        *_format_file(BROKER_COMMAND_CONFIG, inputs.broker_config_file),
-        *_format_file(CONTROLLER_COMMAND_CONFIG, inputs.controller_config_file),
-        *_format_inputs(inputs, needed_files),
-        *_format_shared(facts, inputs, is_discovered=True),
+
+    controller_options = (
+        *format_option("--bootstrap-controller", controller_list),
+        *_format_file_option("--command-config", inputs.controller_config_file or inputs.config_file),
+        *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_controllers is None),
     )
-    return replace(facts, connection=Connection(options, at_controllers, planner_options), assumptions=assumptions)
+    tool_options = controller_options
+    if broker_list is not None:
+        tool_options = (
+            *format_option("--bootstrap-server", broker_list),
+            *_format_file_option("--command-config", inputs.broker_config_file or inputs.config_file),
+            *_format_shared_options(facts, inputs, is_discovered=inputs.bootstrap_servers is None),
+        )
+    planner_options = (
+        *_format_planner_bootstrap(inputs, controller_list, broker_list),
+        *_format_file_option("--command-config", inputs.config_file),
+        *_format_file_option(BROKER_COMMAND_CONFIG, inputs.broker_config_file),
+        *_format_file_option(CONTROLLER_COMMAND_CONFIG, inputs.controller_config_file),
+        *_format_input_options(inputs, needed_files),
+        *_format_shared_options(facts, inputs, is_discovered=True),
+    )
+    connection = Connection(tool_options, controller_options, planner_options)
+    return replace(facts, connection=connection, assumptions=assumptions)
 
 
-def _needs_brokers(facts: ClusterFacts) -> bool:
+def _tools_need_brokers(facts: ClusterFacts) -> bool:
+    """Return whether metadata.version is known to be too low for Kafka's tools to bootstrap from controllers."""
     return not isinstance(facts.levels, Unknown) and facts.levels[METADATA_VERSION] < CONTROLLER_REGISTRATION_LEVEL
 
 
-def _join(addresses: Sequence[Address]) -> str:
-    return ",".join(map(str, addresses[:_MAX_ADDRESSES])) or PLACEHOLDER
+def _format_addresses(addresses: Sequence[Address]) -> str:
+    if not addresses:
+        return PLACEHOLDER
+    return ",".join(str(address) for address in addresses[:_MAX_BOOTSTRAP_ADDRESSES])
 
 
-def _format_file(option: str, path: str | None) -> tuple[str, ...]:
+def _format_planner_bootstrap(inputs: Inputs, controller_list: str, broker_list: str | None) -> tuple[str, ...]:
+    """Return the bootstrap option of ``kafka-upgrade``, which unlike Kafka's tools can use controllers at any level."""
+    knows_only_brokers = controller_list == PLACEHOLDER and broker_list is not None
+    if inputs.bootstrap_servers is not None or knows_only_brokers:
+        return format_option("--bootstrap-server", broker_list or PLACEHOLDER)
+    return format_option("--bootstrap-controller", controller_list)
+
+
+def _format_file_option(option: str, path: str | None) -> tuple[str, ...]:
     return () if path is None else format_option(option, path)
 
 
-def _format_inputs(inputs: Inputs, files: Sequence[NodeFile]) -> list[str]:
+def _format_input_options(inputs: Inputs, files: Sequence[NodeFile]) -> list[str]:
+    """Return the options that pass the vendor schemas and these node files to ``kafka-upgrade``."""
     arguments: list[str] = []
     for path in inputs.schemas:
         arguments += format_option("--schemas", str(path))
     if files:
-        arguments += ["--server-properties", *(f"{file.node_id}={file.path}" for file in files)]
+        arguments.append("--server-properties")
+        arguments += [f"{file.node_id}={file.path}" for file in files]
     return arguments
 
 
-def _format_shared(facts: ClusterFacts, inputs: Inputs, *, is_discovered: bool) -> list[str]:
+def _format_shared_options(facts: ClusterFacts, inputs: Inputs, *, is_discovered: bool) -> list[str]:
+    """Return the options that every command takes: the address mappings, and the cluster id if it must be pinned."""
     arguments: list[str] = []
     for entry in AddressMap.parse(inputs.config.connect_to).format_entries():
         arguments += format_option(CONNECT_TO, entry)

@@ -10,7 +10,6 @@ from typing import Any
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
-from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import file_facts
 from mockcontroller.planner.binary_validation import BinaryValidation
@@ -29,11 +28,11 @@ from mockcontroller.upgrade.image_facts import NOT_IN_THE_LOG
 from mockcontroller.upgrade.node_settings import read_voter_list
 from mockcontroller.upgrade.unknown import Unknown
 
-_CURRENT_COPY = "The copy is current. The commands use the addresses in it, or HOST:PORT if it has none."
+_COPY_IS_CURRENT_ASSUMPTION = "The copy is current. The commands use the addresses in it, or HOST:PORT if it has none."
 
 
 def inspect_directory(path: str | Path, **options: Any) -> ClusterFacts:
-    """Read a log directory, its parent, an archive of it, or a snapshot. ``options`` are the fields of `Inputs`.
+    """Inspect a log directory, its parent, an archive of it, or a snapshot. ``options`` are the fields of `Inputs`.
 
     Raises ``DirectoryError``, ``SchemaError``, or ``ToolError`` for an invalid ``server_properties`` or ``kafka_home``.
     """
@@ -58,36 +57,55 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
         unknown=unknown_records,
         copy=inputs.record_copy,
     )
-    leader_id = loaded.image.quorum.leader_id
-    if directory.quorum_state is not None and directory.quorum_state.leader_id >= 0:
-        leader_id = directory.quorum_state.leader_id
-    facts = describe_log(loaded, unknown_records, voters_of(directory, loaded), leader_id, inputs)
+
+    facts = describe_log(
+        loaded,
+        unknown_records,
+        voter_ids=voters_of(directory, loaded),
+        leader_id=_find_leader_id(directory, loaded),
+        inputs=inputs,
+    )
     facts = replace(
         facts,
         gaps=(*_find_missing_records(directory, loaded), *facts.gaps),
         identities=tuple(file_facts.read_stored_identities(files)),
-        assumptions=(_CURRENT_COPY,),
+        assumptions=(_COPY_IS_CURRENT_ASSUMPTION,),
     )
     if directory.meta is not None:
         facts = replace(facts, cluster_id=directory.meta.cluster_id)
     if loaded.image.features.metadata_version is None:
-        facts = supply_levels(facts, {METADATA_VERSION: _read_formatted_level(directory)}, "bootstrap.checkpoint")
+        facts = supply_levels(
+            facts, {METADATA_VERSION: _read_formatted_level(directory)}, source="bootstrap.checkpoint"
+        )
+
     facts = file_facts.add_node_files(facts, files)
     facts = file_facts.add_listed_controllers(facts, running=NOT_IN_THE_LOG)
     facts = file_facts.report_unused_files(facts, files)
-    facts = add_patch_state(facts, inputs.patched, {})
-    controllers = choose_registered_addresses(_list_voter_endpoints(facts, inputs), inputs.for_controllers)
-    return add_connection(facts, inputs, controllers, _list_broker_addresses(loaded.image, inputs))
+    facts = add_patch_state(facts, inputs.patched, probes={})
+
+    controllers = choose_registered_addresses(_iter_voter_endpoints(facts, inputs), inputs.for_controllers)
+    broker_endpoints = [broker.endpoints for broker in loaded.image.brokers.values()]
+    brokers = choose_registered_addresses(broker_endpoints, inputs.for_brokers)
+    return add_connection(facts, inputs, controllers=controllers, brokers=brokers)
 
 
 def _check_cluster_id(directory: MetadataDirectory, expected: str | None) -> None:
     cluster_id = None if directory.meta is None else directory.meta.cluster_id
     if expected is not None and cluster_id != expected:
-        finding = f"belongs to cluster {cluster_id}" if cluster_id else "has no cluster id"
-        raise DirectoryError(directory.root, f"{finding}, but {EXPECT_CLUSTER_ID} is {expected}")
+        problem = f"belongs to cluster {cluster_id}" if cluster_id else "has no cluster id"
+        raise DirectoryError(directory.root, f"{problem}, but {EXPECT_CLUSTER_ID} is {expected}")
+
+
+def _find_leader_id(directory: MetadataDirectory, loaded: LoadResult) -> int:
+    """Return the leader in the quorum-state file, or else the last leader in the log."""
+    state = directory.quorum_state
+    if state is not None and state.leader_id >= 0:
+        return state.leader_id
+    return loaded.image.quorum.leader_id
 
 
 def _read_formatted_level(directory: MetadataDirectory) -> int:
+    """Return the metadata.version that the directory was formatted with."""
     level = formatted_level(directory)
     if not level:
         reason = "neither the log nor bootstrap.checkpoint has a metadata.version, so the upgrade cannot be checked"
@@ -96,7 +114,7 @@ def _read_formatted_level(directory: MetadataDirectory) -> int:
 
 
 def _find_missing_records(directory: MetadataDirectory, loaded: LoadResult) -> Iterator[Gap]:
-    """The signs that a copy ends before the cluster's log does."""
+    """Yield a gap if there is a sign that the copy ends before the cluster's log does."""
     state = directory.quorum_state
     if loaded.dropped is not None:
         reason = f"the log is truncated (dropped {loaded.dropped.dropped_bytes} bytes); copy it again"
@@ -109,22 +127,30 @@ def _find_missing_records(directory: MetadataDirectory, loaded: LoadResult) -> I
     yield Gap(f"records from offset {loaded.end_offset} on", Unknown(reason))
 
 
-def _list_voter_endpoints(facts: ClusterFacts, inputs: Inputs) -> Iterator[list[Endpoint]]:
-    """Each voter's registered endpoints. A wildcard is replaced by its address in a voter list, if one is given."""
-    listed: dict[int, Address] = {}
+def _collect_listed_addresses(facts: ClusterFacts, inputs: Inputs) -> dict[int, Address]:
+    """Return the voters' addresses from the operator's voter list, or else from the first node config that has them."""
+    addresses: dict[int, Address] = {}
     for config in facts.static_configs.values():
         voter_list = read_voter_list(config.next)
         if not isinstance(voter_list, Unknown):
-            listed = {**voter_list, **listed}
-    listed.update(inputs.voter_addresses)
-    voters = () if isinstance(facts.quorum.voters, Unknown) else facts.quorum.voters
-    for voter in sorted(voters):
+            addresses = {**voter_list, **addresses}
+    addresses.update(inputs.voter_addresses)
+    return addresses
+
+
+def _iter_voter_endpoints(facts: ClusterFacts, inputs: Inputs) -> Iterator[list[Endpoint]]:
+    """Yield each voter's registered endpoints.
+
+    If the first endpoint is a wildcard, the voter's address in a voter list replaces it.
+    """
+    listed_addresses = _collect_listed_addresses(facts, inputs)
+    if isinstance(facts.quorum.voters, Unknown):
+        return
+    for voter in sorted(facts.quorum.voters):
         endpoints = list(facts.controllers[voter.voter_id].endpoints)
-        address = listed.get(voter.voter_id)
-        if endpoints and address is not None and Address(endpoints[0].host, endpoints[0].port).is_wildcard:
-            endpoints[0] = endpoints[0]._replace(host=address.host, port=address.port)
+        address = listed_addresses.get(voter.voter_id)
+        if endpoints and address is not None:
+            first = endpoints[0]
+            if Address(first.host, first.port).is_wildcard:
+                endpoints[0] = first._replace(host=address.host, port=address.port)
         yield endpoints
-
-
-def _list_broker_addresses(image: Image, inputs: Inputs) -> list[Address]:
-    return choose_registered_addresses((broker.endpoints for broker in image.brokers.values()), inputs.for_brokers)

@@ -1,7 +1,8 @@
-"""Adds what the nodes' files say to the facts: their static configs, and the ids that they are stored with."""
+"""Adds the contents of the nodes' files to the facts: their static configs, and their stored node and cluster ids."""
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -15,11 +16,17 @@ from mockcontroller.upgrade.image_facts import build_controller
 from mockcontroller.upgrade.node_settings import read_setting, read_voter_list
 from mockcontroller.upgrade.unknown import Unknown
 
-_UNEDITED = "Each node's file still has the configs that it runs with. If not, pass --server-properties."
+_UNEDITED_FILES_ASSUMPTION = (
+    "Each node's file still has the configs that it runs with. If not, pass --server-properties."
+)
 
 
 def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFacts:
-    """A file is what its node starts with next. Without the node's own description, it is what it runs with too."""
+    """Return the facts with the static configs, ids and gaps of the files.
+
+    A file holds the configs that its node starts with next. If the node did not describe its own configs, the file is
+    also taken as the configs that it runs with.
+    """
     configs = {}
     gaps = []
     identities = []
@@ -27,72 +34,103 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
         identities.append(StoredIdentity(file.node_id, str(file.path), file.declared_node_id, file.cluster_id))
         gaps += [Gap(f"part of the static configs of node {file.node_id}", part) for part in file.not_understood]
         if not file.is_meta_properties:
-            configs[file.node_id] = _merge(facts.get_static_config(file.node_id).current, file.properties)
+            running = facts.get_static_config(file.node_id).current
+            configs[file.node_id] = _build_static_config(running, file.properties)
     return replace(
         facts.with_static_configs(configs), gaps=(*facts.gaps, *gaps), identities=(*facts.identities, *identities)
     )
 
 
-def _merge(running: Properties | Unknown, written: Properties | Unknown) -> StaticConfig:
+def _build_static_config(running: Properties | Unknown, from_file: Properties | Unknown) -> StaticConfig:
+    """Combine the configs that a node runs with and those in its file."""
     if isinstance(running, Unknown):
-        return StaticConfig(written, written, is_from_file=True)
-    if isinstance(written, Unknown):
-        return StaticConfig(running, written)
-    resolved = dict(written)
-    for name, value in written.items():
+        return StaticConfig(current=from_file, next=from_file, is_from_file=True)
+    if isinstance(from_file, Unknown):
+        return StaticConfig(current=running, next=from_file)
+
+    resolved = dict(from_file)
+    for name, value in from_file.items():
         # The running node knows what a placeholder resolves to.
         if isinstance(value, Unknown) and value.inherent:
             resolved[name] = running.get(name, value)
-    return StaticConfig(running, resolved)
+    return StaticConfig(current=running, next=resolved)
 
 
 def add_files_of_live_nodes(facts: ClusterFacts, files: Sequence[NodeFile]) -> tuple[ClusterFacts, list[NodeFile]]:
-    """Like `add_node_files`. Also returns the files that stand in for a node's own description."""
-    described = {node_id for node_id, config in facts.static_configs.items() if not isinstance(config.current, Unknown)}
-    configs = [file for file in files if not file.is_meta_properties]
-    if described.difference(file.node_id for file in configs):
-        facts = replace(facts, assumptions=(*facts.assumptions, _UNEDITED))
-    return add_node_files(facts, files), [file for file in configs if file.node_id not in described]
+    """Add the files to the facts of a running cluster, as `add_node_files` does.
+
+    Returns the new facts, and the files of the nodes that did not describe their own configs.
+    """
+    described_ids = {
+        node_id for node_id, config in facts.static_configs.items() if not isinstance(config.current, Unknown)
+    }
+    config_files = [file for file in files if not file.is_meta_properties]
+    ids_without_file = described_ids - {file.node_id for file in config_files}
+    if ids_without_file:
+        facts = replace(facts, assumptions=(*facts.assumptions, _UNEDITED_FILES_ASSUMPTION))
+
+    needed_files = [file for file in config_files if file.node_id not in described_ids]
+    return add_node_files(facts, files), needed_files
 
 
 def report_unused_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFacts:
-    """A file for a node that the cluster lacks probably has the wrong id, and was meant for another."""
-    unused = [file for file in files if file.node_id not in facts.controllers and file.node_id not in facts.brokers]
+    """Add a gap for each file whose node is not in the cluster, since that file was probably meant for another id."""
+    unused = [file for file in files if not _has_node(facts, file.node_id)]
     gaps = [Gap(f"the file {file.path}", Unknown(f"the cluster shows no node {file.node_id}")) for file in unused]
     return replace(facts, gaps=(*facts.gaps, *gaps))
 
 
 def add_listed_controllers(facts: ClusterFacts, *, running: bool | Unknown) -> ClusterFacts:
-    """Add the ids that only a ``controller.quorum.voters`` has. They would otherwise escape every rule."""
+    """Add the controllers that appear only in a ``controller.quorum.voters``, so that the rules check them too.
+
+    ``running`` says whether those controllers are taken to be running and caught up.
+    """
     listed_ids = set(facts.quorum.declared_voter_ids or ())
     for node_id, config in facts.static_configs.items():
-        if node_id not in facts.controllers and node_id not in facts.brokers:
+        if not _has_node(facts, node_id):
             continue
-        for listed in map(read_voter_list, (config.current, config.next)):
-            if not isinstance(listed, Unknown):
-                listed_ids.update(listed)
-    added = map(build_controller, listed_ids - facts.controllers.keys())
-    return facts.with_controllers(*(replace(controller, running=running, caught_up=running) for controller in added))
+        for properties in (config.current, config.next):
+            voter_list = read_voter_list(properties)
+            if not isinstance(voter_list, Unknown):
+                listed_ids.update(voter_list)
+
+    new_ids = listed_ids - facts.controllers.keys()
+    controllers = [replace(build_controller(node_id), running=running, caught_up=running) for node_id in new_ids]
+    return facts.with_controllers(*controllers)
+
+
+def _has_node(facts: ClusterFacts, node_id: int) -> bool:
+    return node_id in facts.controllers or node_id in facts.brokers
 
 
 def read_stored_identities(files: Sequence[NodeFile]) -> Iterator[StoredIdentity]:
-    """The ids in each ``meta.properties`` that a file's log directories have on this machine."""
-    directories = [(file, directory) for file in files for directory in _list_log_directories(file.properties)]
-    paths = [directory for _, directory in directories]
+    """Yield the ids in the ``meta.properties`` of each log directory that a file names and this machine has."""
+    directories: list[tuple[NodeFile, Path]] = []
+    for file in files:
+        directories += [(file, directory) for directory in _list_log_directories(file.properties)]
+    occurrences = Counter(directory for _, directory in directories)
+
     for file, directory in directories:
         # Nodes on different machines usually have the same path, and this machine has only one of their directories.
-        if paths.count(directory) > 1:
+        if occurrences[directory] > 1:
             continue
         path = directory / META_PROPERTIES_FILE
         try:
             meta = read_meta_properties(path)
         except (OSError, ValueError, FileError):
+            # The directory may be on another machine, so an unreadable file is not an error.
             continue
-        is_certain = meta.node_id == file.node_id
-        yield StoredIdentity(file.node_id, str(path), meta.node_id, meta.cluster_id, is_certain)
+        yield StoredIdentity(
+            node_id=file.node_id,
+            origin=str(path),
+            stored_node_id=meta.node_id,
+            stored_cluster_id=meta.cluster_id,
+            is_certain=meta.node_id == file.node_id,
+        )
 
 
 def _list_log_directories(properties: Properties | Unknown) -> set[Path]:
+    """Return the absolute paths of the log directories that the properties name."""
     directories: set[Path] = set()
     for name in ("metadata.log.dir", "log.dirs", "log.dir"):
         text = read_setting(properties, name)

@@ -13,21 +13,27 @@ from mockcontroller.real_kafka.java import find_java
 
 OPTION = "--kafka-home"
 AUTO = "auto"
-"""In place of a directory, this downloads the target release."""
+"""The value that downloads the target release instead of naming a directory."""
 
 
 def start_validator(home: str | Path, release: str | None) -> InputValidator:
-    """Raises ``ToolError``, also if the jars are not of that release."""
+    """Start a validator with the jars in ``home``.
+
+    Raises ``ToolError`` if the validator cannot start, or if the jars do not belong to the target ``release``.
+    """
     if release is None:
         raise ToolError(f"{OPTION} needs --release-version")
-    if not is_since(release, REGISTERING_RELEASES[0]):
-        raise ToolError(f"{OPTION} needs a target of {REGISTERING_RELEASES[0]} or later")
+    oldest_release = REGISTERING_RELEASES[0]
+    if not is_since(release, oldest_release):
+        raise ToolError(f"{OPTION} needs a target of {oldest_release} or later")
+
     try:
-        # Nothing is downloaded without Java.
+        # Look for Java first, so that no jars are downloaded in vain.
         find_java()
         validator = InputValidator(_list_jars(home, release))
     except KafkaUnavailable as error:
         raise ToolError(f"{OPTION} {home}: {error}") from None
+
     if validator.release != release:
         validator.close()
         raise ToolError(f"{OPTION} {home}: this is Kafka {validator.release}, but the target is {release}")
@@ -35,16 +41,18 @@ def start_validator(home: str | Path, release: str | None) -> InputValidator:
 
 
 def _list_jars(home: str | Path, release: str) -> list[Path]:
+    """Return the jars in ``home``, or download those of ``release`` if ``home`` is `AUTO`."""
     if home == AUTO:
         return list(KafkaDistribution.fetch(get_measured_version(release)).jars)
     root = Path(home)
     if not home or not root.is_dir():
         raise ToolError(f"{OPTION} {home}: no such directory")
-    # Those of Kafka's archive, and of this project's cache.
+
+    # Kafka's archive has its jars in libs, and this project's cache has them in lib.
     for directory in (root / "libs", root / "lib", root):
-        main_jars = sorted(jar.name for jar in directory.glob("kafka-clients-*.jar") if "-test" not in jar.name)
-        if len(main_jars) > 1:
-            raise ToolError(f"{OPTION} {home}: {directory} mixes releases: {', '.join(main_jars)}")
-        if main_jars:
+        client_jars = sorted(jar.name for jar in directory.glob("kafka-clients-*.jar") if "-test" not in jar.name)
+        if len(client_jars) > 1:
+            raise ToolError(f"{OPTION} {home}: {directory} mixes releases: {', '.join(client_jars)}")
+        if client_jars:
             return sorted(directory.glob("*.jar"))
     raise ToolError(f"{OPTION} {home}: neither it nor its libs directory has Kafka's jars")

@@ -14,67 +14,82 @@ import trio
 from kafkaproto.client.quorum_info import RUNNING_MS, QuorumInfo, Replica
 
 WATCH_S = 3.0
-"""How long a node that has fetched recently gets to fetch again. It normally does twice a second."""
+"""How long to wait for a recently active node to fetch again. A node normally fetches twice a second."""
 _FIRST_POLL_S = 0.002
 _LONGEST_POLL_S = 0.2
 
 
 @dataclass(frozen=True, slots=True)
 class FetchActivity:
-    """Two descriptions of the quorum by the same leader."""
+    """Compares two descriptions of the quorum by the same leader, to show which nodes fetched in between."""
 
     before: QuorumInfo
     after: QuorumInfo
 
     def find_fetching(self, replicas: Iterable[Replica], node_id: int) -> Replica | None:
-        """The entry of this id that has fetched since the first description."""
-        own = (replica for replica in replicas if replica.replica_id == node_id)
-        return next(filter(self._has_fetched, own), None)
+        """Return the replica with this id that has fetched since the first description, or ``None``."""
+        for replica in replicas:
+            if replica.replica_id == node_id and self._has_fetched(replica):
+                return replica
+        return None
 
     def is_fetching(self, node_id: int) -> bool:
-        return self.find_fetching((*self.after.voters, *self.after.observers), node_id) is not None
+        """Return whether the node has fetched since the first description, as a voter or as an observer."""
+        return self.find_fetching(_list_replicas(self.after), node_id) is not None
 
     def is_caught_up(self, replica: Replica) -> bool:
-        """Whether it has everything that was committed at the first description."""
+        """Return whether the replica was recently caught up, and has the log up to the first high watermark."""
         if replica.replica_id == self.after.leader_id:
             return True
-        has_log = replica.log_end_offset >= self.before.high_watermark
-        return has_log and _read_clock(self.after) - replica.last_caught_up_timestamp < RUNNING_MS
+        has_committed_records = replica.log_end_offset >= self.before.high_watermark
+        return has_committed_records and _read_leader_clock(self.after) - replica.last_caught_up_timestamp < RUNNING_MS
 
     def find_silence_ms(self, node_id: int) -> int | None:
-        """The time since the last fetch of a node that no longer fetches, if the leader knows one."""
-        return None if self.is_fetching(node_id) else self.after.find_fetch_age_ms(node_id)
-
-    def _has_fetched(self, replica: Replica) -> bool:
-        return replica.replica_id == self.after.leader_id or replica.last_fetch_timestamp > _read_clock(self.before)
+        """Return the time since the node's last fetch, or ``None`` if it still fetches or the leader knows no fetch."""
+        if self.is_fetching(node_id):
+            return None
+        return self.after.find_fetch_age_ms(node_id)
 
     @property
     def is_settled(self) -> bool:
-        """Whether waiting longer could show no further node to be running, and no further voter to be caught up."""
-        now = _read_clock(self.after)
-        for replica in (*self.after.voters, *self.after.observers):
-            is_recent = replica.last_fetch_timestamp >= 0 and now - replica.last_fetch_timestamp < RUNNING_MS
+        """Whether every recently active node has fetched again, and every voter that fetched is caught up."""
+        now_ms = _read_leader_clock(self.after)
+        for replica in _list_replicas(self.after):
+            is_recent = replica.last_fetch_timestamp >= 0 and now_ms - replica.last_fetch_timestamp < RUNNING_MS
             if is_recent and not self._has_fetched(replica):
                 return False
         return all(self.is_caught_up(voter) for voter in self.after.voters if self._has_fetched(voter))
 
+    def _has_fetched(self, replica: Replica) -> bool:
+        """Return whether the replica has fetched since the first description. The leader always counts."""
+        if replica.replica_id == self.after.leader_id:
+            return True
+        return replica.last_fetch_timestamp > _read_leader_clock(self.before)
 
-def _read_clock(quorum: QuorumInfo) -> int:
-    """The leader reports the present as its own fetch time."""
-    return max((replica.last_fetch_timestamp for replica in (*quorum.voters, *quorum.observers)), default=-1)
+
+def _list_replicas(quorum: QuorumInfo) -> list[Replica]:
+    return [*quorum.voters, *quorum.observers]
+
+
+def _read_leader_clock(quorum: QuorumInfo) -> int:
+    """Return the leader's time of the description in ms, which the leader reports as its own last fetch time."""
+    return max((replica.last_fetch_timestamp for replica in _list_replicas(quorum)), default=-1)
 
 
 async def watch_fetches(before: QuorumInfo, describe: Callable[[], Awaitable[QuorumInfo]]) -> FetchActivity:
-    """Describe the quorum again until every node that has fetched recently has done so since ``before``."""
+    """Describe the quorum repeatedly, until the activity since ``before`` is settled or `WATCH_S` has passed."""
     deadline = trio.current_time() + WATCH_S
-    pause = _FIRST_POLL_S
+    pause_s = _FIRST_POLL_S
     while True:
         after = await describe()
-        if after.leader_epoch != before.leader_epoch:
+        leader_changed = after.leader_epoch != before.leader_epoch
+        if leader_changed:
             # A new leader has another clock, and knows only the fetches since its election.
             before = after
+
         activity = FetchActivity(before, after)
-        if (activity.is_settled and before is not after) or trio.current_time() >= deadline:
+        is_conclusive = activity.is_settled and before is not after
+        if is_conclusive or trio.current_time() >= deadline:
             return activity
-        await trio.sleep(pause)
-        pause = min(2 * pause, _LONGEST_POLL_S)
+        await trio.sleep(pause_s)
+        pause_s = min(2 * pause_s, _LONGEST_POLL_S)

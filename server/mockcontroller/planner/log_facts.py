@@ -17,13 +17,23 @@ from mockcontroller.upgrade.unknown import Unknown
 def describe_log(
     loaded: LoadResult, unknown_records: UnknownRecords, voter_ids: Iterable[int], leader_id: int, inputs: Inputs
 ) -> ClusterFacts:
-    """``voter_ids`` count in a static quorum, unless the operator has given others. ``leader_id`` may be -1."""
+    """Build the facts of a replayed log.
+
+    ``voter_ids`` are the voters of a static quorum, unless the operator has declared others. ``leader_id`` is -1 if
+    the leader is unknown.
+    """
     image = loaded.image
     # A new leader aborts a transaction that the last one left open.
     image.abort_transaction()
     inputs.on_image(image)
-    declared = None if inputs.static_voters is None else frozenset(inputs.static_voters)
-    facts = build_facts(image, voter_ids if declared is None else declared, leader_id if leader_id >= 0 else None)
+
+    declared_ids = None
+    if inputs.static_voters is not None:
+        declared_ids = frozenset(inputs.static_voters)
+        voter_ids = declared_ids
+    known_leader_id = leader_id if leader_id >= 0 else None
+    facts = build_facts(image, voter_ids, known_leader_id)
+
     assert isinstance(facts.log, LogFacts)
     log = replace(
         facts.log,
@@ -33,7 +43,8 @@ def describe_log(
         unreplayable=tuple(map(_describe_conflict, loaded.conflicts)),
     )
     gaps = tuple(Gap("unknown records", Unknown(line)) for line in unknown_records.lines())
-    return replace(facts, log=log, gaps=gaps, quorum=replace(facts.quorum, declared_voter_ids=declared))
+    quorum = replace(facts.quorum, declared_voter_ids=declared_ids)
+    return replace(facts, log=log, gaps=gaps, quorum=quorum)
 
 
 def _describe_conflict(conflict: Conflict) -> UnreplayableRecord:
@@ -41,11 +52,12 @@ def _describe_conflict(conflict: Conflict) -> UnreplayableRecord:
 
 
 def describe_position(offset: int, *, in_snapshot: bool) -> str:
+    """Describe a record's position for a report."""
     return f"offset {offset} of the snapshot" if in_snapshot else f"offset {offset}"
 
 
 def supply_levels(facts: ClusterFacts, levels: Mapping[str, int], source: str) -> ClusterFacts:
-    """Fill in the finalized levels of a log that has none."""
+    """Fill in the finalized levels of a log that has none, and add a gap that names their ``source``."""
     reason = f"the log has no metadata.version, which brokers need to start, so the level comes from {source}"
     return replace(
         facts,

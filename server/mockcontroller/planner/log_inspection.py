@@ -41,9 +41,9 @@ from mockcontroller.upgrade.unknown import Unknown
 
 
 class LogInspection:
-    """Reads the log from the leader, and asks the nodes that fetch from it.
+    """Reads the log from the leader, and probes the nodes that fetch from it.
 
-    ``broker_discovery`` is that of the bootstrap brokers, if the operator gave such.
+    ``broker_discovery`` reaches the bootstrap brokers, and is ``None`` if the operator gave controllers instead.
     """
 
     def __init__(
@@ -55,33 +55,63 @@ class LogInspection:
         self._files = files
         self._prober = Prober(inputs)
         self._source = Path(inputs.bootstrap_controllers or inputs.bootstrap_servers or "")
-        self._unverified: set[Address] = set()
+        """The bootstrap list, which a ``DirectoryError`` names in place of a directory."""
+        self._unverified_addresses: set[Address] = set()
+        """The addresses of the nodes that responded, but whose cluster id could not be verified."""
 
     async def run(self) -> ClusterFacts:
-        """Raises ``ClientError`` or ``DirectoryError``."""
-        observer, inputs = self._observer, self._inputs
+        """Inspect the cluster.
+
+        Raises ``ClientError`` if the log cannot be read, and ``DirectoryError`` if it is invalid.
+        """
+        observer = self._observer
+        inputs = self._inputs
         unknown_records = inputs.make_unknown_records()
         consumer = ImageConsumer(
-            self._source, inputs.make_codec(), inputs.on_progress, unknown_records, inputs.record_copy
+            self._source,
+            codec=inputs.make_codec(),
+            report=inputs.on_progress,
+            unknown=unknown_records,
+            copy=inputs.record_copy,
         )
         loaded = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
         controllers, brokers = await self._ask_nodes(loaded.image, quorum)
+
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
         voter_ids = loaded.announced_voters
         if quorum is not None:
             activity = await watch_fetches(quorum, observer.describe_metadata_quorum)
             voter_ids = tuple(voter.replica_id for voter in activity.after.voters)
-        # Reading and asking may have taken a while, and the ISRs must be current.
+
+        # Reading and probing may have taken a while, and the ISRs must be current.
         loaded = await consumer.catch_up(observer)
-        facts = describe_log(loaded, unknown_records, voter_ids, observer.leader_id, inputs)
+        facts = describe_log(loaded, unknown_records, voter_ids=voter_ids, leader_id=observer.leader_id, inputs=inputs)
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))
-        facts = self._add_identity(facts)
+        facts = self._add_cluster_identity(facts)
         if quorum is not None:
             facts = compare_declared_voters(facts, voter_ids)
         if loaded.image.features.metadata_version is None:
-            facts = supply_levels(facts, self._get_leaders_levels(controllers), "the active controller")
-        if quorum is None:
+            facts = supply_levels(facts, self._get_leader_levels(controllers), source="the active controller")
+
+        facts, needed_files = self._add_node_facts(facts, activity, controllers, brokers)
+        if isinstance(facts.cluster_id, Unknown):
+            # Without a cluster id, a command cannot verify a discovered address, so the operator must choose one.
+            return add_connection(facts, inputs, controllers=(), brokers=(), needed_files=needed_files)
+        return add_connection(
+            facts,
+            inputs,
+            controllers=[probe.address for probe in controllers.probes.values()],
+            brokers=self._list_broker_addresses(loaded.image, brokers),
+            needed_files=needed_files,
+        )
+
+    def _add_node_facts(
+        self, facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
+    ) -> tuple[ClusterFacts, list[NodeFile]]:
+        """Add each node's configs and state. Returns the new facts, and the files that replace a node's response."""
+        if isinstance(activity, Unknown):
+            # Without a description of the quorum, only the leader was probed.
             facts = add_static_configs(facts, controllers, otherwise=NEEDS_DESCRIBE)
         else:
             facts = add_static_configs(facts, controllers, brokers)
@@ -89,21 +119,19 @@ class LogInspection:
         facts = file_facts.add_listed_controllers(facts, running=False)
         facts = add_node_states(facts, activity, controllers, brokers)
         facts = file_facts.report_unused_files(facts, self._files)
-        facts = add_patch_state(facts, inputs.patched, controllers.probes)
-        if isinstance(facts.cluster_id, Unknown):
-            # A command could not pin the cluster, so the operator must choose its address.
-            return add_connection(facts, inputs, (), (), needed_files)
-        controller_addresses = [probe.address for probe in controllers.probes.values()]
-        return add_connection(
-            facts, inputs, controller_addresses, self._list_broker_addresses(loaded.image, brokers), needed_files
-        )
+        facts = add_patch_state(facts, self._inputs.patched, controllers.probes)
+        return facts, needed_files
 
     async def _ask_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
-        """Ask the leader, and the nodes that fetch from it. Another process may have a silent node's address by now."""
+        """Probe the leader and the nodes that fetch from it, and return the responses of controllers and of brokers.
+
+        A node that does not fetch is not probed, because another process may have its address by now.
+        """
         discovery = self._observer.discovery
         leader_address = await find_leader_address(self._observer)
         leader_id = self._observer.leader_id
         controllers = await self._prober.ask(discovery, CONTROLLER, {leader_id: [leader_address]})
+
         brokers = Responses()
         if quorum is not None:
             brokers = await self._ask_brokers(image, quorum)
@@ -111,46 +139,65 @@ class LogInspection:
             addresses.pop(leader_id, None)
             followers = await self._prober.ask(discovery, CONTROLLER, addresses)
             controllers = Responses(
-                {**controllers.probes, **followers.probes}, {**controllers.failures, **followers.failures}
+                probes={**controllers.probes, **followers.probes},
+                failures={**controllers.failures, **followers.failures},
             )
+
         if leader_address in discovery.identity.unverified:
             await self._recheck_leader(leader_address)
-        self._unverified |= discovery.identity.unverified
+        self._unverified_addresses |= discovery.identity.unverified
         return controllers, brokers
 
     async def _ask_brokers(self, image: Image, quorum: QuorumInfo) -> Responses:
-        listed = {}
+        """Probe the unfenced brokers that have fetched from the leader."""
+        addresses = self._list_broker_candidates(image, quorum)
+        discovery = self._broker_discovery or self._observer.discovery
+        has_separate_settings = self._inputs.for_brokers is not self._inputs.for_controllers
+        async with AsyncExitStack() as stack:
+            if self._broker_discovery is None and has_separate_settings:
+                # The observer's connections use the controllers' credentials, so the brokers need their own.
+                config = replace(self._inputs.for_brokers, expect_cluster_id=discovery.identity.cluster_id)
+                discovery = Discovery(bootstrap=(), role=BROKER, config=config, connect=self._inputs.connect)
+                await stack.enter_async_context(aclosing(discovery))
+            responses = await self._prober.ask(discovery, BROKER, addresses)
+
+        if discovery is not self._observer.discovery:
+            self._unverified_addresses |= discovery.identity.unverified
+        return responses
+
+    def _list_broker_candidates(self, image: Image, quorum: QuorumInfo) -> dict[int, list[Address]]:
+        """Return the addresses to try for each broker that is to be probed."""
+        advertised: dict[int, Address] = {}
         if self._broker_discovery is not None:
-            listed = {node.id: [node.address] for node in self._broker_discovery.book.nodes}
+            advertised = {node.id: node.address for node in self._broker_discovery.book.nodes}
+
         addresses = {}
         for node_id, broker in image.brokers.items():
-            if not broker.fenced and quorum.find_fetch_age_ms(node_id) is not None:
-                # The bootstrap broker lists the listener that is known to accept these credentials.
-                addresses[node_id] = listed.get(node_id) or list_matching_addresses(
-                    broker.endpoints, self._inputs.for_brokers
-                )
-        async with AsyncExitStack() as stack:
-            discovery = self._broker_discovery or self._observer.discovery
-            if self._broker_discovery is None and self._inputs.for_brokers is not self._inputs.for_controllers:
-                config = replace(self._inputs.for_brokers, expect_cluster_id=discovery.identity.cluster_id)
-                discovery = await stack.enter_async_context(
-                    aclosing(Discovery((), BROKER, config, self._inputs.connect))
-                )
-            responses = await self._prober.ask(discovery, BROKER, addresses)
-        if discovery is not self._observer.discovery:
-            self._unverified |= discovery.identity.unverified
-        return responses
+            if broker.fenced or quorum.find_fetch_age_ms(node_id) is None:
+                continue
+            if node_id in advertised:
+                # The bootstrap broker advertises the listener that is known to accept these credentials.
+                addresses[node_id] = [advertised[node_id]]
+            else:
+                addresses[node_id] = list_matching_addresses(broker.endpoints, self._inputs.for_brokers)
+        return addresses
 
     def _list_controller_addresses(
         self, image: Image, quorum: QuorumInfo, controllers: Responses, brokers: Responses
     ) -> dict[int, Sequence[Address]]:
-        """A registration has the client's listener. Without one, the voter set or a node's list has the first."""
+        """Return the addresses to try for each controller that fetches from the leader.
+
+        A registration takes precedence, because it shows which listener has the client's security protocol. The voter
+        set and the nodes' ``controller.quorum.voters`` are the fallback, and name only the first listener.
+        """
         addresses: dict[int, Sequence[Address]] = {}
         for probe in (*brokers.probes.values(), *controllers.probes.values()):
-            addresses.update({node_id: [address] for node_id, address in parse_voters(probe.static).items()})
+            for node_id, address in parse_voters(probe.static).items():
+                addresses[node_id] = [address]
         addresses.update(quorum.list_addresses())
         for node_id, registration in image.registrations.items():
             addresses[node_id] = list_matching_addresses(registration.endpoints, self._inputs.for_controllers)
+
         voter_ids = {voter.replica_id for voter in quorum.voters}
         return {
             node_id: candidates
@@ -159,31 +206,37 @@ class LogInspection:
         }
 
     async def _recheck_leader(self, address: Address) -> None:
-        """The log was read before any id was known. The nodes that it names may since have shown whose it is."""
+        """Raise ``ClusterIdError`` if the leader seems to belong to another cluster than the nodes that its log names.
+
+        The log was read before any cluster id was known, but the probes of those nodes may since have revealed one.
+        """
         discovery = self._observer.discovery
         if discovery.identity.cluster_id is not None:
             deadline = discovery.pool.make_node_deadline()
             await discovery.connect_to_advertised(CONTROLLER, self._observer.leader_id, [address], deadline)
         if address not in discovery.identity.unverified:
             return
+
         if discovery.identity.cluster_id is not None or self._prober.found_other_node:
-            error = ClusterIdError(
-                address, f"seems to belong to another cluster (pass {EXPECT_CLUSTER_ID} to verify it)"
-            )
+            reason = f"seems to belong to another cluster (pass {EXPECT_CLUSTER_ID} to verify it)"
+            error = ClusterIdError(address, reason)
             discovery.book.explain(error)
             raise error
 
-    def _add_identity(self, facts: ClusterFacts) -> ClusterFacts:
+    def _add_cluster_identity(self, facts: ClusterFacts) -> ClusterFacts:
+        """Add the cluster id, and a gap for the nodes that could not be verified to belong to the cluster."""
         if self._observer.known_cluster_id is not None:
             facts = replace(facts, cluster_id=self._observer.known_cluster_id)
-        if not self._unverified:
+        if not self._unverified_addresses:
             return facts
-        addresses = ", ".join(map(str, sorted(self._unverified)))
+
+        addresses = ", ".join(map(str, sorted(self._unverified_addresses)))
         subject = f"whether the nodes at {addresses} belong to this cluster"
         gap = Gap(subject, Unknown(f"pass {EXPECT_CLUSTER_ID}"), concerns_stops=True)
         return replace(facts, gaps=(*facts.gaps, gap))
 
-    def _get_leaders_levels(self, controllers: Responses) -> Mapping[str, int]:
+    def _get_leader_levels(self, controllers: Responses) -> Mapping[str, int]:
+        """Return the finalized levels that the leader reports. Raises ``DirectoryError`` without a metadata.version."""
         leader = controllers.probes.get(self._observer.leader_id)
         if leader is None or not leader.versions.finalized_features.get(METADATA_VERSION):
             reason = (
@@ -193,6 +246,7 @@ class LogInspection:
         return leader.versions.finalized_features
 
     def _list_broker_addresses(self, image: Image, brokers: Responses) -> list[Address]:
+        """Return the addresses at which brokers responded, or their registered addresses if none did."""
         if brokers.probes:
             return [probe.address for probe in brokers.probes.values()]
         registered = (broker.endpoints for broker in image.brokers.values())
@@ -200,7 +254,10 @@ class LogInspection:
 
 
 def _may_be_controller(node_id: int, image: Image, brokers: Responses) -> bool:
-    """Credentials must not go to the address of a stale controller whose id a broker has taken over."""
+    """Return whether the node that fetches with this id may be a controller, rather than only a broker.
+
+    Credentials must not go to the address of a stale controller whose id a broker has taken over.
+    """
     if node_id not in image.brokers:
         return True
     probe = brokers.probes.get(node_id)

@@ -1,8 +1,8 @@
-"""Adds what running nodes and the leader have shown to the facts: who runs, with which release and configs."""
+"""Adds the responses of live nodes to the facts: which nodes run, and with which release and configs."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from kafkaproto.client.node_probe import Probe
@@ -28,96 +28,142 @@ _UNREGISTERED = Unknown("it fetches the metadata log, but has no registration")
 
 @dataclass(frozen=True, slots=True)
 class Responses:
-    """The nodes of one role that responded, and why the others that were asked did not."""
+    """The results of probing the nodes of one role."""
 
     probes: Mapping[int, Probe] = field(default_factory=dict)
+    """The response of each node that responded, by node id."""
     failures: Mapping[int, Unknown] = field(default_factory=dict)
+    """The reason for each node that was probed and did not respond, by node id."""
 
 
 def convert_static(probe: Probe) -> Properties | Unknown:
+    """Return the static configs that a node described, with an ``Unknown`` for each value that it hides."""
     if ApiKey.DESCRIBE_CONFIGS not in probe.versions.apis:
         return _NOT_DESCRIBED
     if probe.static is None:
         return _NEEDS_DESCRIBE_CONFIGS
-    return {name: _SENSITIVE if value is None else value for name, value in probe.static.items()}
+
+    properties: dict[str, str | Unknown] = {}
+    for name, value in probe.static.items():
+        properties[name] = _SENSITIVE if value is None else value
+    return properties
 
 
 def add_static_configs(facts: ClusterFacts, *roles: Responses, otherwise: Unknown = _NOT_FETCHING) -> ClusterFacts:
-    """Either listener of a combined node shows its configs."""
+    """Add the static configs of every node from the responses. ``otherwise`` applies to nodes that were not probed."""
     configs = {}
     for node_id in {*facts.controllers, *facts.brokers}:
-        candidates = [convert_static(role.probes[node_id]) for role in roles if node_id in role.probes]
-        candidates += [role.failures[node_id] for role in roles if node_id in role.failures]
-        known = (candidate for candidate in candidates if not isinstance(candidate, Unknown))
-        properties = next(known, candidates[0] if candidates else otherwise)
-        configs[node_id] = StaticConfig(properties, properties)
+        properties = _choose_static_configs(node_id, roles, otherwise)
+        configs[node_id] = StaticConfig(current=properties, next=properties)
     return facts.with_static_configs(configs)
 
 
+def _choose_static_configs(node_id: int, roles: Sequence[Responses], otherwise: Unknown) -> Properties | Unknown:
+    """Return the configs that the node described in any of its roles, or else the first reason why it did not."""
+    candidates = [convert_static(role.probes[node_id]) for role in roles if node_id in role.probes]
+    candidates += [role.failures[node_id] for role in roles if node_id in role.failures]
+    for candidate in candidates:
+        if not isinstance(candidate, Unknown):
+            return candidate
+    return candidates[0] if candidates else otherwise
+
+
 def compare_declared_voters(facts: ClusterFacts, reported_ids: Iterable[int]) -> ClusterFacts:
-    """``--static-voters`` must not silently replace the voters that the leader of a static quorum has reported."""
-    declared, reported = facts.quorum.declared_voter_ids, frozenset(reported_ids)
+    """Add a gap if ``--static-voters`` differs from the voters that the leader of a static quorum has reported."""
+    declared = facts.quorum.declared_voter_ids
+    reported = frozenset(reported_ids)
     if declared is None or declared == reported or facts.quorum.is_dynamic is True:
         return facts
-    unknown = Unknown(f"the leader reports {format_names('voter', sorted(reported))}, unlike --static-voters")
-    return replace(facts, gaps=(*facts.gaps, Gap("which controllers are voters", unknown, concerns_stops=True)))
+
+    reason = Unknown(f"the leader reports {format_names('voter', sorted(reported))}, unlike --static-voters")
+    gap = Gap("which controllers are voters", reason, concerns_stops=True)
+    return replace(facts, gaps=(*facts.gaps, gap))
 
 
 def add_node_states(
     facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
 ) -> ClusterFacts:
-    """Set each node's state and real ranges. The static configs must have been added."""
+    """Add whether each node runs, and the feature ranges that each controller reports.
+
+    The static configs must have been added first, because they show whether a node has the controller role.
+    """
     if isinstance(activity, FetchActivity):
         facts = _add_unregistered_observers(facts, activity)
-    observed = [_observe_controller(facts, role, activity, controllers) for role in facts.controllers.values()]
-    serving = [_observe_broker(broker, activity, brokers) for broker in facts.brokers.values()]
-    return facts.with_controllers(*observed).with_brokers(*serving)
+    observed_controllers = [
+        _observe_controller(facts, controller, activity, controllers) for controller in facts.controllers.values()
+    ]
+    observed_brokers = [_observe_broker(broker, activity, brokers) for broker in facts.brokers.values()]
+    return facts.with_controllers(*observed_controllers).with_brokers(*observed_brokers)
 
 
 def _add_unregistered_observers(facts: ClusterFacts, activity: FetchActivity) -> ClusterFacts:
-    """Kafka finalizes a level without asking such a node, which exits if it does not support it."""
+    """Add the nodes that fetch the log without a registration, as controllers with unknown ranges.
+
+    Kafka finalizes a level without checking such a node, and the node exits if it does not support the level.
+    """
     observer_ids = {observer.replica_id for observer in activity.after.observers}
-    unregistered = observer_ids - facts.controllers.keys() - facts.brokers.keys()
-    added = (build_controller(node_id) for node_id in unregistered if activity.is_fetching(node_id))
-    return facts.with_controllers(*(replace(controller, ranges=_UNREGISTERED) for controller in added))
+    unregistered_ids = observer_ids - facts.controllers.keys() - facts.brokers.keys()
+    controllers = [
+        replace(build_controller(node_id), ranges=_UNREGISTERED)
+        for node_id in unregistered_ids
+        if activity.is_fetching(node_id)
+    ]
+    return facts.with_controllers(*controllers)
 
 
 def _observe_controller(
     facts: ClusterFacts, controller: Controller, activity: FetchActivity | Unknown, responses: Responses
 ) -> Controller:
+    """Return the controller with its reported ranges, and with whether it runs and is caught up."""
     node_id = controller.node_id
     probe = responses.probes.get(node_id)
     if probe is not None and METADATA_VERSION in probe.versions.supported_features:
         controller = replace(controller, ranges=probe.versions.supported_features)
     elif node_id in responses.failures and isinstance(controller.ranges, Unknown):
         controller = replace(controller, ranges=responses.failures[node_id])
+
+    has_responded = probe is not None
     if node_id == facts.quorum.leader_id:
         return replace(controller, running=True, caught_up=True)
     if isinstance(activity, Unknown):
-        return replace(controller, running=activity if probe is None else True, caught_up=activity)
-    own_entries = [voter for voter in activity.after.voters if voter.replica_id == node_id]
+        running = True if has_responded else activity
+        return replace(controller, running=running, caught_up=activity)
+    return _observe_follower(facts, controller, activity, has_responded=has_responded)
+
+
+def _observe_follower(
+    facts: ClusterFacts, controller: Controller, activity: FetchActivity, *, has_responded: bool
+) -> Controller:
+    """Return a controller other than the leader, with the state that its fetches show."""
+    node_id = controller.node_id
+    voter_entries = [voter for voter in activity.after.voters if voter.replica_id == node_id]
     controller = replace(
         controller,
-        has_reported=all(voter.last_fetch_timestamp >= 0 for voter in own_entries),
+        has_reported=all(voter.last_fetch_timestamp >= 0 for voter in voter_entries),
         last_fetch_age_ms=activity.find_silence_ms(node_id),
     )
+
     as_voter = activity.find_fetching(activity.after.voters, node_id)
     if as_voter is not None:
         return replace(controller, running=True, caught_up=activity.is_caught_up(as_voter))
+
     as_observer = activity.find_fetching(activity.after.observers, node_id)
     if as_observer is None:
-        return replace(controller, running=probe is not None, caught_up=False)
-    running = True if probe is not None else _is_fetching_as_controller(facts, node_id)
-    if running is not True:
-        return replace(controller, running=running, caught_up=running)
+        return replace(controller, running=has_responded, caught_up=False)
+    if not has_responded:
+        running = _is_fetching_as_controller(facts, node_id)
+        if running is not True:
+            return replace(controller, running=running, caught_up=running)
+
     controller = replace(controller, running=True, caught_up=activity.is_caught_up(as_observer))
-    if own_entries and facts.quorum.is_dynamic is True:
+    # In a dynamic quorum, a voter that fetches as an observer has another directory id than the voter set has.
+    if voter_entries and facts.quorum.is_dynamic is True:
         return replace(controller, new_directory_id=as_observer.directory_id)
     return controller
 
 
 def _is_fetching_as_controller(facts: ClusterFacts, node_id: int) -> bool | Unknown:
-    """The fetches may come from a broker that has taken over the id."""
+    """Return whether the fetches with this id come from a controller, and not from a broker that took over the id."""
     if node_id not in facts.brokers:
         return True
     has_role = has_controller_role(facts.get_static_config(node_id).current)
@@ -127,14 +173,18 @@ def _is_fetching_as_controller(facts: ClusterFacts, node_id: int) -> bool | Unkn
 
 
 def _observe_broker(broker: Broker, activity: FetchActivity | Unknown, responses: Responses) -> Broker:
+    """Return the broker with its fetch activity, and with whether it runs."""
     node_id = broker.node_id
     if isinstance(activity, FetchActivity):
         is_silent = not activity.is_fetching(node_id)
         broker = replace(broker, is_silent=is_silent, last_fetch_age_ms=activity.find_silence_ms(node_id))
+
     if broker.running is False or node_id in responses.probes:
         return broker
-    if broker.last_fetch_age_ms is not None:
+    has_stopped_fetching = broker.last_fetch_age_ms is not None
+    if has_stopped_fetching:
         return replace(broker, running=False)
+
     # Fetching alone proves nothing: a restarted broker fetches while its old registration is still unfenced.
-    otherwise = activity if isinstance(activity, Unknown) else _NEVER_FETCHED
-    return replace(broker, running=responses.failures.get(node_id, otherwise))
+    default_reason = activity if isinstance(activity, Unknown) else _NEVER_FETCHED
+    return replace(broker, running=responses.failures.get(node_id, default_reason))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import replace
 
@@ -43,7 +43,7 @@ from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.node_settings import read_bootstrap_servers
 from mockcontroller.upgrade.unknown import Unknown
 
-_NOT_AT_BROKERS = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
+_NOT_PROBED = Unknown("only the node itself shows them; pass --server-properties", inherent=True)
 _FENCED = Unknown("a fenced broker is not asked", inherent=True)
 
 
@@ -52,10 +52,15 @@ class PartialClient(ControllerLookup, FeaturesAdmin):
 
     @property
     def discovery(self) -> Discovery:
+        """The discovery that holds this client's addresses and connections."""
         return self._discovery
 
     async def describe_quorum_anywhere(self) -> QuorumInfo:
-        """Finding the leader among controllers needs ALTER permission, so without it each bootstrap node is tried."""
+        """Describe the quorum, even without permission to look up the leader.
+
+        Finding the leader among controllers needs ALTER permission. If that lookup fails, each bootstrap node is tried
+        in turn, and the lookup's error is raised if none of them describes the quorum.
+        """
         try:
             return await self.describe_metadata_quorum()
         except (AdminError, UnsupportedByServerError) as error:
@@ -64,50 +69,65 @@ class PartialClient(ControllerLookup, FeaturesAdmin):
             for address in self._bootstrap:
                 with suppress(ClientError):
                     deadline = self._discovery.pool.make_node_deadline()
-                    return await read_quorum(await self._discovery.connect(address, deadline), deadline)
+                    connection = await self._discovery.connect(address, deadline)
+                    return await read_quorum(connection, deadline)
             raise
 
 
 class PartialInspection:
-    """Reports what the permitted requests reveal. ``no_log`` is why the log was not read."""
+    """Collects the facts that ordinary requests reveal. ``no_log_reason`` says why the log was not read."""
 
-    def __init__(self, client: PartialClient, inputs: Inputs, files: Sequence[NodeFile], no_log: Unknown) -> None:
+    def __init__(
+        self, client: PartialClient, inputs: Inputs, files: Sequence[NodeFile], no_log_reason: Unknown
+    ) -> None:
         self._client = client
         self._inputs = inputs
         self._files = files
-        self._no_log = no_log
+        self._no_log_reason = no_log_reason
         self._prober = Prober(inputs)
-        self._role = client.discovery.book.role
+        self._bootstrap_role = client.discovery.book.role
 
-    async def run(self, no_leader: Unknown | None) -> ClusterFacts | None:
-        """``no_leader`` is set if none was found already. Returns ``None`` if no node responds."""
-        quorum = no_leader if no_leader is not None else await self._describe_quorum()
-        facts = self._begin(quorum)
-        controllers, brokers = Responses(), Responses()
-        if self._role == BROKER:
+    async def run(self, no_leader_reason: Unknown | None) -> ClusterFacts | None:
+        """Inspect the cluster, or return ``None`` if no node responds.
+
+        ``no_leader_reason`` is set if the caller has already failed to find a leader, so that the wait is not repeated.
+        """
+        quorum: QuorumInfo | Unknown
+        if no_leader_reason is None:
+            quorum = await self._describe_quorum()
+        else:
+            quorum = no_leader_reason
+        facts = self._build_initial_facts(quorum)
+
+        brokers = Responses()
+        if self._bootstrap_role == BROKER:
             facts, brokers = await self._add_brokers(facts)
+
+        controllers = Responses()
         if isinstance(quorum, QuorumInfo):
             controllers = await self._ask_voters(quorum)
         elif quorum is not NEEDS_DESCRIBE:
             survey = await self._survey_voters(brokers, quorum)
             if survey is not None:
-                facts, controllers = self._add_survey(facts, survey), survey.responses
-            elif self._role == CONTROLLER:
+                facts = self._add_survey(facts, survey)
+                controllers = survey.responses
+            elif self._bootstrap_role == CONTROLLER:
                 return None
-        if isinstance(facts.levels, Unknown) and no_leader is None:
-            connection = await self._client.discovery.connect_to_any(self._client.discovery.pool.make_node_deadline())
-            await self._client.discovery.learn_from(connection, self._client.discovery.pool.make_node_deadline())
-            facts = _add_levels(facts, connection.versions)
-        if self._role == BROKER:
+
+        if isinstance(facts.levels, Unknown) and no_leader_reason is None:
+            facts = await self._add_bootstrap_levels(facts)
+        if self._bootstrap_role == BROKER:
             facts = await self._add_partitions(facts, brokers)
         activity = await self._watch_fetches(quorum)
-        if isinstance(quorum, QuorumInfo) or quorum is NEEDS_DESCRIBE:
-            facts = replace(facts, dry_run=await self._ask_kafka(facts))
-        return self._finish(facts, activity, controllers, brokers)
+        may_have_leader = isinstance(quorum, QuorumInfo) or quorum is NEEDS_DESCRIBE
+        if may_have_leader:
+            facts = replace(facts, dry_run=await self._request_dry_run(facts))
 
-    # -- the quorum
+        facts = self._add_final_quorum(facts, activity)
+        return self._add_node_facts(facts, activity, controllers, brokers)
 
     async def _describe_quorum(self) -> QuorumInfo | Unknown:
+        """Describe the quorum. Returns `NEEDS_DESCRIBE` if that is denied, and another ``Unknown`` without a leader."""
         # Without a leader, a broker holds the request until it times out.
         with trio.move_on_after(self._inputs.leader_wait_s):
             try:
@@ -115,7 +135,7 @@ class PartialInspection:
             except ClientError as error:
                 if isinstance(error, AdminError | UnsupportedByServerError) and not is_transient(error):
                     return NEEDS_DESCRIBE
-                return explain_failure(self._role, error)
+                return explain_failure(self._bootstrap_role, error)
         return Unknown(f"no leader described the quorum within {self._inputs.leader_wait_s:g} s")
 
     async def _watch_fetches(self, quorum: QuorumInfo | Unknown) -> FetchActivity | Unknown:
@@ -124,70 +144,89 @@ class PartialInspection:
         try:
             return await watch_fetches(quorum, self._client.describe_quorum_anywhere)
         except ClientError as error:
-            return explain_failure(self._role, error)
+            return explain_failure(self._bootstrap_role, error)
 
-    def _begin(self, described: QuorumInfo | Unknown) -> ClusterFacts:
-        if isinstance(described, Unknown):
-            quorum = Quorum(voters=described, is_dynamic=described, has_leader=described)
+    def _build_initial_facts(self, description: QuorumInfo | Unknown) -> ClusterFacts:
+        """Build facts in which everything is unknown, except for the described quorum."""
+        if isinstance(description, Unknown):
+            quorum = Quorum(voters=description, is_dynamic=description, has_leader=description)
             voter_ids = []
         else:
-            quorum = _convert_quorum(described)
-            voter_ids = [voter.replica_id for voter in described.voters]
+            quorum = _convert_quorum(description)
+            voter_ids = [voter.replica_id for voter in description.voters]
         return ClusterFacts(
             cluster_id=Unknown("no node has returned it"),
-            levels=self._no_log,
+            levels=self._no_log_reason,
             quorum=quorum,
-            controllers={node_id: self._build_controller(node_id) for node_id in voter_ids},
+            controllers={node_id: self._build_unknown_controller(node_id) for node_id in voter_ids},
             brokers={},
-            partitions=self._no_log,
-            dynamic_configs=self._no_log,
-            log=self._no_log,
+            partitions=self._no_log_reason,
+            dynamic_configs=self._no_log_reason,
+            log=self._no_log_reason,
         )
 
-    def _build_controller(self, node_id: int) -> Controller:
-        unknown = self._no_log
+    def _build_unknown_controller(self, node_id: int) -> Controller:
+        unknown = self._no_log_reason
         return Controller(node_id=node_id, registered=unknown, ranges=unknown, running=unknown, caught_up=unknown)
 
+    def _add_unknown_controllers(self, facts: ClusterFacts, node_ids: Iterable[int]) -> ClusterFacts:
+        controllers = [self._build_unknown_controller(node_id) for node_id in node_ids]
+        return facts.with_controllers(*controllers)
+
     async def _ask_voters(self, quorum: QuorumInfo) -> Responses:
-        """Through a broker, the controllers have already failed to respond, or rejected these credentials."""
-        if self._role == BROKER:
+        """Probe the voters that fetch from the leader."""
+        if self._bootstrap_role == BROKER:
+            # The controllers have already failed to respond, or have rejected these credentials.
             return Responses()
+
         discovery = self._client.discovery
-        known = quorum.list_addresses()
+        quorum_addresses = quorum.list_addresses()
         addresses = {}
         for voter in quorum.voters:
-            if quorum.is_fetching(voter.replica_id):
-                addresses[voter.replica_id] = discovery.book.find_addresses(voter.replica_id) or known.get(
-                    voter.replica_id, []
-                )
+            node_id = voter.replica_id
+            if quorum.is_fetching(node_id):
+                addresses[node_id] = discovery.book.find_addresses(node_id) or quorum_addresses.get(node_id, [])
         return await self._prober.ask(discovery, CONTROLLER, addresses)
 
-    async def _survey_voters(self, brokers: Responses, no_leader: Unknown) -> Survey | None:
-        possible_ids = {*(self._inputs.static_voters or ()), *(file.node_id for file in self._files)}
-        if self._role == CONTROLLER:
-            return await survey_voters(self._client.discovery, self._inputs, possible_ids, no_leader)
+    async def _survey_voters(self, brokers: Responses, no_leader_reason: Unknown) -> Survey | None:
+        """Survey the bootstrap controllers, or else the controllers that the brokers' configs name."""
+        possible_ids = set(self._inputs.static_voters or ())
+        possible_ids.update(file.node_id for file in self._files)
+        if self._bootstrap_role == CONTROLLER:
+            return await survey_voters(self._client.discovery, self._inputs, possible_ids, no_leader_reason)
+
         addresses: list[Address] = []
         for probe in brokers.probes.values():
-            listed = parse_voters(probe.static)
-            servers = read_bootstrap_servers(convert_static(probe))
-            possible_ids.update(listed)
-            addresses += [*listed.values(), *(() if isinstance(servers, Unknown) else servers)]
+            voter_addresses = parse_voters(probe.static)
+            possible_ids.update(voter_addresses)
+            addresses += voter_addresses.values()
+            bootstrap_servers = read_bootstrap_servers(convert_static(probe))
+            if not isinstance(bootstrap_servers, Unknown):
+                addresses += bootstrap_servers
+
         config = replace(self._inputs.for_controllers, expect_cluster_id=self._client.known_cluster_id)
-        dialable = [address for address in addresses if not address.is_wildcard]
-        async with aclosing(Discovery(dialable, CONTROLLER, config, self._inputs.connect)) as discovery:
-            return await survey_voters(discovery, self._inputs, possible_ids, no_leader)
+        reachable = [address for address in addresses if not address.is_wildcard]
+        async with aclosing(Discovery(reachable, CONTROLLER, config, self._inputs.connect)) as discovery:
+            return await survey_voters(discovery, self._inputs, possible_ids, no_leader_reason)
 
     def _add_survey(self, facts: ClusterFacts, survey: Survey) -> ClusterFacts:
-        facts = facts.with_controllers(*map(self._build_controller, survey.candidate_ids))
+        facts = self._add_unknown_controllers(facts, survey.candidate_ids)
         facts = replace(facts, quorum=survey.quorum, gaps=(*facts.gaps, *survey.gaps))
         return _add_levels(facts, survey.probe.versions)
 
-    # -- the brokers
+    async def _add_bootstrap_levels(self, facts: ClusterFacts) -> ClusterFacts:
+        """Add the finalized levels that any bootstrap node reports."""
+        discovery = self._client.discovery
+        connection = await discovery.connect_to_any(discovery.pool.make_node_deadline())
+        await discovery.learn_from(connection, discovery.pool.make_node_deadline())
+        return _add_levels(facts, connection.versions)
 
     async def _add_brokers(self, facts: ClusterFacts) -> tuple[ClusterFacts, Responses]:
+        """Probe the unfenced brokers. Returns the facts with all brokers added, and the responses."""
         nodes = await self._list_brokers()
         addresses = {node.id: [node.address] for node in nodes if not node.is_fenced}
         responses = await self._prober.ask(self._client.discovery, BROKER, addresses)
+
         brokers = []
         for node in nodes:
             probe = responses.probes.get(node.id)
@@ -196,10 +235,12 @@ class PartialInspection:
         return facts.with_brokers(*brokers), responses
 
     async def _list_brokers(self) -> Collection[Node]:
+        """List the brokers, including the fenced ones if the cluster supports that."""
         try:
-            return (await self._client.describe_cluster(include_fenced_brokers=True)).nodes
+            cluster = await self._client.describe_cluster(include_fenced_brokers=True)
         except UnsupportedByServerError:
-            return (await self._client.describe_cluster()).nodes
+            cluster = await self._client.describe_cluster()
+        return cluster.nodes
 
     async def _add_partitions(self, facts: ClusterFacts, brokers: Responses) -> ClusterFacts:
         try:
@@ -207,59 +248,66 @@ class PartialInspection:
         except ClientError as error:
             return replace(facts, partitions=explain_failure(BROKER, error))
 
-    # -- the dry run
+    async def _request_dry_run(self, facts: ClusterFacts) -> DryRun | Unknown | None:
+        """Send a validate-only update to the target level. Returns ``None`` unless that level is known to be higher.
 
-    async def _ask_kafka(self, facts: ClusterFacts) -> DryRun | Unknown | None:
-        """Send a validate-only update. It has only metadata.version, since a dry run can raise kraft.version.
-
-        The client never uses request version 0, which has no such flag and would make the change.
+        The update has only metadata.version, because even a dry run can raise kraft.version. The client never uses
+        request version 0, which has no validate-only flag and would make the change.
         """
         level = Goal(release_version=self._inputs.release_version).level
         if level is None or isinstance(facts.levels, Unknown) or level <= facts.levels[METADATA_VERSION]:
             return None
+
+        update = FeatureUpdate(METADATA_VERSION, level)
         with trio.move_on_after(self._inputs.leader_wait_s):
             try:
-                results = await self._client.update_features(
-                    [FeatureUpdate(METADATA_VERSION, level)], validate_only=True
-                )
+                errors = await self._client.update_features([update], validate_only=True)
             except ClientError as error:
                 return _interpret_dry_run(level, error)
-            return _interpret_dry_run(level, results[METADATA_VERSION])
+            return _interpret_dry_run(level, errors[METADATA_VERSION])
         return Unknown("the dry run got no response")
 
-    def _finish(
-        self, facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
-    ) -> ClusterFacts:
+    def _add_final_quorum(self, facts: ClusterFacts, activity: FetchActivity | Unknown) -> ClusterFacts:
+        """Add the cluster id, the latest description of the quorum, and the voters that the operator declared."""
         if self._client.known_cluster_id is not None:
             facts = replace(facts, cluster_id=self._client.known_cluster_id)
         if isinstance(activity, FetchActivity):
             facts = replace(facts, quorum=_convert_quorum(activity.after))
-            new_ids = {voter.replica_id for voter in activity.after.voters} - facts.controllers.keys()
-            facts = facts.with_controllers(*map(self._build_controller, new_ids))
+            voter_ids = {voter.replica_id for voter in activity.after.voters}
+            facts = self._add_unknown_controllers(facts, voter_ids - facts.controllers.keys())
         if self._inputs.static_voters is not None:
-            facts = replace(
-                facts, quorum=replace(facts.quorum, declared_voter_ids=frozenset(self._inputs.static_voters))
-            )
-        facts = add_static_configs(facts, controllers, brokers, otherwise=_NOT_AT_BROKERS)
+            quorum = replace(facts.quorum, declared_voter_ids=frozenset(self._inputs.static_voters))
+            facts = replace(facts, quorum=quorum)
+        return facts
+
+    def _add_node_facts(
+        self, facts: ClusterFacts, activity: FetchActivity | Unknown, controllers: Responses, brokers: Responses
+    ) -> ClusterFacts:
+        """Add each node's configs and state, and the options by which commands reach the nodes."""
+        facts = add_static_configs(facts, controllers, brokers, otherwise=_NOT_PROBED)
         facts, needed_files = file_facts.add_files_of_live_nodes(facts, self._files)
         if isinstance(activity, FetchActivity):
             facts = compare_declared_voters(facts, (voter.replica_id for voter in activity.after.voters))
-        known_ids = facts.controllers.keys()
+
+        # Without the log, nothing is known about a controller that only a voter list names.
+        previous_ids = facts.controllers.keys()
         facts = file_facts.add_listed_controllers(facts, running=False)
-        facts = facts.with_controllers(*map(self._build_controller, facts.controllers.keys() - known_ids))
+        facts = self._add_unknown_controllers(facts, facts.controllers.keys() - previous_ids)
+
         facts = add_node_states(facts, activity, controllers, brokers)
         if facts.quorum.has_leader is False:
-            silent = (facts.controllers[node_id] for node_id in controllers.failures)
-            facts = facts.with_controllers(*(replace(controller, running=False) for controller in silent))
+            # No leader reports fetches, so a controller that did not respond counts as stopped.
+            stopped = [replace(facts.controllers[node_id], running=False) for node_id in controllers.failures]
+            facts = facts.with_controllers(*stopped)
         facts = file_facts.report_unused_files(facts, self._files)
         facts = add_patch_state(facts, self._inputs.patched, controllers.probes)
-        return add_connection(
-            facts, self._inputs, [probe.address for probe in controllers.probes.values()], (), needed_files
-        )
+
+        addresses = [probe.address for probe in controllers.probes.values()]
+        return add_connection(facts, self._inputs, controllers=addresses, brokers=(), needed_files=needed_files)
 
 
 def is_transient(error: ClientError) -> bool:
-    """Whether a call has given up on an error that the election of a leader could end."""
+    """Return whether the error may go away by itself, for example once a leader is elected."""
     return isinstance(error, DeadlineError) or is_retriable(error)
 
 
@@ -270,11 +318,12 @@ def _convert_quorum(quorum: QuorumInfo) -> Quorum:
         listeners = tuple((endpoint.listener, endpoint.host, endpoint.port) for endpoint in endpoints)
         voters.append(Voter(voter.replica_id, voter.directory_id, listeners))
     # Kafka 3.9 reports kraft.version=1 for a static quorum too, but only a dynamic one knows its voters' directories.
-    is_dynamic = any(voter.directory_id.int for voter in voters)
+    is_dynamic = any(voter.directory_id.int != 0 for voter in voters)
     return Quorum(voters=tuple(voters), is_dynamic=is_dynamic, has_leader=True, leader_id=quorum.leader_id)
 
 
 def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:
+    """Add the finalized levels from a node's ApiVersions response, if the node has loaded them."""
     if not versions.has_loaded_metadata or METADATA_VERSION not in versions.finalized_features:
         return facts
     levels = {name: level for name, level in versions.finalized_features.items() if name != KRAFT_VERSION}
@@ -282,10 +331,11 @@ def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:
 
 
 def _interpret_dry_run(level: int, error: ClientError | None) -> DryRun | Unknown:
+    """Return Kafka's verdict on the level, or an ``Unknown`` if the request failed for another reason."""
     if error is None:
-        return DryRun(level, None)
+        return DryRun(level, rejection=None)
     if isinstance(error, AdminError) and error.code == ErrorCode.INVALID_UPDATE_VERSION:
-        return DryRun(level, error.server_message or error.name)
+        return DryRun(level, rejection=error.server_message or error.name)
     if isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
         return Unknown("a dry run needs ALTER permission on the cluster")
     return Unknown(str(error))

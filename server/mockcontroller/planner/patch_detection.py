@@ -16,30 +16,44 @@ _STOCK = "The nodes run stock Apache Kafka"
 
 
 def add_patch_state(facts: ClusterFacts, declared: bool | None, probes: Mapping[int, Probe]) -> ClusterFacts:
-    """A controller that does not show it is taken to be like the leader. The report states that assumption."""
-    detected = {node_id: _detect(probe) for node_id, probe in probes.items() if declared is None}
-    of_leader = declared
+    """Add whether each controller has the patch, and the assumption that the report states about it.
+
+    ``declared`` is the value of ``--behaviour``, which overrides detection. A controller whose state cannot be detected
+    is assumed to be like the leader.
+    """
+    detected: dict[int, bool | None] = {}
+    if declared is None:
+        detected = {node_id: _detect_patch(probe) for node_id, probe in probes.items()}
+    leader_has_patch = declared
     if facts.quorum.leader_id in detected:
-        of_leader = detected[facts.quorum.leader_id]
+        leader_has_patch = detected[facts.quorum.leader_id]
+
     controllers = []
     for node_id, controller in facts.controllers.items():
-        own = detected.get(node_id)
-        controllers.append(replace(controller, patched=bool(of_leader if own is None else own)))
-    assumption = _describe(of_leader, is_declared=declared is not None)
+        has_patch = detected.get(node_id)
+        if has_patch is None:
+            has_patch = bool(leader_has_patch)
+        controllers.append(replace(controller, patched=has_patch))
+
+    assumption = _describe_assumption(leader_has_patch, is_declared=declared is not None)
     return replace(facts.with_controllers(*controllers), assumptions=(assumption, *facts.assumptions))
 
 
-def _detect(probe: Probe) -> bool | None:
-    """``None`` from the release on in which stock Kafka has the API too."""
+def _detect_patch(probe: Probe) -> bool | None:
+    """Return whether a controller has the patch, judging by its support for UnregisterController.
+
+    Returns ``None`` if the release is unknown, or if stock Kafka of that release has the API too.
+    """
     release = infer_release(probe.versions.supported_features)
     if release is None or is_since(release, UNREGISTERS_CONTROLLERS):
         return None
     return ApiKey.UNREGISTER_CONTROLLER in probe.versions.apis
 
 
-def _describe(patched: bool | None, *, is_declared: bool) -> str:
+def _describe_assumption(patched: bool | None, *, is_declared: bool) -> str:
     if is_declared:
-        return f"{_FORK if patched else _STOCK}, as --behaviour says."
+        statement = _FORK if patched else _STOCK
+        return f"{statement}, as --behaviour says."
     if patched is None:
         return f"{_STOCK}. For the fork, pass --behaviour patched."
     if patched:

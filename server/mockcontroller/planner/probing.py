@@ -17,31 +17,40 @@ from mockcontroller.upgrade.wording import format_names
 
 
 class Prober:
-    """``found_other_node`` is set once an address has led to another cluster or node than expected."""
+    """Probes nodes, and reports those that do not respond."""
 
     def __init__(self, inputs: Inputs) -> None:
         self._inputs = inputs
         self.found_other_node = False
+        """Whether any address has led to another cluster or node than expected."""
 
     async def ask(self, discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]) -> Responses:
+        """Probe nodes of one role. ``addresses`` has the addresses to try for each node id."""
         probes, errors = await probe_members(discovery, role, addresses)
         if any(isinstance(error, ClusterIdError | WrongNodeError) for error in errors.values()):
             self.found_other_node = True
         if errors:
             first_error = next(iter(errors.values()))
             self._inputs.on_notice(f"warning: {format_names(role, errors)} could not be asked: {first_error}")
-        # The first error of each kind stands for the others, so that a hundred brokers take one line.
+
+        # Errors of one type share the reason of the first, so that a hundred brokers take one line of the report.
         reasons: dict[type[ClientError], Unknown] = {}
-        failures = {
-            node_id: reasons.setdefault(type(error), explain_failure(role, error)) for node_id, error in errors.items()
-        }
+        failures: dict[int, Unknown] = {}
+        for node_id, error in errors.items():
+            if type(error) not in reasons:
+                reasons[type(error)] = explain_failure(role, error)
+            failures[node_id] = reasons[type(error)]
+
         protocol = discovery.pool.config.security_protocol.name
         no_address = Unknown(f"no {protocol} listener of theirs is known; {_suggest_credentials(role)}")
-        failures |= {node_id: no_address for node_id, candidates in addresses.items() if not candidates}
+        for node_id, candidates in addresses.items():
+            if not candidates:
+                failures[node_id] = no_address
         return Responses(probes, failures)
 
 
 def explain_failure(role: str, error: ClientError) -> Unknown:
+    """Convert a client error to an ``Unknown``. For an authentication error, it names the option that may help."""
     reason = str(error).rstrip(". ")
     if isinstance(error, AuthenticationError):
         return Unknown(f"a {role} rejected the client settings: {reason}; {_suggest_credentials(role)}")

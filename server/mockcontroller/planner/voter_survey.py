@@ -1,15 +1,17 @@
-"""Asks the controllers themselves when no leader can be reached: which voters there are, and which respond."""
+"""Surveys the controllers directly when no leader can be reached, to learn which voters exist and which respond."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from itertools import chain
 
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, NotReadyError, UnsupportedByServerError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
@@ -35,56 +37,84 @@ _ONLY_AT_LEADER = Unknown("only a leader returns the voters of a dynamic quorum;
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """``candidate_ids`` are the voters, or the controllers that may be. ``probe`` is that of any that responded."""
+    """The state of a quorum as its controllers report it."""
 
     quorum: Quorum
     candidate_ids: frozenset[int]
+    """The ids of the voters, or of the controllers that may be voters."""
     responses: Responses
     probe: Probe
+    """The response of any one controller."""
     gaps: tuple[Gap, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class _Responder:
+    """A controller that responded at a seed address."""
+
     probe: Probe
     node_id: int | None
+    """The controller's id, or ``None`` if it could not be determined."""
     registered: tuple[Node, ...]
+    """The registered controllers that it lists."""
     knows_leader: bool | None
-    """``None`` if it does not say."""
+    """Whether it names a leader, or ``None`` if it does not reveal that."""
 
 
 async def survey_voters(
-    discovery: Discovery, inputs: Inputs, possible_ids: Collection[int], no_leader: Unknown
+    discovery: Discovery, inputs: Inputs, possible_ids: Collection[int], no_leader_reason: Unknown
 ) -> Survey | None:
-    """Ask the seeds of ``discovery``, and the voters that they name. ``None`` if no controller responds."""
+    """Probe the seeds of ``discovery``, and the voters that they name. Returns ``None`` if no controller responds.
+
+    ``possible_ids`` are ids that the seeds may have. ``no_leader_reason`` is reported unless the survey proves that
+    there is no leader.
+    """
     responders = await _ask_seeds(discovery, possible_ids)
     if not responders:
         return None
+
     addresses, is_voter_set = _list_candidates(responders, discovery)
-    probes = {responder.node_id: responder.probe for responder in responders if responder.node_id is not None}
-    others = {node_id: candidates for node_id, candidates in addresses.items() if node_id not in probes}
-    asked = await Prober(replace(inputs, on_notice=lambda _: None)).ask(discovery, CONTROLLER, others)
-    responses = Responses({**probes, **asked.probes}, asked.failures)
+    seed_probes = {responder.node_id: responder.probe for responder in responders if responder.node_id is not None}
+    remaining = {node_id: candidates for node_id, candidates in addresses.items() if node_id not in seed_probes}
+    # Voters that do not respond are expected here, so they cause no warning.
+    quiet_prober = Prober(replace(inputs, on_notice=lambda _: None))
+    remaining_responses = await quiet_prober.ask(discovery, CONTROLLER, remaining)
+    responses = Responses({**seed_probes, **remaining_responses.probes}, remaining_responses.failures)
+
     is_leaderless = _is_leaderless(responders, addresses, responses, AddressMap.parse(inputs.config.connect_to))
-    quorum = Quorum(
-        voters=tuple(map(Voter, sorted(addresses))) if is_voter_set else _ONLY_AT_LEADER,
-        is_dynamic=False if is_voter_set else _ONLY_AT_LEADER,
-        has_leader=False if is_leaderless else no_leader,
+    has_leader = False if is_leaderless else no_leader_reason
+    if is_voter_set:
+        voters = tuple(Voter(node_id) for node_id in sorted(addresses))
+        quorum = Quorum(voters=voters, is_dynamic=False, has_leader=has_leader)
+    else:
+        quorum = Quorum(voters=_ONLY_AT_LEADER, is_dynamic=_ONLY_AT_LEADER, has_leader=has_leader)
+
+    return Survey(
+        quorum=quorum,
+        candidate_ids=frozenset({*addresses, *seed_probes}),
+        responses=responses,
+        probe=responders[0].probe,
+        gaps=_list_identity_gaps(responders, responses),
     )
-    known_addresses = {probe.address for probe in responses.probes.values()}
-    gaps = tuple(
+
+
+def _list_identity_gaps(responders: Sequence[_Responder], responses: Responses) -> tuple[Gap, ...]:
+    """Return a gap for each seed that responded, but could not be matched to a node id."""
+    identified_addresses = {probe.address for probe in responses.probes.values()}
+    return tuple(
         Gap(f"which controller responds at {responder.probe.address}", Unknown("it does not describe its own configs"))
         for responder in responders
-        if responder.probe.address not in known_addresses
+        if responder.probe.address not in identified_addresses
     )
-    return Survey(quorum, frozenset({*addresses, *probes}), responses, responders[0].probe, gaps)
 
 
 async def _ask_seeds(discovery: Discovery, possible_ids: Collection[int]) -> list[_Responder]:
+    """Probe all seeds concurrently, and return those that responded, in the order of the seeds."""
     responders: dict[Address, _Responder] = {}
     seeds = list(discovery.book.seeds)
 
     async def ask(address: Address) -> None:
+        # Without a leader, some controllers are expected to be down.
         with suppress(ClientError):
             responders[address] = await _ask_seed(discovery, address, possible_ids)
 
@@ -95,52 +125,79 @@ async def _ask_seeds(discovery: Discovery, possible_ids: Collection[int]) -> lis
 
 
 async def _ask_seed(discovery: Discovery, address: Address, possible_ids: Collection[int]) -> _Responder:
+    """Ask the controller at this address for the registered controllers, its leader and its static configs."""
     deadline = discovery.pool.make_node_deadline()
     connection = await discovery.connect(address, deadline)
     if is_broker(connection):
         raise WrongNodeError(address)
+
     description = await try_description(connection, deadline)
     registered = () if description is None else description.nodes
     node_ids = {*possible_ids, *(node.id for node in registered)}
+
     knows_leader = None
     try:
-        node_ids.add((await read_leader(connection, deadline)).node_id)
-        knows_leader = True
+        leader = await read_leader(connection, deadline)
     except NotReadyError:
         knows_leader = False
     except AdminError:
         if description is not None:
             knows_leader = description.controller_id >= 0
-    static = None
-    with suppress(AdminError, UnsupportedByServerError, WrongNodeError):
-        configs = await read_own_configs(connection, sorted(node_ids), None, deadline, synonyms=True)
-        static = select_source(configs, ConfigSource.STATIC_BROKER_CONFIG)
-    node_id = whole_number((static or {}).get("node.id") or "", 32)
-    if node_id is None:
-        owners = [node.id for node in registered if node.address == address]
-        node_id = owners[0] if len(owners) == 1 else None
+    else:
+        node_ids.add(leader.node_id)
+        knows_leader = True
+
+    static = await _read_static_configs(connection, node_ids, deadline)
+    node_id = _identify_node(address, static, registered)
     return _Responder(Probe(address, connection.versions, static), node_id, registered, knows_leader)
 
 
+async def _read_static_configs(
+    connection: Connection, possible_ids: Collection[int], deadline: float
+) -> Mapping[str, str | None] | None:
+    """Return the node's static configs, or ``None`` if it does not describe them under any of these ids."""
+    try:
+        configs = await read_own_configs(connection, sorted(possible_ids), names=None, deadline=deadline, synonyms=True)
+    except (AdminError, UnsupportedByServerError, WrongNodeError):
+        return None
+    return select_source(configs, ConfigSource.STATIC_BROKER_CONFIG)
+
+
+def _identify_node(address: Address, static: Mapping[str, str | None] | None, registered: Sequence[Node]) -> int | None:
+    """Return the node's own ``node.id``, or else the id of the only controller that registered this address."""
+    if static is not None:
+        node_id = whole_number(static.get("node.id") or "", bits=32)
+        if node_id is not None:
+            return node_id
+    matching_ids = [node.id for node in registered if node.address == address]
+    return matching_ids[0] if len(matching_ids) == 1 else None
+
+
 def _list_candidates(responders: Sequence[_Responder], discovery: Discovery) -> tuple[dict[int, list[Address]], bool]:
-    """The addresses of the possible voters, and whether those are exactly the voters."""
-    listed: dict[int, Address] = {}
-    named = set(discovery.book.bootstrap)
+    """Return the addresses of each possible voter, and whether those nodes are exactly the voter set."""
+    static_voters: dict[int, Address] = {}
     registered: dict[int, Address] = {}
+    trusted_addresses = set(discovery.book.bootstrap)
     is_dynamic = False
     for responder in responders:
-        listed = parse_voters(responder.probe.static) | listed
+        # If the voter lists differ, the first responder's address wins.
+        static_voters = parse_voters(responder.probe.static) | static_voters
         registered |= {node.id: node.address for node in responder.registered}
-        is_dynamic |= responder.probe.versions.finalized_features.get(KRAFT_VERSION, 0) > 0
-        servers = read_bootstrap_servers(convert_static(responder.probe))
-        named.update(() if isinstance(servers, Unknown) else servers)
-    candidates = {node_id: [address] for node_id, address in listed.items()}
-    if listed and not is_dynamic:
+        if responder.probe.versions.finalized_features.get(KRAFT_VERSION, 0) > 0:
+            is_dynamic = True
+        bootstrap_servers = read_bootstrap_servers(convert_static(responder.probe))
+        if not isinstance(bootstrap_servers, Unknown):
+            trusted_addresses.update(bootstrap_servers)
+
+    candidates = {node_id: [address] for node_id, address in static_voters.items()}
+    if static_voters and not is_dynamic:
         return candidates, True
+
     for node_id, address in registered.items():
-        # A registration may be stale, so only an address that a config or the operator names gets credentials.
-        is_safe = address in named or not discovery.pool.is_secured
-        candidates.setdefault(node_id, [address] if is_safe else [])
+        if node_id not in candidates:
+            # A registration may be stale, so only an address that a config or the operator names gets credentials.
+            is_safe = address in trusted_addresses or not discovery.pool.is_secured
+            candidates[node_id] = [address] if is_safe else []
     return candidates, False
 
 
@@ -150,24 +207,32 @@ def _is_leaderless(
     responses: Responses,
     mappings: AddressMap,
 ) -> bool:
-    """Whether there is no leader, rather than none that can be reached from here."""
-    opinions = {responder.knows_leader for responder in responders} - {None}
-    if opinions == {False}:
+    """Return whether the quorum has no leader, as opposed to a leader that cannot be reached from here."""
+    reports = [responder.knows_leader for responder in responders if responder.knows_leader is not None]
+    if reports and not any(reports):
         return True
-    # A voter goes on naming a dead leader until another is elected.
-    if len(responses.probes.keys() & addresses.keys()) >= count_majority(addresses) or not all(addresses.values()):
+
+    # A voter keeps naming a dead leader until another is elected, so the evidence is that no majority responds.
+    responding_ids = responses.probes.keys() & addresses.keys()
+    has_majority = len(responding_ids) >= count_majority(addresses)
+    were_all_probed = all(addresses.values())
+    if has_majority or not were_all_probed:
         return False
-    return _works_as_advertised(responders, addresses, mappings)
+    return _can_reach_advertised_addresses(responders, addresses, mappings)
 
 
-def _works_as_advertised(
+def _can_reach_advertised_addresses(
     responders: Sequence[_Responder], addresses: Mapping[int, Sequence[Address]], mappings: AddressMap
 ) -> bool:
-    """Silence proves something only where the voters' addresses work, which is not so behind one port-forward."""
-    are_all_mapped = all(address in mappings for candidates in addresses.values() for address in candidates)
+    """Return whether a responder shows that the voters' advertised addresses are reachable from here.
+
+    Only then does a missing response mean that a voter is down. Through a single port-forward, for example, the other
+    voters are unreachable whether they run or not.
+    """
+    are_all_mapped = all(address in mappings for address in chain.from_iterable(addresses.values()))
     for responder in responders:
         address = responder.probe.address
-        is_its_own = responder.node_id is not None and address in addresses.get(responder.node_id, ())
-        if is_its_own and (are_all_mapped or address not in mappings):
+        is_advertised = responder.node_id is not None and address in addresses.get(responder.node_id, ())
+        if is_advertised and (are_all_mapped or address not in mappings):
             return True
     return False

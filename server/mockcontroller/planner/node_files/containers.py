@@ -13,6 +13,7 @@ from mockcontroller.planner.node_files.values import find_definition
 from mockcontroller.upgrade.unknown import Unknown
 
 Values = Mapping[str, str | Unknown]
+"""The values of variables or configs, by name."""
 
 _PREFIX = "KAFKA_"
 _BITNAMI_PREFIX = "KAFKA_CFG_"
@@ -20,46 +21,60 @@ _CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_
 _SCRIPT_VARIABLE = re.compile(
     r"KAFKA_(?:(?:\w+_)?OPTS|(?:TOOLS_)?LOG4J_\w+|JMX_\w+|HOME|VERSION|(?:KRAFT_)?CLUSTER_ID)"
 )
+"""Matches the variables that configure the start scripts or the JVM, and are not Kafka configs."""
 _SEPARATORS = {"_": ".", "__": "_", "___": "-"}
+"""The character of a config name that each run of underscores in a variable name encodes."""
 _BITNAMI_LOG_DIRECTORY = "KAFKA_LOG_DIR"
-"""It has the server's own logs there, and is not ``log.dir``."""
+"""In Bitnami's image, this variable names the directory of the server's own logs, and does not set ``log.dir``."""
 
 
 def is_kafka_variable(name: str) -> bool:
+    """Return whether a Kafka container image may read this variable."""
     return name.startswith(_PREFIX) or name in _CLUSTER_ID_VARIABLES
 
 
 def derive_configs(path: Path, variables: Values) -> dict[str, str | Unknown]:
-    """The configs by name. The file does not name its image, so the convention that sets more configs counts."""
+    """Return the configs that the variables set, by config name.
+
+    The file does not name its image, so the naming convention that sets more defined configs is used.
+    """
     standard: dict[str, str | Unknown] = {}
     bitnami: dict[str, str | Unknown] = {}
     for variable, value in variables.items():
         if variable.startswith(_BITNAMI_PREFIX):
             bitnami[_convert_bitnami_name(variable)] = value
         elif variable.startswith(_PREFIX) and not _SCRIPT_VARIABLE.fullmatch(variable):
-            standard[_convert_name(variable)] = value
+            standard[_convert_standard_name(variable)] = value
+
     if bitnami and len(_select_defined(bitnami)) >= len(_select_defined(standard)):
-        standard.pop(_convert_name(_BITNAMI_LOG_DIRECTORY), None)
-        configs, other_configs = bitnami, standard
+        standard.pop(_convert_standard_name(_BITNAMI_LOG_DIRECTORY), None)
+        configs = bitnami
+        other_convention = standard
     else:
-        configs, other_configs = standard, bitnami
-    # Bitnami's image accepts some KAFKA_* variables as aliases, depending on its version. The rest are its own.
-    for name, value in _select_defined(other_configs).items():
+        configs = standard
+        other_convention = bitnami
+
+    # Depending on its version, Bitnami's image accepts some KAFKA_* variables as aliases. So a config that the other
+    # convention sets differently may or may not take effect.
+    for name, value in _select_defined(other_convention).items():
         if configs.get(name) != value:
-            configs[name] = Unknown(
-                f"{name} in {path} depends on the image, since the file mixes KAFKA_* and KAFKA_CFG_*"
-            )
+            reason = f"{name} in {path} depends on the image, since the file mixes KAFKA_* and KAFKA_CFG_*"
+            configs[name] = Unknown(reason)
     return configs
 
 
 def find_cluster_ids(variables: Values) -> set[str]:
-    """The distinct literal ids. An empty variable counts as unset."""
-    values = (variables.get(name, "") for name in _CLUSTER_ID_VARIABLES)
-    return {value.strip() for value in values if isinstance(value, str)} - {""}
+    """Return the distinct cluster ids that the variables state literally. An empty variable counts as unset."""
+    cluster_ids = set()
+    for name in _CLUSTER_ID_VARIABLES:
+        value = variables.get(name)
+        if isinstance(value, str) and value.strip():
+            cluster_ids.add(value.strip())
+    return cluster_ids
 
 
 def find_skipped_variables(path: Path, variables: Values) -> Iterator[Unknown]:
-    """The variables that are about configs, but follow no image's convention."""
+    """Yield a reason for each variable that seems to set a config, but follows no image's convention."""
     for name, value in variables.items():
         if find_definition(name) is not None:
             yield Unknown(f"{name} in {path} is not a KAFKA_* variable, so a container does not read it")
@@ -67,16 +82,21 @@ def find_skipped_variables(path: Path, variables: Values) -> Iterator[Unknown]:
             yield Unknown(f"{name} in {path} has --override options, which are not read")
 
 
-def _convert_name(variable: str) -> str:
+def _convert_standard_name(variable: str) -> str:
+    """Convert a ``KAFKA_*`` variable to a config name."""
     name = variable.removeprefix(_PREFIX).lower()
-    return re.sub(r"_{1,3}", lambda underscores: _SEPARATORS[underscores[0]], name)
+    return re.sub(r"_{1,3}", lambda match: _SEPARATORS[match.group()], name)
 
 
 def _convert_bitnami_name(variable: str) -> str:
-    """Bitnami has no escape for an underscore, but restores it in two listener names."""
+    """Convert a ``KAFKA_CFG_*`` variable to a config name.
+
+    Bitnami has no escape for an underscore, but restores it in the listener names SASL_SSL and SASL_PLAINTEXT.
+    """
     name = variable.removeprefix(_BITNAMI_PREFIX).lower().replace("_", ".")
     return re.sub(r"sasl\.(ssl|plaintext)", r"sasl_\1", name)
 
 
 def _select_defined(configs: Values) -> Values:
+    """Return the configs that some Kafka release defines."""
     return {name: value for name, value in configs.items() if find_definition(name) is not None}

@@ -19,64 +19,72 @@ _NODE_KEYS = _ID_KEYS | {"process.roles", "listeners", "log.dirs", "controller.q
 _CLIENT_KEYS = frozenset(
     {"bootstrap.servers", "bootstrap.controllers", "security.protocol", "sasl.mechanism", "client.id", "group.id"}
 )
-"""Clients share many configs with nodes, such as those of TLS, but not these."""
+"""Configs that only clients have. Many others, such as those of TLS, are shared with nodes."""
 
 _JSON = re.compile(r"""\s*+(?:\{\s*+["}]|\[\s*+(?:\{\s*+"|["\]]))""")
+"""Matches the start of a JSON object, or of a JSON array that is empty or holds objects or strings."""
 _DESCRIBED_CONFIG = re.compile(r" sensitive=(?:true|false) synonyms=\{")
+"""Matches a part of each config line that ``kafka-configs --describe`` prints."""
 _YAML_BLOCK = re.compile(r"^( *+)[\w.-]++:[ |>+-]*+\n(?:[ ]*+(?:#.*+)?\n)*+\1(?: ++\S|- )", re.MULTILINE)
+"""Matches a key without a value that is followed, after any blank or comment lines, by an indented block or a list."""
 _YAML_QUOTED_VALUE = re.compile(r"""^ *+[\w.-]++: ++["']""", re.MULTILINE)
+"""Matches the start of a line such as ``name: "value"``."""
 _ASSIGNMENT = re.compile(r"^[ \t]*+[\w.-]++[ \t]*+=", re.MULTILINE)
-_CONFIG_NAME = re.compile(r"[\w-]++(?:\.[\w-]++)++", re.ASCII)
-_WORD = re.compile(r"[\w.-]+", re.ASCII)
+_DOTTED_NAME = re.compile(r"[\w-]++(?:\.[\w-]++)++", re.ASCII)
+_TOKEN = re.compile(r"[\w.-]+", re.ASCII)
 
 
 def is_meta_properties(names: Collection[str]) -> bool:
+    """Return whether these property names are those of a ``meta.properties``."""
     other_names = set(names) - _ID_KEYS
     return bool(other_names) and other_names <= _META_KEYS
 
 
 def identify_other_format(path: Path, text: str) -> str | None:
-    """What the file is, if its syntax shows that it is neither a properties file nor an environment file."""
+    """Return a phrase such as ``is JSON`` if the file is neither a properties file nor an environment file."""
     if _JSON.match(text):
         return "is JSON"
     if _DESCRIBED_CONFIG.search(text):
         return "is output of kafka-configs"
     # Kafka also accepts `name: value`, so only nesting and quotes show YAML.
     has_yaml_values = _YAML_QUOTED_VALUE.search(text) and not _ASSIGNMENT.search(text)
-    if path.suffix.lower() in (".yaml", ".yml") or _YAML_BLOCK.search(text) or has_yaml_values:
+    has_yaml_suffix = path.suffix.lower() in (".yaml", ".yml")
+    if has_yaml_suffix or _YAML_BLOCK.search(text) or has_yaml_values:
         return "is YAML"
     return None
 
 
 def identify_other_content(values: Mapping[str, str]) -> str | None:
-    """What a properties file is, if it does not configure a node."""
+    """Return a phrase such as ``configures a client`` if the properties do not configure a node."""
     if not values:
         return "is empty"
     if is_meta_properties(values):
         return "is a meta.properties"
     if _NODE_KEYS.isdisjoint(values) and not _CLIENT_KEYS.isdisjoint(values):
         return "configures a client"
-    if not any(map(find_definition, values)):
+    if all(find_definition(name) is None for name in values):
         return "sets no config of a Kafka node"
     return None
 
 
 def is_config_name(name: str) -> bool:
-    """Whether it names a config of Kafka, or could name one of a plugin."""
-    return _CONFIG_NAME.fullmatch(name) is not None or find_definition(name) is not None
+    """Return whether the name is that of a Kafka config, or has the dotted form that a plugin's config may have."""
+    return _DOTTED_NAME.fullmatch(name) is not None or find_definition(name) is not None
 
 
 def find_skipped_lines(path: Path, entries: Iterable[Entry]) -> Iterator[Unknown]:
-    """The lines that set no config as they stand, but may once a template engine or a script has processed them."""
+    """Yield a reason for each line that sets no config, but may do so once a template engine or script has run."""
     for entry in entries:
         if is_config_name(entry.key):
             continue
         line = f"{entry.key} {entry.value}"
         if TEMPLATE.search(line) or PLACEHOLDER in entry.key:
             yield Unknown(f"line {entry.line} of {path} is a template; pass the rendered file")
-        elif entry.key == "include" or any(map(_names_config, _WORD.findall(line))):
+        elif entry.key == "include" or _mentions_config(line):
             yield Unknown(f"line {entry.line} of {path} may set a config, but is not of the form name=value")
 
 
-def _names_config(word: str) -> bool:
-    return word.startswith("KAFKA_") or find_definition(word.lstrip("-")) is not None
+def _mentions_config(line: str) -> bool:
+    """Return whether the line contains a ``KAFKA_*`` variable, or a config name with or without leading dashes."""
+    tokens = _TOKEN.findall(line)
+    return any(token.startswith("KAFKA_") or find_definition(token.lstrip("-")) is not None for token in tokens)
