@@ -1,7 +1,7 @@
 """Broker sessions on the active controller: each broker's last heartbeat and metadata offset.
 
-Sessions are not in the log. One belongs to a broker epoch and starts with its first heartbeat; a new leader starts one
-for every unfenced broker. A broker whose session expires is fenced.
+Sessions are not in the log. A session belongs to a broker epoch and starts with its first heartbeat, and a new leader
+starts a session for every unfenced broker. A broker whose session expires is fenced.
 """
 
 from __future__ import annotations
@@ -14,22 +14,23 @@ from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
 
 
 class Session:
-    """``offset`` is that of the last record which the broker has read.
-
-    ``leaves_at`` is set during a controlled shutdown, which ends once all other brokers have read that offset.
-    """
+    """The last heartbeat of one broker."""
 
     __slots__ = ("heard", "leaves_at", "offset")
 
     def __init__(self, heard: float) -> None:
         self.heard = heard
+        """The time of the last heartbeat, on trio's clock."""
         self.offset = -1
+        """The offset of the last metadata record that the broker has read."""
         self.leaves_at: int | None = None
+        """During a controlled shutdown, the offset that all other brokers must read before this broker may stop."""
 
 
 class BrokerSessions:
-    """``epoch`` is the leader's. ``never_over`` selects mock nodes, which need no session. ``is_absent`` selects
-    brokers that are not expected to send heartbeats. They get a session only by sending one.
+    """Tracks the broker sessions of the current leader epoch.
+
+    The ``epoch`` parameter of the methods is the leader epoch. All sessions end when it changes.
 
     Sessions are measured by the clock of the event loop, since a wall clock that is set ahead would end them all.
     """
@@ -40,76 +41,99 @@ class BrokerSessions:
         never_over: Callable[[BrokerRegistration], bool] = lambda _: False,
         is_absent: Callable[[BrokerRegistration], bool] = lambda _: False,
     ) -> None:
-        self._is_absent = is_absent
+        """Create an empty set of sessions.
+
+        ``never_over`` selects the mock's own brokers, which are alive without a session. ``is_absent`` selects the
+        brokers that are not expected to send heartbeats, and so get a session only if they send one.
+        """
         self.timeout_s = timeout_s
-        self._never_over = never_over
-        self._epoch = -1
+        self._never_expires = never_over
+        self._is_absent = is_absent
+        self._leader_epoch = -1
         self._sessions: dict[tuple[int, int], Session] = {}
+        """The sessions by broker id and broker epoch."""
 
     def touch(self, broker: BrokerRegistration, epoch: int, offset: int) -> Session:
-        """Record a heartbeat with the broker's metadata offset."""
-        self._begin(epoch)
-        session = self._sessions.setdefault((broker.broker_id, broker.epoch), Session(0.0))
-        session.heard, session.offset = trio.current_time(), offset
+        """Record a heartbeat with the broker's metadata offset, and return the broker's session."""
+        self._enter_epoch(epoch)
+        now = trio.current_time()
+        session = self._sessions.setdefault((broker.broker_id, broker.epoch), Session(now))
+        session.heard = now
+        session.offset = offset
         return session
 
     def extend(self, broker: BrokerRegistration) -> None:
         """Restart the timeout of the broker's session, if it has one."""
-        if session := self._sessions.get((broker.broker_id, broker.epoch)):
+        session = self._sessions.get((broker.broker_id, broker.epoch))
+        if session is not None:
             session.heard = trio.current_time()
 
     def alive(self, broker: BrokerRegistration, epoch: int) -> bool:
-        """Whether the broker has a session that has not expired."""
+        """Return whether the broker needs no session, or has a session that has not expired."""
         session = self.of(broker, epoch)
-        return self._never_over(broker) or (session is not None and self._seconds_left(session) > 0)
+        if self._never_expires(broker):
+            return True
+        return session is not None and self._compute_seconds_left(session) > 0
 
     def of(self, broker: BrokerRegistration, epoch: int) -> Session | None:
-        """The broker's session. For a broker that this leader found unfenced, it starts at the first call."""
-        self._begin(epoch)
+        """Return the broker's session, or ``None`` if it has none.
+
+        If an unfenced broker is expected to send heartbeats but has no session yet, this call starts one.
+        """
+        self._enter_epoch(epoch)
         key = (broker.broker_id, broker.epoch)
         if not broker.fenced and key not in self._sessions and not self._is_absent(broker):
             self._sessions[key] = Session(trio.current_time())
         return self._sessions.get(key)
 
     def lowest_offset(self, brokers: Brokers, epoch: int) -> float:
-        """The lowest metadata offset of the active brokers."""
-        staying = (
-            session for broker, session in self._all(brokers, epoch) if not broker.fenced and session.leaves_at is None
+        """Return the lowest metadata offset of the active brokers, or infinity if none of them has a session."""
+        offsets = (
+            session.offset
+            for broker, session in self._iter_sessions(brokers, epoch)
+            if not broker.fenced and session.leaves_at is None
         )
-        return min((session.offset for session in staying), default=float("inf"))
+        return min(offsets, default=float("inf"))
 
     def list_absent(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """The unfenced brokers that have no session."""
+        """Return the unfenced brokers that have no session."""
         return [broker for broker in brokers.values() if not broker.fenced and self.of(broker, epoch) is None]
 
     def list_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """The brokers whose sessions have expired, fenced or not."""
-        return [broker for broker, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
+        """Return the brokers whose sessions have expired, whether they are fenced or not."""
+        sessions = self._iter_sessions(brokers, epoch)
+        return [broker for broker, session in sessions if self._compute_seconds_left(session) <= 0]
 
     def end(self, brokers: Iterable[BrokerRegistration]) -> None:
-        """Forget the sessions of these brokers."""
+        """End the sessions of these brokers."""
         for broker in brokers:
             self._sessions.pop((broker.broker_id, broker.epoch), None)
 
     def end_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """End the expired sessions, and return their brokers."""
-        self.end(expired := self.list_expired(brokers, epoch))
+        expired = self.list_expired(brokers, epoch)
+        self.end(expired)
         return expired
 
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:
-        """The time until the next session expires, or ``None`` without sessions."""
-        return min((self._seconds_left(session) for _, session in self._all(brokers, epoch)), default=None)
+        """Return the time until the next session expires, or ``None`` if there are no sessions."""
+        sessions = self._iter_sessions(brokers, epoch)
+        return min((self._compute_seconds_left(session) for _, session in sessions), default=None)
 
-    def _seconds_left(self, session: Session) -> float:
+    def _compute_seconds_left(self, session: Session) -> float:
         return max(session.heard + self.timeout_s - trio.current_time(), 0.0)
 
-    def _all(self, brokers: Brokers, epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
+    def _iter_sessions(self, brokers: Brokers, epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
+        """Yield each broker that has a session which can expire, with that session."""
         for broker in brokers.values():
-            session = None if self._never_over(broker) else self.of(broker, epoch)
+            if self._never_expires(broker):
+                continue
+            session = self.of(broker, epoch)
             if session is not None:
                 yield broker, session
 
-    def _begin(self, epoch: int) -> None:
-        if epoch != self._epoch:
-            self._epoch = epoch
+    def _enter_epoch(self, epoch: int) -> None:
+        """End all sessions if the leader epoch has changed."""
+        if epoch != self._leader_epoch:
+            self._leader_epoch = epoch
             self._sessions.clear()

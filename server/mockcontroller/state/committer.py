@@ -8,7 +8,7 @@ import trio
 
 
 class CommitFailedError(Exception):
-    """The records will never be committed; the leader that wrote them must give up."""
+    """The records will never be committed, so the leader that wrote them must resign."""
 
 
 class Committer(Protocol):
@@ -26,24 +26,29 @@ class Committer(Protocol):
 class HeldCommitter:
     """Commits under a test's control.
 
-    At first it holds each commit. ``held`` waits until there is one, so that a test needs no sleeping. ``release`` lets
-    it succeed, and ``fail`` lets it fail. Later commits then succeed at once, until ``hold`` is called.
+    By default, each commit is held. `held` waits until a commit arrives, so that a test does not need to sleep.
+    `release` lets that commit succeed, and `fail` lets it fail. Later commits then succeed at once, until `hold` is
+    called.
     """
 
     def __init__(self, *, holding: bool = True) -> None:
         self._holding = holding
         self._fails_next = False
-        self._waiting: _Held | None = None
+        self._waiting: _HeldCommit | None = None
         self._arrived = trio.Event()
 
     async def commit(self, end_offset: int) -> None:
+        """Wait until the test decides the commit, or finish at once if commits are not held or this one must fail."""
         if self._fails_next or not self._holding:
-            failed, self._fails_next = self._fails_next, False
+            must_fail = self._fails_next
+            self._fails_next = False
             await trio.lowlevel.checkpoint()
-            if failed:
-                raise _rejected(end_offset)
+            if must_fail:
+                raise _build_commit_error(end_offset)
             return
-        held = self._waiting = _Held(end_offset)
+
+        held = _HeldCommit(end_offset)
+        self._waiting = held
         self._arrived.set()
         try:
             await held.decided.wait()
@@ -51,7 +56,7 @@ class HeldCommitter:
             self._waiting = None
             self._arrived = trio.Event()
         if held.failed:
-            raise _rejected(end_offset)
+            raise _build_commit_error(end_offset)
 
     async def held(self) -> int:
         """Wait until a commit is held, and return the end offset that it asks for."""
@@ -85,11 +90,13 @@ class HeldCommitter:
             self._waiting.decided.set()
 
 
-def _rejected(end_offset: int) -> CommitFailedError:
+def _build_commit_error(end_offset: int) -> CommitFailedError:
     return CommitFailedError(f"the commit up to offset {end_offset} failed")
 
 
-class _Held:
+class _HeldCommit:
+    """A commit that waits for the test's decision."""
+
     def __init__(self, end_offset: int) -> None:
         self.end_offset = end_offset
         self.failed = False

@@ -30,39 +30,26 @@ if TYPE_CHECKING:
 
 M = TypeVar("M", bound="Message")
 
-
 authorizer_logger = logging.getLogger("mockcontroller.authorizer")
-"""One INFO line for each denial."""
+"""The logger that gets one INFO line for each denied operation."""
 
 
 class ApiVersionsProbe(Protocol):
-    """Sends ApiVersions to that address. Returns ``None`` without a response within ``seconds``."""
+    """Sends ApiVersions to an address, and returns the response, or ``None`` if none arrives within ``seconds``."""
 
     async def __call__(self, host: str, port: int, seconds: float, /) -> ApiVersionsResponse | None: ...
 
 
 class RequestSender(Protocol):
-    """Sends a request to that address. Returns ``None`` without a response within ``seconds``."""
+    """Sends a request to an address, and returns the response, or ``None`` if none arrives within ``seconds``."""
 
     async def __call__(
-        self, host: str, port: int, seconds: float, request: Message, answer: type[M], /
+        self, host: str, port: int, seconds: float, request: Message, response_type: type[M], /
     ) -> M | None: ...
 
 
 class NodeState:
-    """State of one node. Only the controller's task changes it; handlers read it.
-
-    * ``authorizer`` checks permissions. Without one everything is allowed.
-    * ``committed`` is the image at the high watermark, and ``pending`` the one at the log end.
-    * ``clock`` gives seconds since 1970.
-    * ``is_connected`` reports whether a node appears to be alive, if that can be known.
-    * ``raft`` is the quorum that the node is a member of.
-    * ``dial`` reaches a node that is to become a voter. ``voter_change_epoch`` is the epoch in which one is waited for.
-    * ``ask`` reaches voters that run elsewhere.
-    * ``data_plane_missed``: whether a client has needed a real broker.
-    * ``sessions`` are the broker sessions, which handlers update.
-    * ``registered_by`` has, for each controller, the client that last registered it here, as logs name that client.
-    """
+    """The state of one node. Handlers read it, and only the controller's task changes it."""
 
     def __init__(
         self,
@@ -82,22 +69,35 @@ class NodeState:
         self.cluster_id = cluster_id
         self.incarnation_id = incarnation_id
         self.clock = clock
+        """Returns the time in seconds since the Unix epoch."""
         self.random = random
         self.authorizer = authorizer
+        """Checks permissions. Without an authorizer, everything is allowed."""
         self.is_connected = is_connected
+        """Returns whether the node with a given id appears to be alive. It is ``None`` if that cannot be known."""
         self.raft = raft
+        """The quorum that this node is a member of."""
         self.dial = dial
+        """Probes a node that is to become a voter."""
         self.ask = ask
+        """Sends requests to remote voters."""
         self.voter_change_epoch = -1
+        """The epoch in which a voter change is waiting for the new voter to respond."""
         self.data_plane_missed = False
+        """Whether a client has sent a request that needs a real broker."""
         self.listeners: tuple[ListenerConfig, ...] = ()
         self.registered_by: dict[int, str] = {}
+        """The client that last registered each controller here, by controller id, under the client's name in logs."""
         self.committed = Image()
+        """The image at the high watermark."""
         self.pending = Image()
+        """The image at the log end offset."""
         self.is_active = False
+        """Whether this node is the active controller: it leads, and has committed the start of its epoch."""
         self.leader_id = NO_LEADER
         self.epoch = 0
         self.configured_voters: tuple[Voter, ...] = ()
+        """The voters of a static quorum."""
 
     @property
     def facts(self) -> ReleaseFacts:
@@ -106,15 +106,22 @@ class NodeState:
 
     @cached_property
     def sessions(self) -> BrokerSessions:
-        """The broker sessions."""
-        return BrokerSessions(
-            self.config.values["broker_session_timeout_ms"] / 1000,
-            lambda broker: broker.broker_id in self.raft.broker_state.endpoints and self.is_own(broker),
-            lambda broker: not self.is_own(broker) and (broker.is_copied or not self.raft.background_changes),
-        )
+        """The broker sessions, which handlers update."""
+        timeout_s = self.config.values["broker_session_timeout_ms"] / 1000
+        return BrokerSessions(timeout_s, never_over=self._is_running_locally, is_absent=self._is_absent)
+
+    def _is_running_locally(self, broker: BrokerRegistration) -> bool:
+        """Return whether the broker is the broker role of a running local node."""
+        return broker.broker_id in self.raft.broker_state.endpoints and self.is_own(broker)
+
+    def _is_absent(self, broker: BrokerRegistration) -> bool:
+        """Return whether the broker is not expected to send heartbeats."""
+        if self.is_own(broker):
+            return False
+        return broker.is_copied or not self.raft.background_changes
 
     def is_own(self, broker: BrokerRegistration) -> bool:
-        """Whether a mock registered this broker for one of its own nodes."""
+        """Return whether a mock registered this broker for one of its own nodes."""
         return broker.incarnation_id == own_incarnation(broker.broker_id)
 
     @cached_property
@@ -132,6 +139,7 @@ class NodeState:
 
     @property
     def node_id(self) -> int:
+        """This node's id."""
         return self.config.node_id
 
     @property
@@ -141,19 +149,19 @@ class NodeState:
 
     @property
     def may_lead(self) -> bool:
-        """Whether it is a voter, and a majority of the voters would acknowledge what it writes."""
+        """Whether this node is a voter, and a majority of the voters would acknowledge its writes."""
         is_voter = self.node_id in self.voter_ids and self.raft.acknowledges(self.node_id)
         return is_voter and self.raft.has_majority(self.voter_ids)
 
     @property
     def now_ms(self) -> int:
-        """The clock in ms since 1970."""
+        """The current time in ms since the Unix epoch."""
         return int(self.clock() * 1000)
 
     def permits(
         self, context: RequestContext, operation: int, resource: AclPattern | None = None, *, quietly: bool = False
     ) -> bool:
-        """Whether the sender of the request may do the operation on that resource, or on the cluster if none is given.
+        """Return whether the request's sender may perform the operation on a resource, by default on the cluster.
 
         The committed ACLs decide. A denial is logged, unless ``quietly`` is set.
         """
@@ -164,7 +172,8 @@ class NodeState:
         from mockcontroller.metadata.acls import CLUSTER
         from mockcontroller.security.authorizer import Requester, format_pattern
 
-        resource = CLUSTER if resource is None else resource
+        if resource is None:
+            resource = CLUSTER
         client = context.client
         requester = Requester(client.principal, client.host)
         decision = self.authorizer(self.committed.acls, requester, operation, resource)
@@ -181,7 +190,7 @@ class NodeState:
         return decision.allowed
 
     def not_controller(self) -> tuple[ErrorCode, str]:
-        """The error code and message for a write to an inactive node."""
+        """Return the error code and message for a write to an inactive node."""
         from kafkaproto.protocol.error_codes import ErrorCode
 
         if self.leader_id in (NO_LEADER, self.node_id):
@@ -189,48 +198,51 @@ class NodeState:
         return ErrorCode.NOT_CONTROLLER, f"the active controller appears to be node {self.leader_id}"
 
     def address_of(self, node_id: int, listener: str, host: str, port: int) -> tuple[str, int]:
-        """The address to advertise for a node that has this host and port in the log.
+        """Return the address to advertise for a node that has this host and port in the log.
 
-        Copied addresses are redacted. Until such a node registers, the leader's address or this node's is used.
+        An address that was copied from another cluster is redacted. Until such a node registers, its address in this
+        quorum is used, or else the leader's address, or else this node's.
         """
         if host != LEFT_OUT_HOST:
             return host, port
+
         registration = self.committed.registrations.get(node_id)
-        registered = None if registration is None else registration.endpoint(listener)
-        if registered is not None and registered.host != LEFT_OUT_HOST:
-            return registered.host, registered.port
-        ours = self.raft.addresses
-        return next(ours[candidate] for candidate in (node_id, self.leader_id, self.node_id) if candidate in ours)
+        endpoint = None if registration is None else registration.endpoint(listener)
+        if endpoint is not None and endpoint.host != LEFT_OUT_HOST:
+            return endpoint.host, endpoint.port
+
+        addresses = self.raft.addresses
+        candidate_ids = (node_id, self.leader_id, self.node_id)
+        return next(addresses[candidate_id] for candidate_id in candidate_ids if candidate_id in addresses)
 
     @property
     def leader_address(self) -> tuple[str, int] | None:
-        """The leader's address, if known."""
-        listener = self.config.listener_name
+        """The leader's host and port, or ``None`` if they are unknown."""
         if self.leader_id in self.raft.addresses:
             return self.raft.addresses[self.leader_id]
+
         leader = next((voter for voter in self.live_voters() if voter.voter_id == self.leader_id), None)
-        found = (
-            []
-            if leader is None
-            else [endpoint[1:] for endpoint in self.endpoints_of(leader) if endpoint[0] == listener]
-        )
-        return found[0] if found else None
+        if leader is None:
+            return None
+        for listener_name, host, port in self.endpoints_of(leader):
+            if listener_name == self.config.listener_name:
+                return host, port
+        return None
 
     def endpoints_of(self, voter: Voter) -> list[tuple[str, str, int]]:
-        """The listener, host and port of each advertised endpoint of a voter."""
+        """Return the listener name, host and port of each advertised endpoint of a voter."""
         return [(name, *self.address_of(voter.voter_id, name, host, port)) for name, host, port in voter.endpoints]
 
     def live_voters(self) -> tuple[Voter, ...]:
-        """The voters that raft acts on.
+        """Return the voter set that Raft currently uses.
 
-        At kraft.version 0 they are the configured ones. At 1 they are those of the latest VotersRecord in the log,
-        committed or not. So a voter counts as soon as its addition is written, and no longer once its removal is
-        written.
+        At kraft.version 0 it is the configured set. At 1 it is that of the latest VotersRecord in the log, committed or
+        not. So a voter counts as soon as its addition is written, and no longer once its removal is written.
         """
         quorum = self.pending.quorum
         return quorum.recorded_voters if quorum.kraft_version > 0 else self.configured_voters
 
     @property
     def voter_ids(self) -> tuple[int, ...]:
-        """The ids of these; before the log begins those that it will begin with."""
+        """The ids of the current voters. Before the log begins, they are the ids of the initial voters."""
         return tuple(voter.voter_id for voter in self.live_voters()) or self.config.voters

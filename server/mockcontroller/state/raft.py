@@ -3,8 +3,9 @@
 Each leader has its own epoch and a majority. Its uncommitted records are dropped when it stops leading. Members see a
 new leader or commit before any response is sent. Elections are simulated: the next voter, or a chosen one, leads.
 
-Remote nodes may fetch the log. A voter among them is *real*: it acknowledges what it has fetched and may become the
-leader, whose log no local node fetches. Voters that never ran are simulated, and acknowledge everything at once.
+Remote nodes may fetch the log. A remote voter is called *real*: it acknowledges only the records that it has fetched,
+and it may become the leader, although no local node fetches its log. Voters that never ran are simulated, and
+acknowledge everything at once.
 
 Everything here belongs to one trio run and never waits, so no member sees another in the middle of a change.
 """
@@ -38,31 +39,33 @@ UNKNOWN_ADDRESS = ("127.0.0.1", 1)
 
 
 class NotLeaderError(Exception):
-    """This node is not the active controller, or stopped being it before the records were committed."""
+    """This node is not the active controller, or lost leadership before the records were committed."""
 
 
 class Member(Protocol):
     """A running node, as the quorum sees it."""
 
     @property
-    def node_id(self) -> int: ...
+    def node_id(self) -> int:
+        """The node's id."""
+        ...
 
     @property
     def voter_ids(self) -> Sequence[int]:
-        """The voters at its log end."""
+        """The ids of the voters at the node's log end offset."""
         ...
 
     @property
     def voters(self) -> Sequence[Voter]:
-        """The same, with their directory ids."""
+        """The voters at the node's log end offset, with their directory ids."""
         ...
 
     def look_for_leader(self) -> None:
-        """A remote node leads or is a candidate. Discover the leader, and lead if there is none."""
+        """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
 
     def lost_broker(self) -> None:
-        """A combined node was killed, so its broker session starts to expire. Called for the leader only."""
+        """Let the broker session of a killed combined node start to expire. Called for the leader only."""
         ...
 
     def step_down(self) -> None:
@@ -74,23 +77,23 @@ class Member(Protocol):
         ...
 
     def miss_leader(self) -> None:
-        """The leader died. Start an election after the fetch timeout."""
+        """Start an election after the fetch timeout, because there is no leader."""
         ...
 
     def heard_of(self, voter_id: int) -> None:
-        """A real voter is alive. Advance the high watermark. Called for the leader only."""
+        """Advance the high watermark after a request from a real voter. Called for the leader only."""
         ...
 
     def advance(self, high_watermark: int) -> None:
-        """Replay what is committed up to there. This is called only for followers."""
+        """Replay the committed records up to the high watermark. Called for followers only."""
         ...
 
     def start_election(self) -> None:
-        """Begin an epoch of its own, where a majority of its voters allows that."""
+        """Begin a new epoch as its leader, if a majority of the node's voters allows that."""
         ...
 
     async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
-        """Write what ``decide`` makes of the leader's state, and return after the commit.
+        """Write the batches that ``decide`` builds from the leader's state, and wait for their commit.
 
         Returns the base offset of the first batch. Raises ``NotLeaderError`` if the node doesn't lead, or stops leading
         before the commit.
@@ -98,7 +101,7 @@ class Member(Protocol):
         ...
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Handle a request without blocking: see `Controller.answer`."""
+        """Handle a request without blocking, as `Controller.answer` does."""
         ...
 
 
@@ -111,7 +114,7 @@ class LeaderAndEpoch(NamedTuple):
 
 
 class Lag(NamedTuple):
-    """Where the log of a lagging node ends, and when it was last caught up, in ms since 1970."""
+    """The log end offset of a lagging node, and when it was last caught up, in ms since the Unix epoch."""
 
     end_offset: int
     caught_up_ms: int
@@ -141,13 +144,13 @@ class Raft:
         self.image = image
         self.epoch = epoch
         self.first_epoch = first_epoch
-        """Nodes that have records of earlier epochs have them from a log of this cluster that is lost."""
+        """The first epoch of this log. A node with records of an earlier epoch has them from a log that was lost."""
         self.leader_id = NO_LEADER
         self.high_watermark = high_watermark
         self.acknowledged_end = high_watermark
-        """Up to where the leader itself acknowledges its log. Nodes that fetch are sent no more than that."""
+        """The end offset that the leader itself acknowledges. Nodes that fetch are sent no records beyond it."""
         self.addresses: dict[int, tuple[str, int]] = {}
-        """Each node's advertised address; for nodes that do not run, the registered one."""
+        """The advertised address of each running node, and the registered address of the other nodes."""
         self.broker_state = BrokerState()
         """The state of the members' broker roles, which live and die with them."""
         self.dead: set[int] = set()
@@ -157,17 +160,17 @@ class Raft:
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
         self.last_fetch_ms: dict[int, int] = {}
-        """For nodes that were killed under the current leader: the time of the last record they fetched."""
+        """The timestamp of the last fetched record, for each node that was killed under the current leader."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
         self.real: set[int] = set()
-        """Voters that run elsewhere, and acknowledge only what they fetch."""
+        """The ids of the remote voters, which acknowledge only the records that they fetch."""
         self.persist_real_voters: Callable[[Iterable[int]], None] = lambda _: None
         """Called when the real voters change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
-        """Called when something was committed, or when another node leads, or none."""
+        """Called after each commit and each change of the leader."""
         self._voted_for = voted_for
-        """The candidate elsewhere that has the vote in this epoch."""
+        """The id and directory id of the remote candidate that got the vote in this epoch."""
         self._members: dict[int, Member] = {}
         self._directories = dict(directories or {})
         self._lost_directories: set[uuid.UUID] = set()
@@ -178,13 +181,14 @@ class Raft:
         ``image`` is the committed image; the default is the initial one. Real voters become simulated in the fork.
         """
         image = image or self.image
-        assert image is not None, "nothing has begun"
+        assert image is not None, "a quorum without an image cannot be forked"
         log = self.log.fork(image.end_offset)
         snapshots = self._snapshots
         if log.start_offset > self.log.start_offset:
             from mockcontroller.replication.snapshots import InitialImage
 
             snapshots = InitialImage(image, log.start_epoch, self.log.last_timestamp)
+
         forked = Raft(
             log,
             epoch=self.epoch,
@@ -202,7 +206,7 @@ class Raft:
 
     @property
     def members(self) -> Mapping[int, Member]:
-        """The nodes that run, by id."""
+        """The running local nodes, by id."""
         return self._members
 
     @property
@@ -216,12 +220,12 @@ class Raft:
         return self._replication
 
     def close(self) -> None:
-        """Close the files that such nodes were sent."""
+        """Close the snapshot files that were opened for remote nodes."""
         if self._replication is not None:
             self._replication.snapshots.close()
 
     def wake_fetchers(self) -> None:
-        """Wake the waiting fetches."""
+        """Wake the fetch requests that wait for new records."""
         if self._replication is not None:
             self._replication.growth.notify()
 
@@ -231,30 +235,36 @@ class Raft:
         return self._members.get(self.leader_id)
 
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
-        """Whether more than half of these voters acknowledge what a leader writes; nothing else decides that."""
+        """Return whether more than half of these voters acknowledge a leader's writes."""
         return 2 * sum(map(self.acknowledges, voter_ids)) > len(voter_ids)
 
     def acknowledges(self, voter_id: int) -> bool:
-        """Whether that voter counts towards a majority, and so may lead."""
+        """Return whether the voter counts towards a majority, and so may lead."""
         return voter_id not in self.dead and voter_id not in self.lagging and not self.has_lost_directory(voter_id)
 
     def has_lost_directory(self, voter_id: int) -> bool:
-        """Whether the voter set names that id with a replaced directory. The node is then only an observer."""
+        """Return whether the voter set has this id with a replaced directory, which makes the node an observer."""
         if not self._lost_directories:
             return False
-        current = (member for member in self._members.values() if member.node_id not in self.lagging)
-        voters = (voter for member in current for voter in member.voters)
-        return any(voter.voter_id == voter_id and self.is_lost(voter.directory_id) for voter in voters)
+        for member in self._members.values():
+            # A lagging member's voter set may be outdated.
+            if member.node_id in self.lagging:
+                continue
+            for voter in member.voters:
+                if voter.voter_id == voter_id and self.is_lost(voter.directory_id):
+                    return True
+        return False
 
     def is_lost(self, directory_id: uuid.UUID) -> bool:
-        """Whether that metadata directory was replaced."""
+        """Return whether this metadata directory was replaced."""
         return directory_id in self._lost_directories
 
     def replace_directory(self, node_id: int) -> None:
         """Give a stopped node an empty disk. It gets a new directory id when it starts."""
         assert node_id not in self._members, "stop the node first"
         if node_id in self._directories:
-            self._lost_directories.add(self._directories.pop(node_id))
+            directory_id = self._directories.pop(node_id)
+            self._lost_directories.add(directory_id)
 
     def start_lagging(self, node_id: int, now_ms: int) -> None:
         """Keep a follower at its present offset. A leader that loses its majority resigns at once."""
@@ -275,18 +285,19 @@ class Raft:
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
     ) -> None:
         """Record a remote node's fetch offset."""
-        self.replication.followers.fetched(replica_id, directory_id, offset, self.log.end_offset, now_ms)
+        leader_end_offset = self.log.end_offset
+        self.replication.followers.fetched(replica_id, directory_id, offset, leader_end_offset, now_ms)
         self.record_voter_contact(replica_id, directory_id, voters)
 
     def record_voter_contact(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
-        """A node elsewhere sent a request of the quorum. If it is one of the voters, it is a real one from now on."""
-        # A node on another directory than the voter's is another one.
-        keys = {
-            (voter.voter_id, directory_id if voter.directory_id == ZERO_UUID else voter.directory_id)
-            for voter in voters
-        }
-        if (replica_id, directory_id) not in keys or replica_id in self._members:
+        """Record a Raft request from a remote node. If the node is one of the voters, it counts as real from now on."""
+        # A node with the voter's id but another directory is a different replica. Static voters have no directory id.
+        is_voter = any(
+            voter.voter_id == replica_id and voter.directory_id in (ZERO_UUID, directory_id) for voter in voters
+        )
+        if not is_voter or replica_id in self._members:
             return
+
         if replica_id not in self.real:
             self.real.add(replica_id)
             self.persist_real_voters(self.real)
@@ -294,34 +305,39 @@ class Raft:
             self.leader.heard_of(replica_id)
 
     def becomes_voter(self, voter: Voter) -> None:
-        """A node joins the voters. It is a real one if it fetches, whatever a former voter of its id was."""
+        """Record a new voter. It is real if it has fetched, regardless of any former voter with the same id."""
         if self.replication.followers.find(voter.voter_id, voter.directory_id) is not None:
-            # It is real at once: it may end before it fetches as a voter.
+            # The voter is marked as real at once, because it may stop before its first fetch as a voter.
             self.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
         elif voter.voter_id in self.real:
             self.real.remove(voter.voter_id)
             self.persist_real_voters(self.real)
 
     def acknowledged_by_majority(self, voters: Sequence[Voter]) -> int:
-        """Up to where more than half of the voters have the log, if some of them are real."""
+        """Return the highest end offset that more than half of the voters have acknowledged."""
+        if not voters:
+            return self.acknowledged_end
+        end_offsets = sorted(map(self._find_acknowledged_end, voters))
+        # More than half of the voters have reached the lower median.
+        return end_offsets[(len(end_offsets) - 1) // 2]
 
-        def end_of(voter: Voter) -> int:
-            if not self.acknowledges(voter.voter_id):
-                return 0
-            if voter.voter_id not in self.real:
-                return self.acknowledged_end
-            follower = self.replication.followers.find(voter.voter_id, voter.directory_id)
-            return 0 if follower is None else min(follower.end_offset, self.acknowledged_end)
-
-        ends = sorted(map(end_of, voters))
-        return ends[(len(ends) - 1) // 2] if ends else self.acknowledged_end
+    def _find_acknowledged_end(self, voter: Voter) -> int:
+        """Return the end offset that one voter has acknowledged."""
+        if not self.acknowledges(voter.voter_id):
+            return 0
+        if voter.voter_id not in self.real:
+            return self.acknowledged_end
+        follower = self.replication.followers.find(voter.voter_id, voter.directory_id)
+        if follower is None:
+            return 0
+        return min(follower.end_offset, self.acknowledged_end)
 
     def remote_voters_have_majority(self, voter_ids: Sequence[int]) -> bool:
-        """Whether the real voters are a majority.  If not, one of them that led could commit nothing."""
+        """Return whether the real voters form a majority. Otherwise a real leader could not commit anything."""
         return 2 * sum(voter_id in self.real for voter_id in voter_ids) > len(voter_ids)
 
     def join(self, member: Member) -> None:
-        """Add a node that starts. It reads what is committed."""
+        """Add a starting node, and let it replay the committed records."""
         self._members[member.node_id] = member
         self.dead.discard(member.node_id)
         self.real.discard(member.node_id)
@@ -329,46 +345,50 @@ class Raft:
         member.advance(self.high_watermark)
 
     def leave(self, member: Member) -> None:
-        """Remove a node that stops. If it was the leader, there is none now."""
+        """Remove a stopping node. If it is the leader, the quorum is left without one."""
         if self._members.get(member.node_id) is member:
             if self.leader is member:
                 self.vacate()
             del self._members[member.node_id]
 
     def kill(self, node_id: int) -> None:
-        """A node that runs is dead from now on.
+        """Remove a running node as if it had crashed.
 
-        If it led, the others elect a leader after the fetch timeout. A leader without a majority resigns at once.
+        If it was the leader, the other nodes elect a leader after the fetch timeout. A leader that loses its majority
+        resigns at once.
         """
-        member = self._members.pop(node_id)
+        killed = self._members.pop(node_id)
         self.dead.add(node_id)
         self.lagging.pop(node_id, None)
         self.last_fetch_ms[node_id] = self.log.last_timestamp
         if self.leader_id == node_id:
-            member.step_down()
+            killed.step_down()
             self.leader_id = NO_LEADER
             self.wake_fetchers()
             self.on_change()
-        leader = self.leader or member
+
         if self.leader_id == NO_LEADER:
-            for other in self._members.values():
-                other.miss_leader()
-        elif not self.has_majority(leader.voter_ids):
-            self.elect_next(leader, leader.node_id)
-        if self.broker_state.endpoints.pop(node_id, None) is not None and self.leader is not None:
+            for member in self._members.values():
+                member.miss_leader()
+        else:
+            # If the leader is not a local member, the killed node supplies the voter set.
+            reference = self.leader or killed
+            if not self.has_majority(reference.voter_ids):
+                self.elect_next(reference, reference.node_id)
+
+        broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
+        if broker_endpoints is not None and self.leader is not None:
             self.leader.lost_broker()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
-        """Begin an epoch with that leader, or with ``NO_LEADER``.
-
-        This is the next epoch, unless another one is given.
-        """
+        """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
         if self.leader is not None and self.leader_id != leader_id:
             self.leader.step_down()
         self.epoch = self.epoch + 1 if epoch is None else epoch
         self.leader_id = leader_id
         self._voted_for = None
         self.last_fetch_ms.clear()
+
         for member in list(self._members.values()):
             member.follow(leader_id, self.epoch)
         if self._replication is not None:
@@ -377,9 +397,12 @@ class Raft:
 
     def adopt_leader(self, heard: LeaderAndEpoch) -> None:
         """Adopt the leader that a remote node reports, unless its epoch is stale or already has a known leader."""
-        known = self.leader_id if self.leader_id != NO_LEADER else heard.leader_id
-        if heard.epoch < self.epoch or (heard.epoch == self.epoch and known == self.leader_id):
+        if heard.epoch < self.epoch:
             return
+        reveals_leader = self.leader_id == NO_LEADER and heard.leader_id != NO_LEADER
+        if heard.epoch == self.epoch and not reveals_leader:
+            return
+
         if heard.address is not None:
             self.addresses[heard.leader_id] = heard.address
         self.begin_epoch(heard.leader_id, heard.epoch)
@@ -387,19 +410,22 @@ class Raft:
             member.look_for_leader()
 
     def vote(self, candidate: tuple[int, uuid.UUID]) -> bool:
-        """Whether a remote candidate gets this epoch's vote, which goes to the first request.
+        """Return whether a remote candidate gets this epoch's vote, which goes to the first candidate that asks.
 
-        Raises ``OSError``, without granting the vote, if it cannot be persisted.
+        ``candidate`` is a node id with its directory id. Raises ``OSError``, without granting the vote, if the vote
+        cannot be persisted.
         """
+        candidate_id, candidate_directory_id = candidate
         if self._voted_for is None:
-            self.log.keep_vote(self.epoch, *candidate)
+            self.log.keep_vote(self.epoch, candidate_id, candidate_directory_id)
             self._voted_for = candidate
-        voter_id, directory_id = self._voted_for
-        # A static quorum keeps no directories with its votes.
-        return voter_id == candidate[0] and directory_id in (ZERO_UUID, candidate[1])
+
+        voted_id, voted_directory_id = self._voted_for
+        # A static quorum stores no directory id with its votes.
+        return voted_id == candidate_id and voted_directory_id in (ZERO_UUID, candidate_directory_id)
 
     def vacate(self) -> None:
-        """Make the leader step down, leaving none until the next epoch.
+        """Make the leader step down, leaving the quorum without a leader until the next epoch.
 
         As in Kafka, the former leader still reports itself as the leader.
         """
@@ -407,53 +433,58 @@ class Raft:
         if leader is not None:
             leader.step_down()
         self.leader_id = NO_LEADER
-        for member in self._others(leader):
+        for member in self._iter_members_except(leader):
             member.follow(NO_LEADER, self.epoch)
         self.wake_fetchers()
         self.on_change()
 
     def elect_next(self, asked: Member, former: int) -> None:
-        """Make the leader step down, and elect the voter after ``former``.
+        """Make the leader step down, and elect the voter that follows the id ``former`` in the voter set of ``asked``.
 
-        If no other voter runs here, one that never started is named, as a real quorum would. A sole voter leads again.
-        Without a majority there is no leader. Real voters that form a majority hold their own election.
+        If no other voter runs locally, a voter that never started becomes the leader, as it could in a real quorum. A
+        sole voter leads again. Without a majority there is no leader. Real voters that form a majority hold their own
+        election.
         """
         self.vacate()
-        # Its uncommitted records are gone, which may include a voter change.
+        # The voters are read only after the leader has dropped its uncommitted records, which may change the voters.
         voter_ids = asked.voter_ids
         if not self.has_majority(voter_ids):
             return
-        at = voter_ids.index(former) + 1 if former in voter_ids else 0
-        in_turn = (*voter_ids[at:], *voter_ids[:at])
-        alive = [voter_id for voter_id in in_turn if self.acknowledges(voter_id) and voter_id not in self.real]
-        if not alive or (former in alive and len(alive) == 1 and self.remote_voters_have_majority(voter_ids)):
+
+        start = voter_ids.index(former) + 1 if former in voter_ids else 0
+        rotated_ids = (*voter_ids[start:], *voter_ids[:start])
+        candidates = [voter_id for voter_id in rotated_ids if self.acknowledges(voter_id) and voter_id not in self.real]
+        is_former_the_only_candidate = candidates == [former]
+        if not candidates or (is_former_the_only_candidate and self.remote_voters_have_majority(voter_ids)):
             asked.look_for_leader()
             return
-        elected = min(alive, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
+
+        # Running voters come before simulated ones, and the former leader comes last.
+        elected = min(candidates, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
         if elected in self._members:
             self._members[elected].start_election()
         else:
             self.begin_epoch(elected)
 
     def record_commit(self, high_watermark: int) -> None:
-        """Take note that the leader's records are committed up to there, and let the followers replay them."""
+        """Advance the high watermark, and let the followers replay the newly committed records."""
         self.high_watermark = max(self.high_watermark, high_watermark)
-        for other in self._others(self.leader):
-            if other.node_id not in self.lagging:
-                other.advance(self.high_watermark)
+        for follower in self._iter_members_except(self.leader):
+            if follower.node_id not in self.lagging:
+                follower.advance(self.high_watermark)
         self.wake_fetchers()
         self.on_change()
 
     def directory_id(self, node_id: int, random: Random) -> uuid.UUID:
-        """The id of the node's metadata directory. It stays the same when the node restarts."""
+        """Return the id of the node's metadata directory, which is drawn at the first call and survives restarts."""
         if node_id not in self._directories:
             self._directories[node_id] = random_uuid(random)
         return self._directories[node_id]
 
-    def _others(self, leader: Member | None) -> Iterator[Member]:
-        return (member for member in list(self._members.values()) if member is not leader)
+    def _iter_members_except(self, excluded: Member | None) -> Iterator[Member]:
+        return (member for member in list(self._members.values()) if member is not excluded)
 
-    # Released names.
+    # Aliases for the names that earlier releases of this package had.
     grew = wake_fetchers
     fetched = record_fetch
     met = record_voter_contact
