@@ -349,15 +349,17 @@ def _check_topic_consistency(config_def: ConfigDef, result: Mapping[str, str], c
 
 def _check_compaction_lags(config_def: ConfigDef, values: Mapping[str, str]) -> None:
     """Raise ``ApiError`` if the minimum compaction lag is above the maximum."""
-    texts = []
+    lags = []
     for name in (_MIN_COMPACTION_LAG, _MAX_COMPACTION_LAG):
         text = values.get(name) or config_def.keys[name].default_text or ""
         # With --config-validation, an unchanged value has not been checked, and may not be a number.
         if not _is_parsable(config_def, name, text):
             return
-        texts.append(text)
+        lag = config_def.parse(name, text)
+        assert isinstance(lag, int)
+        lags.append(lag)
 
-    min_lag, max_lag = (int(text.strip()) for text in texts)
+    min_lag, max_lag = lags
     if min_lag > max_lag:
         message = f"{_MIN_COMPACTION_LAG}={min_lag} is above {_MAX_COMPACTION_LAG}={max_lag}"
         raise ApiError(ErrorCode.INVALID_CONFIG, message)
