@@ -8,6 +8,7 @@ from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterConfigsResponse,
+    ConfigRecord,
     DescribeConfigsRequest,
     DescribeConfigsResponse,
     IncrementalAlterConfigsRequest,
@@ -15,15 +16,22 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages import alter_configs_request as legacy
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
-from kafkaproto.messages.describe_configs_response import DescribeConfigsResult
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.configs import Resource
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer
 
 TOPIC = ConfigResourceType.TOPIC
 BROKER = ConfigResourceType.BROKER
 LOGGER = ConfigResourceType.BROKER_LOGGER
 METRICS = ConfigResourceType.CLIENT_METRICS
+GROUP = ConfigResourceType.GROUP
+
+# Config types as DescribeConfigs encodes them.
+INT_TYPE = 3
+LIST_TYPE = 7
 
 SET = ConfigOperation.SET
 DELETE = ConfigOperation.DELETE
@@ -87,3 +95,28 @@ async def describe_configs(
 def get_configs(peer: Peer, owner: Resource = BROKER_DEFAULTS) -> dict[str, str]:
     """Return the committed dynamic configs of a resource."""
     return dict(peer.controller.state.committed.configs.get(owner, {}))
+
+
+async def describe_by_name(
+    peer: Peer, resource_type: int, name: str, keys: list[str] | None = None
+) -> dict[str, DescribeConfigsResourceResult]:
+    """Describe one resource, and return its config entries by name."""
+    result = await describe_configs(peer, resource_type, name, keys)
+    assert result.error_code == ErrorCode.NONE
+    return {entry.name: entry for entry in result.configs}
+
+
+def list_synonyms(entry: DescribeConfigsResourceResult) -> list[tuple[str, str | None, int]]:
+    """Return the name, value and source of each synonym of a described config."""
+    return [(synonym.name, synonym.value, synonym.source) for synonym in entry.synonyms]
+
+
+async def set_config(peer: Peer, resource_type: int, name: str, key: str, value: str | None, **options: object) -> int:
+    """Set one config with IncrementalAlterConfigs, and return the error code."""
+    return await alter_configs(peer, resource_type, name, (key, value, SET), **options)
+
+
+async def store_unchecked(peer: Peer, resource_type: int, name: str, key: str, value: str) -> None:
+    """Write a config into the log without validating it, as an older controller may have done."""
+    record = ConfigRecord(resource_type=resource_type, resource_name=name, name=key, value=value)
+    await peer.controller.append(PendingBatch.data(record))

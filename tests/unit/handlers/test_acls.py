@@ -1,13 +1,12 @@
-"""S4: CreateAcls, DeleteAcls and DescribeAcls; every code is what real controllers of 4.4.0 and 4.2.1 answered."""
-
-from __future__ import annotations
+"""S4: CreateAcls, DeleteAcls and DescribeAcls. The expected errors are those of real 4.4.0 and 4.2.1 controllers."""
 
 import uuid
-from typing import Any
 
 import pytest
 import trio
+import trio.testing
 
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     AccessControlEntryRecord,
     CreateAclsRequest,
@@ -18,14 +17,11 @@ from kafkaproto.messages import (
     DescribeAclsResponse,
     RemoveAccessControlEntryRecord,
 )
-from kafkaproto.messages.base import Message
-from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.listener.connection import Closed, Connection
 from mockcontroller.metadata.acls import Acls
-from mockcontroller.metadata.image import Image
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import running
 from tests.unit.handlers.acl_requests import (
     ANY_CODES,
     STANDARD_AUTHORIZER,
@@ -35,316 +31,426 @@ from tests.unit.handlers.acl_requests import (
     delete_acls,
 )
 
-TOO_MANY = 10_001
+OK = ErrorCode.NONE
+INVALID = ErrorCode.INVALID_REQUEST
+
+MAX_RECORDS_PER_REQUEST = 10_000
+UNDEFINED_CODE = 99
+TWO_PHASE_COMMIT = 15
+ON_CLUSTER = {"resource_type": AclResourceType.CLUSTER, "resource_name": "kafka-cluster"}
+
+SAMPLE_ACLS = [
+    build_acl(resource_pattern_type=PatternType.PREFIXED),
+    build_acl(operation=AclOperation.ALL, permission_type=AclPermission.DENY, host="10.0.0.1"),
+    build_acl(**ON_CLUSTER, operation=AclOperation.ALTER),
+]
 
 
-async def codes(peer: Peer, *creations: AclCreation) -> list[int]:
-    return [code for code, _ in await create_acls(peer, *creations)]
+async def create_for_errors(peer, *acls):
+    """Create ACLs, and return only their error codes."""
+    return [error_code for error_code, _ in await create_acls(peer, *acls)]
 
 
-async def described(peer: Peer, version: int = 3, **more: Any) -> DescribeAclsResponse:
-    fields: dict[str, object] = {"resource_name_filter": None, "principal_filter": None, "host_filter": None}
-    request = DescribeAclsRequest(**(fields | ANY_CODES | more))  # type: ignore[arg-type]
-    return await peer.ask(DescribeAclsResponse, request, version)
+def build_describe_request(**filter_fields):
+    any_name = {"resource_name_filter": None, "principal_filter": None, "host_filter": None}
+    return DescribeAclsRequest(**(any_name | ANY_CODES | filter_fields))
 
 
-async def names(peer: Peer, **more: Any) -> list[str]:
-    response = await described(peer, **more)
-    assert response.error_code == ErrorCode.NONE
-    return [one.resource_name for one in response.resources for _ in one.acls]
+async def describe_acls(peer, version=3, **filter_fields):
+    return await peer.ask(DescribeAclsResponse, build_describe_request(**filter_fields), version)
 
 
-def written(peer: Peer) -> list[AccessControlEntryRecord]:
+async def describe_resource_names(peer, **filter_fields):
+    """Return the resource name of each ACL that matches the filter."""
+    response = await describe_acls(peer, **filter_fields)
+    assert response.error_code == OK
+    names = []
+    for resource in response.resources:
+        names += [resource.resource_name] * len(resource.acls)
+    return names
+
+
+def list_acl_records(peer):
     return [record for record in peer.records if isinstance(record, AccessControlEntryRecord)]
 
 
-@pytest.mark.parametrize("version", [1, 2, 3])
-async def test_what_is_created_is_described_and_deleted(version: int) -> None:
-    async with running(STANDARD_AUTHORIZER) as peer:
-        made = [
-            build_acl(resource_pattern_type=4),
-            build_acl(operation=2, permission_type=2, host="10.0.0.1"),
-            build_acl(resource_type=4, resource_name="kafka-cluster", operation=7),
-        ]
-        assert await create_acls(peer, *made, version=version) == [(0, False)] * 3
-        records = written(peer)
-        assert len({record.id for record in records}) == 3
-        assert [(one.resource_type, one.pattern_type, one.operation, one.permission_type) for one in records] == [
-            (2, 4, 3, 3), (2, 3, 2, 2), (4, 3, 7, 3),
-        ]  # fmt: skip
-        response = await described(peer, version)
-        assert response.error_message == ""
-        assert [
-            (one.resource_type, one.resource_name, one.pattern_type, [acl.host for acl in one.acls])
-            for one in response.resources
-        ] == [(2, "t", 3, ["10.0.0.1"]), (2, "t", 4, ["*"]), (4, "kafka-cluster", 3, ["*"])]
-        assert await delete_acls(
-            peer, build_delete_filter(resource_type_filter=4), build_delete_filter(), version=version
-        ) == [
-            (0, ["kafka-cluster"]),
-            (0, ["kafka-cluster", "t", "t"]),
-        ]
-        removed = [record.id for record in peer.records if isinstance(record, RemoveAccessControlEntryRecord)]
-        assert sorted(removed) == sorted(record.id for record in records)
-        assert (await described(peer)).resources == []
-
-
-async def test_messages_are_null_or_empty_as_there() -> None:
-    """Success is empty in CreateAcls and DescribeAcls, null in DeleteAcls."""
-    async with running(STANDARD_AUTHORIZER) as peer:
-        made = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[build_acl()]), 3)
-        assert made.results[0].error_message == ""
-        gone = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=[build_delete_filter()]), 3)
-        assert gone.filter_results[0].error_message is None
-        assert gone.filter_results[0].matching_acls[0].error_message is None
-
-
-async def test_an_equal_acl_is_written_once() -> None:
-    """In one request, in two, and while the first is not committed."""
-    committer = HeldCommitter(holding=False)
-    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
-        assert await codes(peer, build_acl(), build_acl()) == [0, 0]
-        before = peer.records
-        assert await codes(peer, build_acl()) == [0]
-        assert peer.records == before
-        committer.hold()
-        answers: list[list[int]] = []
-
-        async def ask() -> None:
-            answers.append(await codes(peer, build_acl(host="h")))
-
-        nursery.start_soon(ask)
-        await committer.held()
-        nursery.start_soon(ask)
-        await trio.testing.wait_all_tasks_blocked()
-        assert answers == []
-        assert "h" not in str(await names(peer))
-        committer.release()
-        await trio.testing.wait_all_tasks_blocked()
-        assert answers == [[0], [0]]
-        assert [record.host for record in written(peer)] == ["*", "h"]
-
-
-INVALID: list[tuple[dict[str, object], int, int]] = [
-    ({"resource_type": 4, "resource_name": "x"}, 42, 42),
-    ({"resource_type": 4, "resource_name": "kafka-cluster", "resource_pattern_type": 4}, 0, 0),
-    ({"resource_name": ""}, 42, 42),
-    ({"resource_type": 99}, 42, 42),
-    ({"resource_type": -1}, 42, 42),
-    ({"resource_pattern_type": 77}, 42, 42),
-    ({"operation": 99}, 42, 42),
-    ({"operation": 16}, 42, 42),
-    ({"operation": 15}, 0, 42),
-    ({"operation": 13}, 0, 0),
-    ({"permission_type": 9}, 42, 42),
-    ({"principal": "alice"}, 42, 42),
-    ({"principal": ""}, 42, 42),
-    ({"principal": ":"}, 0, 0),
-    ({"principal": "Group:x"}, 0, 0),
-    ({"host": ""}, 42, 0),
-    ({"host": "10.0.0.0/8"}, 0, 0),
-    ({"host": "fe80::/10"}, 0, 0),
-    ({"host": "10.0.0.0/40"}, 42, 0),
-    ({"host": "a/b"}, 42, 0),
-    ({"host": "nowhere.example"}, 0, 0),
-]
-"""What is unusual about an ACL; the code of 4.4, and of 4.0, which knows neither ranges nor TWO_PHASE_COMMIT."""
-
-
-@pytest.mark.parametrize(("unusual", "code_4_4", "code_4_0"), INVALID)
-async def test_one_bad_acl_leaves_the_others(unusual: dict[str, object], code_4_4: int, code_4_0: int) -> None:
-    for release, code in (("4.4", code_4_4), ("4.0", code_4_0)):
-        async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
-            found = await create_acls(
-                peer, build_acl(resource_name="m1"), build_acl(**unusual), build_acl(resource_name="m2")
-            )
-            assert found == [(0, False), (code, code != 0), (0, False)]
-            assert len(written(peer)) == (3 if code == 0 else 2)
-
-
-async def test_a_range_of_hosts_needs_its_metadata_version() -> None:
-    """4.4-IV1 is level 32; an empty host is refused before."""
-    ranged = [build_acl(host="10.0.0.0/8"), build_acl(host="10.0.0.0/99"), build_acl(host="")]
-    async with running(STANDARD_AUTHORIZER, metadata_version=31) as peer:
-        assert await codes(peer, *ranged) == [35, 35, 42]
-        assert not written(peer)
-    async with running(STANDARD_AUTHORIZER, metadata_version=32) as peer:
-        assert await codes(peer, *ranged) == [0, 42, 42]
-
-
-@pytest.mark.parametrize(
-    "only_in_filters",
-    [{"resource_type": 1}, {"resource_pattern_type": 1}, {"resource_pattern_type": 2}, {"operation": 1},
-     {"permission_type": 1}],
-)  # fmt: skip
-async def test_what_only_filters_can_say_fails_the_whole_request(only_in_filters: dict[str, object]) -> None:
-    """-1, without a text."""
-    async with running(STANDARD_AUTHORIZER) as peer:
-        before = peer.records
-        found = await create_acls(peer, build_acl(), build_acl(**only_in_filters), build_acl(resource_name=""))
-        assert found == [(-1, False)] * 3
-        assert peer.records == before
-
-
-def refused(peer: Peer, body: Message) -> bool:
-    """Whether the connection is closed over it."""
+def closes_connection(peer, request):
+    """Whether a listener closes the connection instead of passing this request to the controller."""
     controller = peer.controller
     connection = Connection(controller.schema_set, controller.gates["controller"], check_of=controller.check_of)
-    connection.receive(controller.schema_set.encode_request(body, 3))
+    connection.receive(controller.schema_set.encode_request(request, 3))
     return isinstance(connection.next_request(), Closed)
 
 
-@pytest.mark.parametrize(
-    "unknown", [{"resource_type": 0}, {"resource_pattern_type": 0}, {"operation": 0}, {"permission_type": 0}]
-)
-async def test_unknown_is_refused_before_it_is_a_request(unknown: dict[str, object]) -> None:
-    """The connection is closed; any other code that is none is answered."""
-    as_filter = {
-        "resource_type": "resource_type_filter", "resource_pattern_type": "pattern_type_filter",
-    }  # fmt: skip
-    fields = {as_filter.get(name, name): value for name, value in unknown.items()}
-    async with running() as peer:
-        assert refused(peer, CreateAclsRequest(creations=[build_acl(), build_acl(**unknown)]))
-        assert not refused(peer, CreateAclsRequest(creations=[build_acl()]))
-        assert refused(peer, DeleteAclsRequest(filters=[build_delete_filter(), build_delete_filter(**fields)]))
-        assert not refused(peer, DeleteAclsRequest(filters=[build_delete_filter(resource_type_filter=99)]))
-        assert refused(peer, DescribeAclsRequest(**ANY_CODES | fields))  # type: ignore[arg-type]
-        assert not refused(peer, DescribeAclsRequest(**ANY_CODES))  # type: ignore[arg-type]
-
-
-async def test_filters() -> None:
+@pytest.mark.parametrize("version", [1, 2, 3])
+async def test_each_created_acl_gets_a_record_with_its_own_id(version):
     async with running(STANDARD_AUTHORIZER) as peer:
-        for name, pattern in (("orders", 3), ("ord", 4), ("*", 3), ("other", 3)):
-            assert await codes(peer, build_acl(resource_name=name, resource_pattern_type=pattern)) == [0]
-        assert await names(peer, resource_name_filter="orders") == ["orders"]
-        assert await names(peer, resource_name_filter="orders", pattern_type_filter=2) == ["*", "ord", "orders"]
-        assert await names(peer, resource_name_filter="orders", pattern_type_filter=4) == []
-        assert await names(peer, pattern_type_filter=4) == ["ord"]
-        assert await names(peer, resource_name_filter="") == []
-        assert await names(peer, principal_filter="User:b") == []
-        assert await names(peer, host_filter="*", operation=3, permission_type=3) == ["*", "ord", "orders", "other"]
-        for none in ("resource_type_filter", "pattern_type_filter", "operation", "permission_type"):
-            assert await names(peer, **{none: 99}) == []
+        assert await create_acls(peer, *SAMPLE_ACLS, version=version) == [(OK, False)] * 3
+
+        records = list_acl_records(peer)
+
+    assert len({record.id for record in records}) == 3
+    assert [
+        (record.resource_type, record.pattern_type, record.operation, record.permission_type) for record in records
+    ] == [
+        (AclResourceType.TOPIC, PatternType.PREFIXED, AclOperation.READ, AclPermission.ALLOW),
+        (AclResourceType.TOPIC, PatternType.LITERAL, AclOperation.ALL, AclPermission.DENY),
+        (AclResourceType.CLUSTER, PatternType.LITERAL, AclOperation.ALTER, AclPermission.ALLOW),
+    ]
 
 
-async def test_deleting() -> None:
+@pytest.mark.parametrize("version", [1, 2, 3])
+async def test_acls_are_described_by_sorted_pattern(version):
     async with running(STANDARD_AUTHORIZER) as peer:
-        assert await codes(peer, build_acl(resource_name="m1"), build_acl(resource_name="m2")) == [0, 0]
-        before = peer.records
-        assert await delete_acls(
-            peer, build_delete_filter(resource_name_filter="none"), build_delete_filter(operation=99)
-        ) == [(0, []), (42, [])]
-        assert await delete_acls(peer) == []
-        assert peer.records == before
-        by_name = build_delete_filter(resource_name_filter="m1")
-        assert await delete_acls(peer, by_name, build_delete_filter(pattern_type_filter=77), by_name) == [
-            (0, ["m1"]), (42, []), (0, ["m1"]),
-        ]  # fmt: skip
-        assert await names(peer) == ["m2"]
+        await create_acls(peer, *SAMPLE_ACLS)
+
+        response = await describe_acls(peer, version)
+
+    described = []
+    for resource in response.resources:
+        hosts = [acl.host for acl in resource.acls]
+        described.append((resource.resource_type, resource.resource_name, resource.pattern_type, hosts))
+    assert response.error_message == ""
+    assert described == [
+        (AclResourceType.TOPIC, "t", PatternType.LITERAL, ["10.0.0.1"]),
+        (AclResourceType.TOPIC, "t", PatternType.PREFIXED, ["*"]),
+        (AclResourceType.CLUSTER, "kafka-cluster", PatternType.LITERAL, ["*"]),
+    ]
 
 
-async def test_at_most_ten_thousand() -> None:
-    """44 for creations, 42 for deletions; nothing is written then."""
-    many = [build_acl(resource_name=f"n{number}") for number in range(TOO_MANY)]
+@pytest.mark.parametrize("version", [1, 2, 3])
+async def test_acl_that_two_filters_match_is_reported_twice_and_removed_once(version):
+    filters = [build_delete_filter(resource_type_filter=AclResourceType.CLUSTER), build_delete_filter()]
     async with running(STANDARD_AUTHORIZER) as peer:
-        before = peer.records
-        found = await codes(peer, *many, build_acl(resource_name=""))
-        assert found == [44] * TOO_MANY + [42]
-        assert peer.records == before
-        assert set(await codes(peer, *many[1:])) == {0}
-        assert await codes(peer, many[0]) == [0]
-        before = peer.records
-        assert (
-            await delete_acls(peer, build_delete_filter(), build_delete_filter(resource_name_filter="n0"))
-            == [(42, [])] * 2
-        )
-        assert peer.records == before
-        assert await delete_acls(peer, build_delete_filter(resource_name_filter="n0")) == [(0, ["n0"])]
-        found_ones = await delete_acls(peer, build_delete_filter())
-        assert len(found_ones[0][1]) == TOO_MANY - 1
+        await create_acls(peer, *SAMPLE_ACLS)
+
+        results = await delete_acls(peer, *filters, version=version)
+
+        assert results == [(OK, ["kafka-cluster"]), (OK, ["kafka-cluster", "t", "t"])]
+        removed_ids = [record.id for record in peer.records if isinstance(record, RemoveAccessControlEntryRecord)]
+        assert sorted(removed_ids) == sorted(record.id for record in list_acl_records(peer))
+        assert (await describe_acls(peer)).resources == []
 
 
-async def test_a_node_that_is_not_active() -> None:
-    """41 for each, but a bad name is seen first, and what needs no write is answered."""
+async def test_success_message_is_empty_for_create_and_null_for_delete():
     async with running(STANDARD_AUTHORIZER) as peer:
-        assert await codes(peer, build_acl()) == [0]
-        peer.controller.resign(3001)
-        assert await codes(peer, build_acl(), build_acl()) == [41, 41]
-        assert await codes(peer, build_acl(), build_acl(resource_name="")) == [41, 42]
-        assert await codes(peer) == []
-        assert await codes(peer, build_acl(), build_acl(resource_type=1)) == [-1, -1]
-        assert await delete_acls(peer, build_delete_filter(), build_delete_filter(resource_type_filter=99)) == [
-            (41, []),
-            (41, []),
-        ]
-        assert await names(peer) == ["t"]
+        created = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[build_acl()]), version=3)
+        deleted = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=[build_delete_filter()]), version=3)
+
+    assert created.results[0].error_message == ""
+    assert deleted.filter_results[0].error_message is None
+    assert deleted.filter_results[0].matching_acls[0].error_message is None
 
 
-async def test_lost_leadership() -> None:
-    """U1: what was not committed is taken back; the result of a bad name stays."""
+async def test_equal_acls_are_written_once():
+    async with running(STANDARD_AUTHORIZER) as peer:
+        record_count = len(peer.records)
+
+        assert await create_for_errors(peer, build_acl(), build_acl()) == [OK, OK]
+        assert await create_for_errors(peer, build_acl()) == [OK]
+
+        assert len(peer.records) == record_count + 1
+
+
+async def test_duplicate_of_an_uncommitted_acl_waits_for_that_commit():
     committer = HeldCommitter(holding=False)
+    results = []
+
+    async def create(peer):
+        results.append(await create_for_errors(peer, build_acl()))
+
     async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
-        answers: list[list[int]] = []
-
-        async def ask() -> None:
-            answers.append(await codes(peer, build_acl(), build_acl(resource_name="")))
-
-        nursery.start_soon(ask)
+        nursery.start_soon(create, peer)
         await committer.held()
+        nursery.start_soon(create, peer)
+        await trio.testing.wait_all_tasks_blocked()
+        assert results == []
+        assert await describe_resource_names(peer) == []
+
+        committer.release()
+        await trio.testing.wait_all_tasks_blocked()
+
+        assert results == [[OK], [OK]]
+        assert len(list_acl_records(peer)) == 1
+
+
+# Kafka 4.0 does not validate hosts, and lacks TWO_PHASE_COMMIT.
+@pytest.mark.parametrize(
+    ("fields", "error_in_4_4", "error_in_4_0"),
+    [
+        ({**ON_CLUSTER, "resource_name": "x"}, INVALID, INVALID),
+        ({**ON_CLUSTER, "resource_pattern_type": PatternType.PREFIXED}, OK, OK),
+        ({"resource_name": ""}, INVALID, INVALID),
+        ({"resource_type": UNDEFINED_CODE}, INVALID, INVALID),
+        ({"resource_type": -1}, INVALID, INVALID),
+        ({"resource_pattern_type": UNDEFINED_CODE}, INVALID, INVALID),
+        ({"operation": UNDEFINED_CODE}, INVALID, INVALID),
+        ({"operation": TWO_PHASE_COMMIT + 1}, INVALID, INVALID),
+        ({"operation": TWO_PHASE_COMMIT}, OK, INVALID),
+        ({"operation": AclOperation.CREATE_TOKENS}, OK, OK),
+        ({"permission_type": UNDEFINED_CODE}, INVALID, INVALID),
+        ({"principal": "alice"}, INVALID, INVALID),
+        ({"principal": ""}, INVALID, INVALID),
+        ({"principal": ":"}, OK, OK),
+        ({"principal": "Group:x"}, OK, OK),
+        ({"host": ""}, INVALID, OK),
+        ({"host": "10.0.0.0/8"}, OK, OK),
+        ({"host": "fe80::/10"}, OK, OK),
+        ({"host": "10.0.0.0/40"}, INVALID, OK),
+        ({"host": "a/b"}, INVALID, OK),
+        ({"host": "nowhere.example"}, OK, OK),
+    ],
+)
+async def test_invalid_acl_does_not_affect_the_others_in_its_request(fields, error_in_4_4, error_in_4_0):
+    acls = [build_acl(resource_name="first"), build_acl(**fields), build_acl(resource_name="last")]
+    for release, expected_error in (("4.4", error_in_4_4), ("4.0", error_in_4_0)):
+        is_rejected = expected_error != OK
+        expected_record_count = 2 if is_rejected else 3
+        async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+            results = await create_acls(peer, *acls)
+
+            assert results == [(OK, False), (expected_error, is_rejected), (OK, False)], release
+            assert len(list_acl_records(peer)) == expected_record_count, release
+
+
+@pytest.mark.parametrize(
+    ("metadata_version", "expected_errors"),
+    [(31, [ErrorCode.UNSUPPORTED_VERSION, ErrorCode.UNSUPPORTED_VERSION, INVALID]), (32, [OK, INVALID, INVALID])],
+)
+async def test_host_range_needs_metadata_version_32(metadata_version, expected_errors):
+    acls = [build_acl(host="10.0.0.0/8"), build_acl(host="10.0.0.0/99"), build_acl(host="")]
+    async with running(STANDARD_AUTHORIZER, metadata_version=metadata_version) as peer:
+        assert await create_for_errors(peer, *acls) == expected_errors
+        assert len(list_acl_records(peer)) == expected_errors.count(OK)
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"resource_type": AclResourceType.ANY},
+        {"resource_pattern_type": PatternType.ANY},
+        {"resource_pattern_type": PatternType.MATCH},
+        {"operation": AclOperation.ANY},
+        {"permission_type": AclPermission.ANY},
+    ],
+)
+async def test_filter_code_in_a_creation_fails_the_whole_request_without_a_message(fields):
+    async with running(STANDARD_AUTHORIZER) as peer:
+        records_before = peer.records
+
+        results = await create_acls(peer, build_acl(), build_acl(**fields), build_acl(resource_name=""))
+
+        assert results == [(ErrorCode.UNKNOWN_SERVER_ERROR, False)] * 3
+        assert peer.records == records_before
+
+
+@pytest.mark.parametrize(
+    ("acl_field", "filter_field", "unknown"),
+    [
+        ("resource_type", "resource_type_filter", AclResourceType.UNKNOWN),
+        ("resource_pattern_type", "pattern_type_filter", PatternType.UNKNOWN),
+        ("operation", "operation", AclOperation.UNKNOWN),
+        ("permission_type", "permission_type", AclPermission.UNKNOWN),
+    ],
+)
+async def test_code_unknown_closes_the_connection(acl_field, filter_field, unknown):
+    acls = [build_acl(), build_acl(**{acl_field: unknown})]
+    filters = [build_delete_filter(), build_delete_filter(**{filter_field: unknown})]
+    async with running() as peer:
+        assert closes_connection(peer, CreateAclsRequest(creations=acls))
+        assert closes_connection(peer, DeleteAclsRequest(filters=filters))
+        assert closes_connection(peer, build_describe_request(**{filter_field: unknown}))
+
+
+async def test_valid_and_undefined_codes_leave_the_connection_open():
+    undefined_filter = build_delete_filter(resource_type_filter=UNDEFINED_CODE)
+    async with running() as peer:
+        assert not closes_connection(peer, CreateAclsRequest(creations=[build_acl()]))
+        assert not closes_connection(peer, DeleteAclsRequest(filters=[undefined_filter]))
+        assert not closes_connection(peer, build_describe_request())
+
+
+@pytest.mark.parametrize(
+    ("filter_fields", "expected_names"),
+    [
+        ({"resource_name_filter": "orders"}, ["orders"]),
+        ({"resource_name_filter": "orders", "pattern_type_filter": PatternType.MATCH}, ["*", "ord", "orders"]),
+        ({"resource_name_filter": "orders", "pattern_type_filter": PatternType.PREFIXED}, []),
+        ({"pattern_type_filter": PatternType.PREFIXED}, ["ord"]),
+        ({"resource_name_filter": ""}, []),
+        ({"principal_filter": "User:b"}, []),
+        (
+            {"host_filter": "*", "operation": AclOperation.READ, "permission_type": AclPermission.ALLOW},
+            ["*", "ord", "orders", "other"],
+        ),
+        ({"resource_type_filter": UNDEFINED_CODE}, []),
+        ({"pattern_type_filter": UNDEFINED_CODE}, []),
+        ({"operation": UNDEFINED_CODE}, []),
+        ({"permission_type": UNDEFINED_CODE}, []),
+    ],
+)
+async def test_describe_returns_the_acls_that_match_the_filter(filter_fields, expected_names):
+    acls = [build_acl(resource_name=name) for name in ("orders", "*", "other")]
+    acls.append(build_acl(resource_name="ord", resource_pattern_type=PatternType.PREFIXED))
+    async with running(STANDARD_AUTHORIZER) as peer:
+        assert await create_for_errors(peer, *acls) == [OK] * 4
+
+        assert await describe_resource_names(peer, **filter_fields) == expected_names
+
+
+async def test_deletion_that_matches_nothing_writes_nothing():
+    filters = [build_delete_filter(resource_name_filter="missing"), build_delete_filter(operation=UNDEFINED_CODE)]
+    async with running(STANDARD_AUTHORIZER) as peer:
+        await create_acls(peer, build_acl())
+        records_before = peer.records
+
+        assert await delete_acls(peer, *filters) == [(OK, []), (INVALID, [])]
+        assert await delete_acls(peer) == []
+
+        assert peer.records == records_before
+
+
+async def test_invalid_filter_does_not_affect_the_others_in_its_request():
+    valid_filter = build_delete_filter(resource_name_filter="deleted")
+    invalid_filter = build_delete_filter(pattern_type_filter=UNDEFINED_CODE)
+    async with running(STANDARD_AUTHORIZER) as peer:
+        await create_acls(peer, build_acl(resource_name="deleted"), build_acl(resource_name="kept"))
+
+        results = await delete_acls(peer, valid_filter, invalid_filter, valid_filter)
+
+        assert results == [(OK, ["deleted"]), (INVALID, []), (OK, ["deleted"])]
+        assert await describe_resource_names(peer) == ["kept"]
+
+
+async def test_one_request_creates_or_deletes_at_most_10000_acls():
+    too_many = [build_acl(resource_name=f"n{number}") for number in range(MAX_RECORDS_PER_REQUEST + 1)]
+    match_all = build_delete_filter()
+    match_first = build_delete_filter(resource_name_filter="n0")
+    async with running(STANDARD_AUTHORIZER) as peer:
+        # One creation too many fails them all, and an invalid ACL keeps its own error.
+        records_before = peer.records
+        errors = await create_for_errors(peer, *too_many, build_acl(resource_name=""))
+        assert errors == [ErrorCode.POLICY_VIOLATION] * len(too_many) + [INVALID]
+        assert peer.records == records_before
+
+        assert set(await create_for_errors(peer, *too_many[1:])) == {OK}
+        assert await create_for_errors(peer, too_many[0]) == [OK]
+
+        # One deletion too many fails every filter.
+        records_before = peer.records
+        assert await delete_acls(peer, match_all, match_first) == [(INVALID, [])] * 2
+        assert peer.records == records_before
+
+        assert await delete_acls(peer, match_first) == [(OK, ["n0"])]
+        ((_, deleted_names),) = await delete_acls(peer, match_all)
+        assert len(deleted_names) == MAX_RECORDS_PER_REQUEST
+
+
+@pytest.mark.parametrize(
+    ("acls", "expected_errors"),
+    [
+        ([build_acl(), build_acl()], [ErrorCode.NOT_CONTROLLER] * 2),
+        ([build_acl(), build_acl(resource_name="")], [ErrorCode.NOT_CONTROLLER, INVALID]),
+        ([build_acl(), build_acl(resource_type=AclResourceType.ANY)], [ErrorCode.UNKNOWN_SERVER_ERROR] * 2),
+        ([], []),
+    ],
+)
+async def test_follower_checks_names_and_codes_before_it_rejects_a_creation(acls, expected_errors):
+    async with running(STANDARD_AUTHORIZER) as peer:
+        await create_acls(peer, build_acl())
+        peer.controller.resign(3001)
+
+        assert await create_for_errors(peer, *acls) == expected_errors
+
+
+async def test_follower_rejects_every_deletion_and_still_describes():
+    filters = [build_delete_filter(), build_delete_filter(resource_type_filter=UNDEFINED_CODE)]
+    async with running(STANDARD_AUTHORIZER) as peer:
+        await create_acls(peer, build_acl())
+        peer.controller.resign(3001)
+
+        assert await delete_acls(peer, *filters) == [(ErrorCode.NOT_CONTROLLER, [])] * 2
+        assert await describe_resource_names(peer) == ["t"]
+
+
+async def test_failed_commit_rolls_back_the_acls_and_keeps_the_error_of_an_invalid_name():
+    """U1."""
+    committer = HeldCommitter(holding=False)
+    errors = []
+
+    async def create(peer):
+        errors.extend(await create_for_errors(peer, build_acl(), build_acl(resource_name="")))
+
+    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
+        committer.hold()
+        nursery.start_soon(create, peer)
+        await committer.held()
+
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
-        assert answers == [[41, 42]]
+
+        assert errors == [ErrorCode.NOT_CONTROLLER, INVALID]
         assert not peer.controller.state.pending.acls
 
 
-async def test_without_an_authorizer() -> None:
-    """54 for each, active or not."""
+@pytest.mark.parametrize("is_active", [True, False])
+async def test_every_acl_request_fails_without_an_authorizer(is_active):
+    disabled = ErrorCode.SECURITY_DISABLED
     async with running() as peer:
-        for _ in range(2):
-            assert await create_acls(peer, build_acl(), build_acl()) == [(54, True)] * 2
-            assert await delete_acls(peer, build_delete_filter(), build_delete_filter()) == [(54, [])] * 2
-            assert (await described(peer)).error_code == ErrorCode.SECURITY_DISABLED
+        if not is_active:
             peer.controller.resign(3001)
 
+        assert await create_acls(peer, build_acl(), build_acl()) == [(disabled, True)] * 2
+        assert await delete_acls(peer, build_delete_filter(), build_delete_filter()) == [(disabled, [])] * 2
+        assert (await describe_acls(peer)).error_code == disabled
 
-async def test_a_snapshot_holds_them() -> None:
-    """The records that the image writes make an equal image."""
+
+async def test_snapshot_records_restore_the_acls_in_id_order():
     async with running(STANDARD_AUTHORIZER) as peer:
-        assert (
-            await codes(peer, build_acl(), build_acl(resource_pattern_type=4), build_acl(host="10.0.0.0/8")) == [0] * 3
-        )
+        assert await create_for_errors(peer, *SAMPLE_ACLS, build_acl(host="10.0.0.0/8")) == [OK] * 4
         image = peer.controller.state.committed
-        read = Acls()
-        for record in image.records():
-            if isinstance(record, AccessControlEntryRecord):
-                read.add(record)
-        assert dict(read) == dict(image.acls)
-        assert list(read) == sorted(read)
-        assert len(read) == 3
-        again: Image = image.clone()
-        again.acls.remove(RemoveAccessControlEntryRecord(id=next(iter(read))))
-        again.acls.remove(RemoveAccessControlEntryRecord(id=uuid.UUID(int=1)))
-        assert not again.same_content(image)
+
+    restored = Acls()
+    for record in image.records():
+        if isinstance(record, AccessControlEntryRecord):
+            restored.add(record)
+
+    assert len(restored) == 4
+    assert dict(restored) == dict(image.acls)
+    assert list(restored) == sorted(restored)
+
+
+async def test_removal_changes_a_cloned_image_only_if_the_acl_exists():
+    async with running(STANDARD_AUTHORIZER) as peer:
+        await create_acls(peer, build_acl())
+        image = peer.controller.state.committed
+    (acl_id,) = image.acls
+    clone = image.clone()
+
+    clone.acls.remove(RemoveAccessControlEntryRecord(id=uuid.UUID(int=1)))
+    assert clone.same_content(image)
+
+    clone.acls.remove(RemoveAccessControlEntryRecord(id=acl_id))
+    assert not clone.same_content(image)
 
 
 async def test_authorization_ignores_uncommitted_acls():
+    denied = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    grant = build_acl(**ON_CLUSTER, operation=AclOperation.DESCRIBE)
+    steps = [(create_acls, grant, denied, OK), (delete_acls, build_delete_filter(), OK, denied)]
     committer = HeldCommitter(holding=False)
+
+    async def describe_as_user(peer):
+        response = await peer.ask(DescribeAclsResponse, build_describe_request(), version=3, principal="User:a")
+        return response.error_code
+
     async with running(STANDARD_AUTHORIZER, committer=committer) as peer:
-
-        async def describe_as_user():
-            request = DescribeAclsRequest(**ANY_CODES)
-            return (await peer.ask(DescribeAclsResponse, request, 3, principal="User:a")).error_code
-
-        grant = build_acl(resource_type=4, resource_name="kafka-cluster", operation=8)
-        for write, argument, before, after in (
-            (create_acls, grant, 31, 0),
-            (delete_acls, build_delete_filter(), 0, 31),
-        ):
+        for write, argument, error_before_commit, error_after_commit in steps:
             committer.hold()
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(write, peer, argument)
                 await committer.held()
-                assert await describe_as_user() == before
+                assert await describe_as_user(peer) == error_before_commit
                 committer.release()
-            assert await describe_as_user() == after
+            assert await describe_as_user(peer) == error_after_commit

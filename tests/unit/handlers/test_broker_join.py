@@ -1,90 +1,85 @@
-"""A recorded real broker of 4.4.0 joins, serves, and shuts down: its frames, with the epoch that the mock gave it."""
-
-from __future__ import annotations
+"""Replays the recorded registrations and heartbeats of a real 4.4.0 broker, and compares the responses."""
 
 import gzip
 import json
-from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 import kafkaproto
-from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse
-from kafkaproto.messages.base import Message
-from mockcontroller.exchange.requests import Client, RequestContext
-from tests.unit.controller.harness import Peer, dispatch_request, running
+from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse, RegisterBrokerRecord
+from kafkaproto.protocol.api_keys import ApiKey
+from tests.unit.controller.harness import running
 
-_FILE = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
-_CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-_REGISTRATION = 62
-_HEARTBEAT = 63
+from .broker_requests import CLUSTER_OPTIONS
 
-
-def _exchanges(*scenarios: str) -> Iterator[tuple[Message, int, Message]]:
-    """Request, version, recorded response of the two apis."""
-    asked: dict[tuple[object, ...], dict[str, Any]] = {}
-    with gzip.open(_FILE, "rt", encoding="utf-8") as file:
-        for line in file:
-            row = json.loads(line)
-            if row["scenario"] not in scenarios:
-                continue
-            key = row["scenario"], row["conn"], row.get("correlation_id")
-            if row["direction"] == "request" and row["api_key"] in (_REGISTRATION, _HEARTBEAT):
-                asked[key] = row
-            elif row["direction"] == "response" and key in asked:
-                sent = asked.pop(key)
-                version = sent["api_version"]
-                request = kafkaproto.decode_request(bytes.fromhex(sent["hex"])).body
-                yield (
-                    request,
-                    version,
-                    kafkaproto.decode_response(bytes.fromhex(row["hex"]), sent["api_key"], version).body,
-                )
+SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
+REPLAYED_APIS = (ApiKey.BROKER_REGISTRATION, ApiKey.BROKER_HEARTBEAT)
 
 
-async def _ask(peer: Peer, request: Message, version: int) -> Message:
-    frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id="broker")
-    reply = await dispatch_request(
-        peer.controller, RequestContext(peer.controller.schema_set.decode_request(frame), Client("broker:1"))
-    )
-    answer = peer.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=1)
-    return kafkaproto.decode_response(answer, request.schema().api_key or 0, version).body
+def read_exchanges(scenarios):
+    """Yield each registration and heartbeat of these scenarios as its request, version and recorded response."""
+    with gzip.open(SESSIONS, "rt", encoding="utf-8") as file:
+        rows = [row for row in map(json.loads, file) if row["scenario"] in scenarios]
+    request_rows = {}
+    for row in rows:
+        exchange_id = (row["scenario"], row["conn"], row.get("correlation_id"))
+        if row["direction"] == "request" and row["api_key"] in REPLAYED_APIS:
+            request_rows[exchange_id] = row
+        elif row["direction"] == "response" and exchange_id in request_rows:
+            request_row = request_rows.pop(exchange_id)
+            version = request_row["api_version"]
+            request = kafkaproto.decode_request(bytes.fromhex(request_row["hex"]))
+            response = kafkaproto.decode_response(bytes.fromhex(row["hex"]), request_row["api_key"], version)
+            yield request.body, version, response.body
+
+
+async def replay(peer, exchanges):
+    """Send the recorded requests, and return the responses that differ from the recorded ones.
+
+    A broker epoch is an offset, and the mock's log has another length. So heartbeats are shifted by that difference.
+    """
+    offset_shift = 0
+    differing_responses = []
+    for request, version, recorded in exchanges:
+        if isinstance(request, BrokerHeartbeatRequest):
+            request.broker_epoch += offset_shift
+            request.current_metadata_offset += offset_shift
+        response = await peer.ask(type(recorded), request, version)
+        if isinstance(recorded, BrokerRegistrationResponse):
+            offset_shift = response.broker_epoch - recorded.broker_epoch
+            recorded.broker_epoch = response.broker_epoch
+        if response != recorded:
+            differing_responses.append(response)
+    return differing_responses
+
+
+def list_registration_records(peer):
+    records = []
+    for batch in peer.controller.log:
+        records += [record for record in batch.records if isinstance(record.message, RegisterBrokerRecord)]
+    return records
 
 
 @pytest.mark.parametrize(
-    ("scenarios", "left_out"),
+    ("scenarios", "difference_count"),
     [
-        (("broker-join-44",), 0),
-        # It led a partition then, and real controllers move such away first: one heartbeat more.
-        (("broker-rejoin-44", "broker-shutdown-44"), 1),
+        (["broker-join-44"], 0),
+        # The recorded broker led a partition, which the real controller moved first. That took one more heartbeat.
+        (["broker-rejoin-44", "broker-shutdown-44"], 1),
     ],
 )
 @pytest.mark.parametrize("static_configs", [False, True])
-async def test_a_real_broker_joins(scenarios: tuple[str, ...], left_out: int, static_configs: bool) -> None:
-    """C1: with the draft's versions of BrokerRegistration on or off."""
-    differing = 0
-    heartbeats = 0
-    async with running(cluster_id=_CLUSTER_ID, static_configs=static_configs) as peer:
-        moved = 0
-        for request, version, recorded in _exchanges(*scenarios):
-            if isinstance(request, BrokerHeartbeatRequest):
-                heartbeats += 1
-                request.broker_epoch += moved
-                request.current_metadata_offset += moved
-            answer = await _ask(peer, request, version)
-            if isinstance(recorded, BrokerRegistrationResponse):
-                assert isinstance(answer, BrokerRegistrationResponse)
-                moved = answer.broker_epoch - recorded.broker_epoch
-                recorded.broker_epoch = answer.broker_epoch
-            differing += answer != recorded
-        registered = [
-            (record.version, getattr(record.message, "static_configs", []))
-            for batch in peer.controller.log
-            for record in batch.records
-            if record.message.NAME == "RegisterBrokerRecord"
-        ]
-    assert set(map(str, registered)) == {"(4, [])"}
-    assert heartbeats >= 8
-    assert differing == left_out
+async def test_recorded_broker_gets_the_responses_of_a_real_controller(scenarios, difference_count, static_configs):
+    """C1: the draft's later versions of BrokerRegistration do not affect a broker that lacks them."""
+    exchanges = list(read_exchanges(scenarios))
+    heartbeats = [request for request, _, _ in exchanges if isinstance(request, BrokerHeartbeatRequest)]
+    assert len(heartbeats) >= 8
+
+    async with running(CLUSTER_OPTIONS, static_configs=static_configs) as peer:
+        differing_responses = await replay(peer, exchanges)
+        records = list_registration_records(peer)
+
+    assert len(differing_responses) == difference_count
+    assert {record.version for record in records} == {4}
+    assert not any(getattr(record.message, "static_configs", None) for record in records)

@@ -1,15 +1,12 @@
-"""The apis of brokers: registration (62), heartbeat (63), unregistration (64), producer ids (67), fencing by time.
+"""Broker registration, heartbeats, sessions, unregistration and producer ids.
 
-Codes, flags and records as measured on real 4.4.0 and 4.2.1 controllers.
+The expected errors, flags and records were measured on real 4.4.0 and 4.2.1 controllers.
 """
-
-from __future__ import annotations
 
 import uuid
 
 import pytest
 import trio
-import trio.testing
 
 from kafkaproto.messages import (
     AllocateProducerIdsRequest,
@@ -26,7 +23,7 @@ from kafkaproto.messages.broker_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import NOW_S, Peer, running
+from tests.unit.controller.harness import NOW_S, running
 from tests.unit.handlers.broker_requests import (
     CATCHING_UP,
     CLUSTER_ID,
@@ -35,7 +32,6 @@ from tests.unit.handlers.broker_requests import (
     RANGES_4_4,
     SHUT_DOWN,
     UNFENCED,
-    Ranges,
     build_broker_registration,
     draw_uuid,
     register_broker,
@@ -43,288 +39,437 @@ from tests.unit.handlers.broker_requests import (
 )
 from tests.unit.handlers.feature_requests import update_features
 
-OF_4_0: Ranges = release_facts("4.0").feature_ranges()
+SESSION_S = 9
+PRODUCER_ID_BLOCK = 1000
+FIRST_LEVEL_WITH_DIRECTORIES = 17
+
+# The values of the field `fenced` in a BrokerRegistrationChangeRecord.
+FENCE = 1
+UNFENCE = -1
+
+RANGES_WITHOUT_KRAFT_VERSION = {name: levels for name, levels in RANGES_4_4.items() if name != "kraft.version"}
+# Directory ids below 100 are reserved.
+LAST_RESERVED_DIRECTORY = uuid.UUID(int=99)
+FIRST_VALID_DIRECTORY = uuid.UUID(int=100)
+DIRECTORY_OF_BROKER_2 = uuid.UUID(int=4711)
+VALID_LISTENER = Listener(name="A", host="h", port=2)
+LISTENER_WITHOUT_PORT = Listener(name="A", host="h", port=0)
+LISTENER_WITH_UNKNOWN_PROTOCOL = Listener(name="A", security_protocol=9)
 
 
-async def register_code(peer: Peer, broker_id: int = 1, ranges: Ranges = RANGES_4_4, **more: object) -> int:
-    return (await register_broker(peer, build_broker_registration(broker_id, ranges, **more)))[0]
+async def try_register(peer, broker_id=1, ranges=RANGES_4_4, **fields):
+    """Register a new incarnation of a broker, and return the error code."""
+    error_code, _ = await register_broker(peer, build_broker_registration(broker_id, ranges, **fields))
+    return error_code
 
 
-# -- registration
+async def register(peer, broker_id=1, **fields):
+    """Register a new incarnation of a broker, which must succeed, and return its epoch."""
+    error_code, epoch = await register_broker(peer, build_broker_registration(broker_id, **fields))
+    assert error_code == ErrorCode.NONE
+    return epoch
 
 
-async def test_the_epoch_is_the_offset_of_the_record() -> None:
+async def start_broker(peer, broker_id=1, **fields):
+    """Register and unfence a broker, and return its epoch."""
+    epoch = await register(peer, broker_id, **fields)
+    assert await send_heartbeat(peer, broker_id, epoch) == UNFENCED
+    return epoch
+
+
+async def unregister(peer, broker_id):
+    return await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=broker_id))
+
+
+async def allocate_producer_ids(peer, epoch):
+    return await peer.ask(AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch))
+
+
+def is_fenced(peer, broker_id=1):
+    return peer.controller.state.committed.brokers[broker_id].fenced
+
+
+async def test_broker_epoch_is_the_offset_of_the_registration_record():
     async with running(CLUSTER_OPTIONS) as peer:
-        end = peer.controller.log.end_offset
-        assert await register_broker(peer, build_broker_registration(7, rack="r")) == (0, end)
+        offset = peer.controller.log.end_offset
+
+        epoch = await register(peer, 7, rack="r")
+
         record = peer.records[-1]
-        assert isinstance(record, RegisterBrokerRecord)
-        assert record.broker_id == 7
-        assert record.broker_epoch == end
-        assert record.rack == "r"
-        assert record.fenced is True
-        assert [one.host for one in record.end_points] == ["b.example"]
-
-
-@pytest.mark.parametrize(("metadata_version", "version"), [(7, 1), (8, 2), (16, 2), (17, 3), (29, 3), (30, 4), (33, 4)])
-async def test_the_version_of_the_record_follows_metadata_version(metadata_version: int, version: int) -> None:
-    ranges = {**RANGES_4_4, "metadata.version": (1, 33)}
-    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
-        assert await register_code(peer, 1, ranges) == 0
-        (record,) = list(peer.controller.log)[-1].records
-        assert record.version == version
-        assert isinstance(record.message, RegisterBrokerRecord)
-        assert bool(record.message.log_dirs) is (metadata_version >= 17)
-
-
-async def test_versions_0_to_4() -> None:
-    """Before version 2 a broker has no log directories to tell, which metadata.version 17 asks for."""
-    async with running(CLUSTER_OPTIONS) as peer:
-        old = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=build_broker_registration().features)
-        assert [(await register_broker(peer, old, version))[0] for version in (0, 1)] == [119, 119]
-        assert [(await register_broker(peer, build_broker_registration(), version))[0] for version in (2, 3, 4)] == [
-            0,
-            0,
-            0,
-        ]
-    async with running(CLUSTER_OPTIONS, metadata_version=14) as peer:
-        assert [(await register_broker(peer, old, version))[0] for version in (0, 1)] == [0, 0]
+    assert epoch == offset
+    assert isinstance(record, RegisterBrokerRecord)
+    assert record.broker_id == 7
+    assert record.broker_epoch == offset
+    assert record.rack == "r"
+    assert record.fenced is True
+    assert [endpoint.host for endpoint in record.end_points] == ["b.example"]
 
 
 @pytest.mark.parametrize(
-    ("more", "expected"),
+    ("metadata_version", "record_version"), [(7, 1), (8, 2), (16, 2), (17, 3), (29, 3), (30, 4), (33, 4)]
+)
+async def test_registration_record_version_follows_the_metadata_version(metadata_version, record_version):
+    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
+        await register(peer, ranges={**RANGES_4_4, "metadata.version": (1, 33)})
+
+        last_batch = list(peer.controller.log)[-1]
+
+    (record,) = last_batch.records
+    assert record.version == record_version
+    assert isinstance(record.message, RegisterBrokerRecord)
+    assert bool(record.message.log_dirs) is (metadata_version >= FIRST_LEVEL_WITH_DIRECTORIES)
+
+
+@pytest.mark.parametrize("version", [0, 1])
+@pytest.mark.parametrize(
+    ("metadata_version", "expected_error"), [(14, ErrorCode.NONE), (33, ErrorCode.INVALID_REGISTRATION)]
+)
+async def test_request_version_without_log_directories_works_only_at_an_old_level(
+    version, metadata_version, expected_error
+):
+    request = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=build_broker_registration().features)
+    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
+        error_code, _ = await register_broker(peer, request, version)
+
+    assert error_code == expected_error
+
+
+@pytest.mark.parametrize("version", [2, 3, 4])
+async def test_request_version_with_log_directories_is_accepted(version):
+    async with running(CLUSTER_OPTIONS) as peer:
+        error_code, _ = await register_broker(peer, build_broker_registration(), version)
+
+    assert error_code == ErrorCode.NONE
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected_error"),
     [
-        ({"cluster_id": "other"}, 104),
-        ({"is_migrating_zk_broker": True}, 102),
-        ({"log_dirs": []}, 119),
-        ({"log_dirs": [uuid.UUID(int=99)]}, 119),
-        ({"log_dirs": [uuid.UUID(int=100)]}, 0),
-        ({"log_dirs": [uuid.UUID(int=500), uuid.UUID(int=500)]}, 119),
-        ({"log_dirs": [uuid.UUID(int=4711)]}, 119),
-        ({"listeners": []}, 0),
-        ({"listeners": [Listener(name="A", security_protocol=9)]}, -1),
-        ({"listeners": [Listener(name="A", host="h", port=0)]}, -1),
-        ({"listeners": [Listener(name="A", host="", port=1)]}, -1),
-        ({"listeners": [Listener(name="A", host="h", port=1), Listener(name="A", host="h", port=2)]}, 0),
-        ({"listeners": [Listener(name="A", port=0), Listener(name="A", host="h", port=2)]}, 0),
-        ({"listeners": [Listener(name="A", host="h", port=2), Listener(name="A", host="h", port=0)]}, -1),
-        ({"broker_id": -1}, 0),
-        ({"broker_id": 3000}, 0),
-        ({"ranges": {}}, 119),
-        ({"ranges": {"group.version": (0, 1)}}, 119),
-        ({"ranges": {"group.version": (5, 6)}}, 35),
-        ({"ranges": {"metadata.version": (7, 33)}}, 35),
-        ({"ranges": {**RANGES_4_4, "metadata.version": (7, 32)}}, 35),
-        ({"ranges": {**RANGES_4_4, "group.version": (2, 1)}}, 35),
-        ({"ranges": {**RANGES_4_4, "kraft.version": (0, 0)}}, 35),
-        ({"ranges": {name: one for name, one in RANGES_4_4.items() if name != "kraft.version"}}, 35),
-        ({"ranges": {**RANGES_4_4, "nope.version": (0, 5)}}, 0),
-        ({"ranges": {**RANGES_4_4, "nope.version": (1, 5)}}, 35),
-        ({"ranges": {**RANGES_4_4, "nope.version": (-5, -1)}}, 35),
-        # Of several, the first in order.
-        ({"cluster_id": "other", "is_migrating_zk_broker": True}, 104),
-        ({"is_migrating_zk_broker": True, "log_dirs": []}, 102),
-        ({"log_dirs": [], "ranges": {"metadata.version": (7, 9)}}, 119),
-        ({"log_dirs": [], "listeners": [Listener(name="A", security_protocol=9)]}, 119),
-        ({"listeners": [Listener(name="A", security_protocol=9)], "ranges": {"group.version": (5, 6)}}, -1),
+        ({"cluster_id": "other"}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"is_migrating_zk_broker": True}, ErrorCode.BROKER_ID_NOT_REGISTERED),
+        ({"log_dirs": []}, ErrorCode.INVALID_REGISTRATION),
+        ({"log_dirs": [LAST_RESERVED_DIRECTORY]}, ErrorCode.INVALID_REGISTRATION),
+        ({"log_dirs": [FIRST_VALID_DIRECTORY, FIRST_VALID_DIRECTORY]}, ErrorCode.INVALID_REGISTRATION),
+        ({"log_dirs": [DIRECTORY_OF_BROKER_2]}, ErrorCode.INVALID_REGISTRATION),
+        ({"listeners": [LISTENER_WITH_UNKNOWN_PROTOCOL]}, ErrorCode.UNKNOWN_SERVER_ERROR),
+        ({"listeners": [LISTENER_WITHOUT_PORT]}, ErrorCode.UNKNOWN_SERVER_ERROR),
+        ({"listeners": [Listener(name="A", host="", port=1)]}, ErrorCode.UNKNOWN_SERVER_ERROR),
+        ({"listeners": [VALID_LISTENER, LISTENER_WITHOUT_PORT]}, ErrorCode.UNKNOWN_SERVER_ERROR),
+        ({"ranges": {}}, ErrorCode.INVALID_REGISTRATION),
+        ({"ranges": {"group.version": (0, 1)}}, ErrorCode.INVALID_REGISTRATION),
+        ({"ranges": {"group.version": (5, 6)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {"metadata.version": (7, 33)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {**RANGES_4_4, "metadata.version": (7, 32)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {**RANGES_4_4, "group.version": (2, 1)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {**RANGES_4_4, "kraft.version": (0, 0)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": RANGES_WITHOUT_KRAFT_VERSION}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {**RANGES_4_4, "unknown.version": (1, 5)}}, ErrorCode.UNSUPPORTED_VERSION),
+        ({"ranges": {**RANGES_4_4, "unknown.version": (-5, -1)}}, ErrorCode.UNSUPPORTED_VERSION),
+        # These have two defects each, which shows the order of the checks.
+        ({"cluster_id": "other", "is_migrating_zk_broker": True}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"is_migrating_zk_broker": True, "log_dirs": []}, ErrorCode.BROKER_ID_NOT_REGISTERED),
+        ({"log_dirs": [], "ranges": {"metadata.version": (7, 9)}}, ErrorCode.INVALID_REGISTRATION),
+        ({"log_dirs": [], "listeners": [LISTENER_WITH_UNKNOWN_PROTOCOL]}, ErrorCode.INVALID_REGISTRATION),
+        (
+            {"listeners": [LISTENER_WITH_UNKNOWN_PROTOCOL], "ranges": {"group.version": (5, 6)}},
+            ErrorCode.UNKNOWN_SERVER_ERROR,
+        ),
     ],
-)  # fmt: skip
-async def test_what_is_checked(more: dict[str, object], expected: int) -> None:
+)
+async def test_invalid_registration_is_rejected_without_a_record(fields, expected_error):
     async with running(CLUSTER_OPTIONS) as peer:
-        assert await register_code(peer, 2, log_dirs=[uuid.UUID(int=4711)]) == 0
-        before = len(peer.records)
-        assert await register_code(peer, **more) == expected  # type: ignore[arg-type]
-        assert len(peer.records) == before + (expected == 0)
+        await register(peer, 2, log_dirs=[DIRECTORY_OF_BROKER_2])
+        record_count = len(peer.records)
+
+        assert await try_register(peer, **fields) == expected_error
+
+        assert len(peer.records) == record_count
 
 
-async def test_kraft_version_0_asks_for_nothing() -> None:
-    without = {name: one for name, one in RANGES_4_4.items() if name != "kraft.version"}
+@pytest.mark.parametrize(
+    "fields",
+    [
+        pytest.param({"log_dirs": [FIRST_VALID_DIRECTORY]}, id="lowest directory id"),
+        pytest.param({"listeners": []}, id="no listener"),
+        pytest.param({"listeners": [Listener(name="A", host="h", port=1), VALID_LISTENER]}, id="duplicate listener"),
+        pytest.param({"listeners": [Listener(name="A", port=0), VALID_LISTENER]}, id="invalid listener is replaced"),
+        pytest.param({"broker_id": -1}, id="negative id"),
+        pytest.param({"broker_id": 3000}, id="the controller's id"),
+        pytest.param({"ranges": {**RANGES_4_4, "unknown.version": (0, 5)}}, id="unknown feature from level 0"),
+    ],
+)
+async def test_unusual_registration_is_accepted(fields):
+    async with running(CLUSTER_OPTIONS) as peer:
+        record_count = len(peer.records)
+
+        assert await try_register(peer, **fields) == ErrorCode.NONE
+
+        assert len(peer.records) == record_count + 1
+
+
+async def test_static_quorum_accepts_a_broker_only_if_it_supports_kraft_version_0():
+    dynamic_only = {**RANGES_4_4, "kraft.version": (1, 1)}
     async with running(CLUSTER_OPTIONS, quorum="static") as peer:
-        assert await register_code(peer, 1, without) == 0
-        assert await register_code(peer, 2, {**without, "kraft.version": (1, 1)}) == 35
+        assert await try_register(peer, 1, RANGES_WITHOUT_KRAFT_VERSION) == ErrorCode.NONE
+        assert await try_register(peer, 2, dynamic_only) == ErrorCode.UNSUPPORTED_VERSION
 
 
-async def test_another_incarnation_while_the_broker_lives() -> None:
-    """101 from its first heartbeat on, fenced or not; the same incarnation amends, and keeps epoch and state."""
+async def test_another_incarnation_is_rejected_from_the_first_heartbeat_on():
     async with running(CLUSTER_OPTIONS) as peer:
-        first = build_broker_registration()
-        _, epoch = await register_broker(peer, first)
-        assert (await register_broker(peer, build_broker_registration()))[0] == 0
-        _, epoch = await register_broker(peer, first)
-        assert await send_heartbeat(peer, 1, epoch, 0) == CATCHING_UP
-        assert await register_code(peer) == 101
-        assert await register_code(peer, is_migrating_zk_broker=True) == 101
+        await register(peer)
+        # Without a heartbeat, the first incarnation has no session that would block this one.
+        epoch = await register(peer)
+
+        assert await send_heartbeat(peer, 1, epoch, offset=0) == CATCHING_UP
+
+        assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+        assert await try_register(peer, is_migrating_zk_broker=True) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+
+
+async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_state():
+    request = build_broker_registration()
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, request)
         assert await send_heartbeat(peer, 1, epoch) == UNFENCED
-        first.rack = "other"
-        assert await register_broker(peer, first) == (0, epoch)
+        request.rack = "other"
+
+        assert await register_broker(peer, request) == (ErrorCode.NONE, epoch)
+
         record = peer.records[-1]
-        assert isinstance(record, RegisterBrokerRecord)
-        assert record.broker_epoch == epoch
-        assert record.fenced is False
-        assert record.rack == "other"
+    assert isinstance(record, RegisterBrokerRecord)
+    assert record.broker_epoch == epoch
+    assert record.fenced is False
+    assert record.rack == "other"
 
 
-async def test_f1_brokers_block_features_fenced_or_not() -> None:
+async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
+    upgrade = ("metadata.version", 29)
     async with running(CLUSTER_OPTIONS, metadata_version=21) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration(5, OF_4_0))
-        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-        await send_heartbeat(peer, 5, epoch)
-        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-        await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=5))
-        assert await update_features(peer, ("metadata.version", 29)) == 0
+        epoch = await register(peer, 5, ranges=release_facts("4.0").feature_ranges())
+        assert await update_features(peer, upgrade) == ErrorCode.INVALID_UPDATE_VERSION
+
+        assert await send_heartbeat(peer, 5, epoch) == UNFENCED
+        assert await update_features(peer, upgrade) == ErrorCode.INVALID_UPDATE_VERSION
+
+        await unregister(peer, 5)
+        assert await update_features(peer, upgrade) == ErrorCode.NONE
 
 
-# -- heartbeats
-
-
-def _change(record: object) -> tuple[int, int]:
-    assert isinstance(record, BrokerRegistrationChangeRecord)
-    return record.fenced, record.broker_id
-
-
-async def test_the_way_in_and_out() -> None:
+async def test_heartbeat_with_another_epoch_or_an_unknown_id_is_stale():
+    stale = CATCHING_UP._replace(error_code=ErrorCode.STALE_BROKER_EPOCH)
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration())
-        assert await send_heartbeat(peer, 1, epoch + 1) == (77, False, True, False)
-        assert await send_heartbeat(peer, 2, epoch) == (77, False, True, False)
-        before = len(peer.records)
-        assert await send_heartbeat(peer, 1, epoch, epoch - 1) == CATCHING_UP
-        assert await send_heartbeat(peer, 1, epoch, epoch, want_fence=True) == FENCED
-        assert await send_heartbeat(peer, 1, epoch, epoch) == UNFENCED
-        assert await send_heartbeat(peer, 1, epoch, 0) == (0, False, False, False)
+        epoch = await register(peer, 1)
+
+        assert await send_heartbeat(peer, 1, epoch + 1) == stale
+        assert await send_heartbeat(peer, 2, epoch) == stale
+
+
+async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_that():
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await register(peer)
+        record_count = len(peer.records)
+
+        assert await send_heartbeat(peer, 1, epoch, offset=epoch - 1) == CATCHING_UP
+        assert await send_heartbeat(peer, 1, epoch, offset=epoch, want_fence=True) == FENCED
+        assert await send_heartbeat(peer, 1, epoch, offset=epoch) == UNFENCED
+
+        assert [record.fenced for record in peer.records[record_count:]] == [UNFENCE]
+
+
+async def test_unfenced_broker_that_falls_behind_stays_unfenced():
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await start_broker(peer)
+        record_count = len(peer.records)
+
+        assert await send_heartbeat(peer, 1, epoch, offset=0) == UNFENCED._replace(is_caught_up=False)
+
+        assert len(peer.records) == record_count
+
+
+async def test_broker_can_ask_to_be_fenced_and_unfenced_again():
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await start_broker(peer)
+        record_count = len(peer.records)
+
         assert await send_heartbeat(peer, 1, epoch, want_fence=True) == FENCED
         assert await send_heartbeat(peer, 1, epoch) == UNFENCED
-        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
-        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
-        assert await send_heartbeat(peer, 1, epoch, 0, want_fence=True, want_shut_down=True) == (0, False, True, True)
-        assert [_change(one)[0] for one in peer.records[before:]] == [-1, 1, -1, 1, 1, 1]
-        assert peer.controller.state.committed.brokers[1].fenced
+
+        assert [record.fenced for record in peer.records[record_count:]] == [FENCE, UNFENCE]
 
 
-async def test_log_directories() -> None:
-    """Offline ones where they were online, cordoned ones where they changed; each in its own record."""
-    one = draw_uuid()
-    two = draw_uuid()
+async def test_each_shutdown_heartbeat_writes_a_fencing_record():
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one, two]))
-        await send_heartbeat(peer, 1, epoch)
-        before = peer.controller.log.end_offset
-        for offline, cordoned in (([draw_uuid()], None), ([two], [one]), ([], [one]), ([], []), ([], [])):
-            assert (
-                await send_heartbeat(peer, 1, epoch, offline_log_dirs=offline, cordoned_log_dirs=cordoned) == UNFENCED
-            )
-        written = [record for batch in peer.controller.log for record in batch.records][before:]
-        assert [record.version for record in written] == [2, 3, 3]
+        epoch = await start_broker(peer)
+        record_count = len(peer.records)
+
+        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
+        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
+        lagging_result = await send_heartbeat(peer, 1, epoch, offset=0, want_fence=True, want_shut_down=True)
+
+        assert lagging_result == SHUT_DOWN._replace(is_caught_up=False)
+        assert [record.fenced for record in peer.records[record_count:]] == [FENCE] * 3
+        assert is_fenced(peer)
+
+
+async def test_each_change_of_offline_or_cordoned_directories_writes_one_record():
+    kept = draw_uuid()
+    failed = draw_uuid()
+    reports = [
+        {"offline_log_dirs": [draw_uuid()], "cordoned_log_dirs": None},  # an unknown directory: no record
+        {"offline_log_dirs": [failed], "cordoned_log_dirs": [kept]},  # two records
+        {"cordoned_log_dirs": [kept]},  # unchanged: no record
+        {"cordoned_log_dirs": []},  # one record
+        {"cordoned_log_dirs": []},
+    ]
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await start_broker(peer, log_dirs=[kept, failed])
+        start_offset = peer.controller.log.end_offset
+
+        for fields in reports:
+            assert await send_heartbeat(peer, 1, epoch, **fields) == UNFENCED
+
+        record_versions = []
+        for batch in peer.controller.log:
+            record_versions += [record.version for record in batch.records]
         broker = peer.controller.state.committed.brokers[1]
-        assert broker.log_dirs == (one,)
-        assert broker.cordoned_log_dirs == ()
+    # Offline directories need version 2 of the change record, and cordoned ones version 3.
+    assert record_versions[start_offset:] == [2, 3, 3]
+    assert broker.log_dirs == (kept,)
+    assert broker.cordoned_log_dirs == ()
+
+
+async def test_cordoned_directories_are_ignored_below_metadata_version_30():
+    directory = draw_uuid()
     async with running(CLUSTER_OPTIONS, metadata_version=29) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one]))
-        await send_heartbeat(peer, 1, epoch)
-        before = peer.controller.log.end_offset
-        await send_heartbeat(peer, 1, epoch, cordoned_log_dirs=[one])
-        assert peer.controller.log.end_offset == before
+        epoch = await start_broker(peer, log_dirs=[directory])
+        record_count = len(peer.records)
+
+        await send_heartbeat(peer, 1, epoch, cordoned_log_dirs=[directory])
+
+        assert len(peer.records) == record_count
 
 
-# -- the rest
-
-
-async def test_unregister() -> None:
+async def test_unregistering_writes_a_record_and_makes_the_epoch_stale():
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration(7))
-        response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
+        epoch = await register(peer, 7)
+
+        response = await unregister(peer, 7)
+
         assert response.error_code == ErrorCode.NONE
         assert response.error_message == ""
         assert peer.records[-1] == UnregisterBrokerRecord(broker_id=7, broker_epoch=epoch)
-        response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
-        assert response.error_code == ErrorCode.BROKER_ID_NOT_REGISTERED
-        assert "7" in (response.error_message or "")
-        assert (await send_heartbeat(peer, 7, epoch))[0] == 77
+        assert (await send_heartbeat(peer, 7, epoch)).error_code == ErrorCode.STALE_BROKER_EPOCH
 
 
-async def test_producer_ids() -> None:
+async def test_unregistering_twice_fails_and_names_the_broker():
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration())
-        for first in (0, 1000):
-            block = await peer.ask(
-                AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
-            )
-            assert block.error_code == ErrorCode.NONE
-            assert block.producer_id_start == first
-            assert block.producer_id_len == 1000
-            assert peer.records[-1] == ProducerIdsRecord(broker_id=1, broker_epoch=epoch, next_producer_id=first + 1000)
-        stale = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch - 1)
-        assert (await peer.ask(AllocateProducerIdsResponse, stale)).error_code == ErrorCode.STALE_BROKER_EPOCH
-        await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - 1000)))
-        last = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
-        assert (await peer.ask(AllocateProducerIdsResponse, last)).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+        await register(peer, 7)
+        await unregister(peer, 7)
+
+        response = await unregister(peer, 7)
+
+    assert response.error_code == ErrorCode.BROKER_ID_NOT_REGISTERED
+    assert "7" in response.error_message
 
 
-# -- sessions
-
-
-async def test_a_broker_that_is_not_heard_of_is_fenced(autojump_clock: trio.testing.MockClock) -> None:
-    """After broker.session.timeout.ms, 9 s; each heartbeat gives it a new session."""
+async def test_producer_ids_are_allocated_in_consecutive_blocks():
     async with running(CLUSTER_OPTIONS) as peer:
-        brokers = {one: (await register_broker(peer, build_broker_registration(one)))[1] for one in (1, 2)}
-        for broker_id, epoch in brokers.items():
-            assert await send_heartbeat(peer, broker_id, epoch) == UNFENCED
-        await trio.sleep(8.9)
-        assert await send_heartbeat(peer, 2, brokers[2]) == UNFENCED
-        state = peer.controller.state
-        assert [one.fenced for one in state.committed.brokers.values()] == [False, False]
+        epoch = await register(peer)
+
+        for first_id in (0, PRODUCER_ID_BLOCK):
+            response = await allocate_producer_ids(peer, epoch)
+
+            assert response.error_code == ErrorCode.NONE
+            assert response.producer_id_start == first_id
+            assert response.producer_id_len == PRODUCER_ID_BLOCK
+            next_id = first_id + PRODUCER_ID_BLOCK
+            assert peer.records[-1] == ProducerIdsRecord(broker_id=1, broker_epoch=epoch, next_producer_id=next_id)
+
+
+async def test_stale_broker_gets_no_producer_ids():
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await register(peer)
+
+        response = await allocate_producer_ids(peer, epoch - 1)
+
+    assert response.error_code == ErrorCode.STALE_BROKER_EPOCH
+
+
+async def test_allocation_fails_when_producer_ids_are_exhausted():
+    async with running(CLUSTER_OPTIONS) as peer:
+        epoch = await register(peer)
+        await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - PRODUCER_ID_BLOCK)))
+
+        response = await allocate_producer_ids(peer, epoch)
+
+    assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+
+
+async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_clock):
+    async with running(CLUSTER_OPTIONS) as peer:
+        await start_broker(peer, 1)
+        epoch_2 = await start_broker(peer, 2)
+        await trio.sleep(SESSION_S - 0.1)
+        assert await send_heartbeat(peer, 2, epoch_2) == UNFENCED
+        assert not is_fenced(peer, 1)
+
+        # Only broker 1's session expires, which frees its id for a new incarnation.
         await trio.sleep(0.2)
-        assert [one.fenced for one in state.committed.brokers.values()] == [True, False]
-        assert _change(peer.records[-1]) == (1, 1)
-        assert await register_code(peer, 1) == 0
-        assert await register_code(peer, 2) == 101
-        await trio.sleep(9)
-        assert [one.fenced for one in state.committed.brokers.values()] == [True, True]
-        assert await send_heartbeat(peer, 2, brokers[2]) == UNFENCED
+        assert is_fenced(peer, 1)
+        assert not is_fenced(peer, 2)
+        record = peer.records[-1]
+        assert isinstance(record, BrokerRegistrationChangeRecord)
+        assert record.broker_id == 1
+        assert record.fenced == FENCE
+        assert await try_register(peer, 1) == ErrorCode.NONE
+        assert await try_register(peer, 2) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+
+        # Broker 2's renewed session expires too, and its next heartbeat unfences it.
+        await trio.sleep(SESSION_S)
+        assert is_fenced(peer, 1)
+        assert is_fenced(peer, 2)
+        assert await send_heartbeat(peer, 2, epoch_2) == UNFENCED
 
 
-async def test_an_option_says_when(autojump_clock: trio.testing.MockClock) -> None:
-    """S4: sooner than after the 9 s that are the default."""
+async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
+    """S4."""
     async with running(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration())
-        await send_heartbeat(peer, 1, epoch)
+        await start_broker(peer)
+
         await trio.sleep(0.24)
-        assert not _fenced(peer)
+        assert not is_fenced(peer)
+
         await trio.sleep(0.02)
-        assert _fenced(peer)
+        assert is_fenced(peer)
 
 
-@pytest.mark.parametrize("hours", [1, -1])
-async def test_a_wall_clock_that_is_set_ends_no_session(hours: int, autojump_clock: trio.testing.MockClock) -> None:
-    """Nor does one that is set back make a session longer."""
+@pytest.mark.parametrize("jump_s", [3600, -3600])
+async def test_jump_of_the_wall_clock_neither_shortens_nor_extends_a_session(jump_s, autojump_clock):
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration())
-        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
-        peer.controller.state.clock = lambda: NOW_S + hours * 3600
-        # Any commit lets the sessions be looked at.
-        await register_broker(peer, build_broker_registration(2))
-        await trio.sleep(8.9)
-        assert not _fenced(peer)
-        assert await register_code(peer) == 101
+        await start_broker(peer)
+        peer.controller.state.clock = lambda: NOW_S + jump_s
+        # Any commit makes the controller check the sessions.
+        await register(peer, 2)
+
+        await trio.sleep(SESSION_S - 0.1)
+        assert not is_fenced(peer)
+        assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+
         await trio.sleep(0.2)
-        assert _fenced(peer)
+        assert is_fenced(peer)
 
 
-async def test_a_new_leader_gives_every_broker_a_session(autojump_clock: trio.testing.MockClock) -> None:
+async def test_new_leader_gives_every_unfenced_broker_a_new_session(autojump_clock):
     async with running(CLUSTER_OPTIONS) as peer:
-        _, epoch = await register_broker(peer, build_broker_registration())
-        await send_heartbeat(peer, 1, epoch)
-        assert not _fenced(peer)
+        await start_broker(peer)
         peer.controller.resign()
         await trio.sleep(100)
-        # Nobody leads, so nobody may say so.
-        assert not _fenced(peer)
+        # Only a leader fences brokers.
+        assert not is_fenced(peer)
+
         await peer.controller.lead()
-        assert await register_code(peer) == 101
-        await trio.sleep(18)
-        assert _fenced(peer)
-        assert await register_code(peer) == 0
+        assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
 
-
-def _fenced(peer: Peer) -> bool:
-    return peer.controller.state.committed.brokers[1].fenced
+        await trio.sleep(2 * SESSION_S)
+        assert is_fenced(peer)
+        assert await try_register(peer) == ErrorCode.NONE

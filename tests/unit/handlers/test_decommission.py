@@ -1,269 +1,315 @@
-"""Key 94 on a patched node: what it refuses, in which order, and what it writes (D1–D12)."""
+"""API key 94 on a patched node: which requests it rejects, in which order, and what it writes (D1 to D12).
 
-from __future__ import annotations
+``docs/requirements.md`` defines the ids in the tests' names.
+"""
 
 import logging
-from collections.abc import Callable
 
 import pytest
 import trio
+import trio.testing
 
 from kafkaproto.constants import AclOperation
-from kafkaproto.messages import UnregisterControllerRecord, VotersRecord
+from kafkaproto.messages import UnregisterControllerRecord, UnregisterControllerRequest, VotersRecord
 from kafkaproto.messages.voters_record import Voter
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import MV_3_7, STALE, STALE_4_0, Peer, build_controller_registration, running
+from tests.unit.controller.harness import MV_3_7, MV_4_4, STALE, STALE_4_0, build_controller_registration, running
 
-OLD_RELEASES = ("4.0", "4.1", "4.2", "4.3")
-UNKNOWN = 7777
+RELEASES_BEFORE_4_4 = ("4.0", "4.1", "4.2", "4.3")
+MV_4_2 = 29
 SELF = 3000
+OTHER_STALE = 9991
+UNKNOWN = 7777
+SUCCESS = (ErrorCode.NONE, "")
 
 
-def _voters(*ids: int) -> PendingBatch:
-    return PendingBatch.control_batch(VotersRecord(voters=[Voter(voter_id=one) for one in ids]))
+def build_voters_batch(*voter_ids):
+    return PendingBatch.control_batch(VotersRecord(voters=[Voter(voter_id=voter_id) for voter_id in voter_ids]))
 
 
-def _written(peer: Peer, before: int) -> list[str]:
-    return [one.NAME for one in peer.records[before:]]
-
-
-@pytest.mark.parametrize("release", OLD_RELEASES)
-async def test_d1_works_at_level_15(release: str) -> None:
-    """D1, D12, D13: a success with an empty message, one record, and the controller is still listed."""
+@pytest.mark.parametrize("release", RELEASES_BEFORE_4_4)
+async def test_d1_decommissioning_appends_the_marker_and_keeps_the_controller_listed(release):
+    """Also D12 and D13."""
     async with running(release=release, metadata_version=MV_3_7, register=[STALE_4_0]) as peer:
-        before = len(peer.records)
-        assert await peer.retire(STALE) == (0, "")
-        assert _written(peer, before) == ["RegisterControllerRecord"]
+        record_count = len(peer.records)
+
+        assert await peer.retire(STALE) == SUCCESS
+
+        assert [record.NAME for record in peer.records[record_count:]] == ["RegisterControllerRecord"]
         assert peer.feature_names(STALE)[-1] == DECOMMISSION_MARKER
         assert await peer.list_controller_ids() == [SELF, STALE]
 
 
-async def test_d2_absent_and_marked_are_one_predicate() -> None:
-    """D2: registered counts, marked and absent don't; a new registration counts again (D3)."""
+async def test_d2_neither_a_marked_nor_an_unregistered_controller_counts_for_upgrades():
     async with running(release="4.2", register=[STALE_4_0]) as peer:
-        counts = peer.controller.state.committed.registrations.counts_for_upgrades
-        assert counts(STALE)
-        assert not counts(UNKNOWN)
+        registrations = peer.controller.state.committed.registrations
+        assert registrations.counts_for_upgrades(STALE)
+
         await peer.retire(STALE)
-        assert not counts(STALE)
-        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 29)))
-        assert counts(STALE)
+
+        assert not registrations.counts_for_upgrades(STALE)
+        assert not registrations.counts_for_upgrades(UNKNOWN)
+
+
+async def test_d3_marked_controller_counts_again_once_it_registers():
+    async with running(release="4.2", register=[STALE_4_0]) as peer:
+        await peer.retire(STALE)
+
+        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, MV_4_2)))
+
+        assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
         assert peer.feature_names(STALE) == ["metadata.version"]
 
 
-@pytest.mark.parametrize("connected", [True, False, None])
-async def test_d3_a_connected_controller_is_warned_of(connected: bool | None, caplog: pytest.LogCaptureFixture) -> None:
-    """D3: nothing is logged where nobody can tell."""
-
-    def is_connected(controller_id: int) -> bool:
-        assert controller_id == STALE
-        return connected is True
-
-    known: Callable[[int], bool] | None = None if connected is None else is_connected
-    async with running(register=[STALE_4_0], is_connected=known) as peer:
+@pytest.mark.parametrize(
+    ("is_connected", "expects_warning"),
+    [
+        pytest.param(lambda controller_id: controller_id == STALE, True, id="connected"),
+        pytest.param(lambda controller_id: controller_id != STALE, False, id="not connected"),
+        pytest.param(None, False, id="unknown"),
+    ],
+)
+async def test_d3_marking_a_connected_controller_logs_a_warning(is_connected, expects_warning, caplog):
+    async with running(register=[STALE_4_0], is_connected=is_connected) as peer:
         with caplog.at_level(logging.WARNING):
-            assert await peer.retire_code(STALE) == 0
-    assert ("stop the process first" in caplog.text) is (connected is True)
+            assert await peer.retire_code(STALE) == ErrorCode.NONE
+
+    assert ("stop the process first" in caplog.text) is expects_warning
 
 
-async def test_d4_not_itself() -> None:
+async def test_d4_active_controller_rejects_its_own_id():
     async with running(release="4.2") as peer:
-        assert await peer.retire_code(SELF) == 42
+        assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
 
 
 @pytest.mark.parametrize("controller_id", [UNKNOWN, -1, -(2**31), 2**31 - 1])
-async def test_d5_not_registered(controller_id: int) -> None:
-    """D5: 136, negative ids too."""
+async def test_d5_unregistered_id_is_rejected(controller_id):
     async with running(release="4.2", register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(controller_id) == 136
+        assert await peer.retire_code(controller_id) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
-async def test_d6_a_second_time_writes_nothing() -> None:
+async def test_d6_repeated_request_succeeds_and_writes_nothing():
     async with running(release="4.2", register=[STALE_4_0]) as peer:
         await peer.retire(STALE)
-        before = len(peer.records)
-        assert await peer.retire(STALE) == (0, "")
-        assert _written(peer, before) == []
+        record_count = len(peer.records)
+
+        assert await peer.retire(STALE) == SUCCESS
+
+        assert len(peer.records) == record_count
 
 
-@pytest.mark.parametrize("written_by", ["A", "A+G"])
-@pytest.mark.parametrize("asked", ["A", "A+G"])
-async def test_d6_the_marker_decides_whatever_the_encoding(written_by: str, asked: str) -> None:
-    """D6: the no-op does not depend on which encoding is set now, nor on the marker's range."""
-    async with running(release="4.2", encoding=asked) as peer:
-        permissive = [("metadata.version", 7, 32767)] if written_by == "A+G" else [("metadata.version", 7, 25)]
-        await peer.reply(build_controller_registration(STALE, *permissive, (DECOMMISSION_MARKER, 0, 0)))
-        before = len(peer.records)
-        assert await peer.retire(STALE) == (0, "")
-        assert _written(peer, before) == []
+@pytest.mark.parametrize("highest_level", [pytest.param(25, id="marked as A"), pytest.param(32767, id="marked as A+G")])
+@pytest.mark.parametrize("encoding", ["A", "A+G"])
+async def test_d6_any_marker_counts_whatever_its_range_and_the_current_encoding(highest_level, encoding):
+    marked = build_controller_registration(STALE, ("metadata.version", 7, highest_level), (DECOMMISSION_MARKER, 0, 0))
+    async with running(release="4.2", encoding=encoding) as peer:
+        await peer.reply(marked)
+        record_count = len(peer.records)
+
+        assert await peer.retire(STALE) == SUCCESS
+
+        assert len(peer.records) == record_count
 
 
-async def test_d6_marked_and_then_a_voter_is_refused() -> None:
-    """D6: 42, not the no-op."""
+async def test_d6_repeated_request_is_rejected_once_the_controller_is_a_voter():
     async with running(release="4.2", register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE) == 0
-        await peer.controller.append(_voters(SELF, STALE))
-        assert await peer.retire_code(STALE) == 42
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+
+        await peer.controller.append(build_voters_batch(SELF, STALE))
+
+        assert await peer.retire_code(STALE) == ErrorCode.INVALID_REQUEST
 
 
-async def test_d7_from_33_on_the_registration_is_deleted() -> None:
-    """D7: also one that was marked before; then 136 (D6)."""
+async def test_d7_from_level_33_on_plain_and_marked_registrations_are_deleted():
+    marked = build_controller_registration(OTHER_STALE, ("metadata.version", 7, MV_4_4), (DECOMMISSION_MARKER, 1, 1))
     async with running(release="4.4", register=[STALE_4_0]) as peer:
-        await peer.reply(build_controller_registration(9991, ("metadata.version", 7, 33), (DECOMMISSION_MARKER, 1, 1)))
-        for controller_id in (STALE, 9991):
-            reply = await peer.reply(peer.controller.schema_set.request(94)(controller_id=controller_id))  # type: ignore[call-arg]
+        await peer.reply(marked)
+
+        for controller_id in (STALE, OTHER_STALE):
+            reply = await peer.reply(UnregisterControllerRequest(controller_id=controller_id))
+
             assert reply.records == (UnregisterControllerRecord(controller_id=controller_id),)
-            assert await peer.retire_code(controller_id) == 136
+            assert await peer.retire_code(controller_id) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
         assert await peer.list_controller_ids() == [SELF]
 
 
-@pytest.mark.parametrize(("level", "escalate"), [(32, True), (33, False)])
-async def test_d7_below_33_or_without_escalation_it_is_marked(level: int, escalate: bool) -> None:
+@pytest.mark.parametrize(("level", "escalate"), [(MV_4_4 - 1, True), (MV_4_4, False)])
+async def test_d7_below_level_33_or_without_escalation_the_registration_is_marked_once(level, escalate):
     async with running(metadata_version=level, escalate=escalate, register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE) == 0
+        record_count = len(peer.records)
+
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+
         assert await peer.list_controller_ids() == [SELF, STALE]
         assert peer.feature_names(STALE)[-1] == DECOMMISSION_MARKER
-        before = len(peer.records)
-        assert await peer.retire_code(STALE) == 0
-        assert _written(peer, before) == []
+        assert len(peer.records) == record_count + 1
 
 
-@pytest.mark.parametrize("release", OLD_RELEASES)
-async def test_d8_the_gate_is_level_15(release: str) -> None:
-    """D8: 14 → 35, 15 → success; at 14 an unknown id 35, itself 42."""
-    async with running(release=release, metadata_version=14) as peer:
-        assert await peer.retire_code(UNKNOWN) == 35
-        assert await peer.retire_code(SELF) == 42
-    async with running(release=release, metadata_version=15, register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(UNKNOWN) == 136
-        assert await peer.retire_code(STALE) == 0
+@pytest.mark.parametrize("release", RELEASES_BEFORE_4_4)
+async def test_d8_below_level_15_the_request_is_unsupported(release):
+    async with running(release=release, metadata_version=MV_3_7 - 1) as peer:
+        assert await peer.retire_code(UNKNOWN) == ErrorCode.UNSUPPORTED_VERSION
+        # The active controller's own id is checked first.
+        assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
 
 
-@pytest.mark.parametrize("level", [29, 33])
-async def test_d9_not_in_the_own_static_list(level: int) -> None:
-    """D9: at kraft.version 1 too, and at 33; the message says what to do."""
+@pytest.mark.parametrize("release", RELEASES_BEFORE_4_4)
+async def test_d8_at_level_15_the_request_is_handled(release):
+    async with running(release=release, metadata_version=MV_3_7, register=[STALE_4_0]) as peer:
+        assert await peer.retire_code(UNKNOWN) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+
+
+@pytest.mark.parametrize("level", [MV_4_2, MV_4_4])
+async def test_d9_id_in_the_static_voter_list_is_rejected_with_the_steps_to_take(level):
+    """The list counts in a dynamic quorum too."""
     async with running(metadata_version=level, register=[STALE_4_0], static_voters=[SELF, STALE]) as peer:
-        code, text = await peer.retire(STALE)
-        assert code == 42
-        assert text is not None
-        positions = [text.index(one) for one in ("stop the node", "remove the id", "every node", "retry")]
-        assert positions == sorted(positions)
-        assert "controller.quorum.voters" in text
+        error_code, message = await peer.retire(STALE)
+
+    assert error_code == ErrorCode.INVALID_REQUEST
+    assert "controller.quorum.voters" in message
+    positions = [message.index(step) for step in ("stop the node", "remove the id", "every node", "retry")]
+    assert positions == sorted(positions)
 
 
-async def test_d9_static_quorum() -> None:
-    """D9, D10: in a static quorum the list and the voter set are one."""
-    options = {"quorum": "static", "voters": [SELF, STALE], "register": [STALE_4_0]}
-    async with running(options, release="4.2") as peer:
-        code, text = await peer.retire(STALE)
-        assert code == 42
-        assert "controller.quorum.voters" in (text or "")
-    async with running(options, release="4.2", guards="live") as peer:
-        assert await peer.retire_code(STALE) == 42
-    async with running(options, release="4.2", guards="none") as peer:
-        assert await peer.retire_code(STALE) == 0
+STATIC_QUORUM = {"release": "4.2", "quorum": "static", "voters": [SELF, STALE], "register": [STALE_4_0]}
 
 
-async def test_d9_an_unregistered_id_of_the_static_list() -> None:
-    """D11: 136, and the message names the list."""
+async def test_d9_voter_of_a_static_quorum_is_rejected_for_the_voter_list():
+    async with running(STATIC_QUORUM) as peer:
+        error_code, message = await peer.retire(STALE)
+
+    assert error_code == ErrorCode.INVALID_REQUEST
+    assert "controller.quorum.voters" in message
+
+
+@pytest.mark.parametrize(("guards", "expected_error"), [("live", ErrorCode.INVALID_REQUEST), ("none", ErrorCode.NONE)])
+async def test_d10_live_voter_guard_alone_protects_a_voter_of_a_static_quorum(guards, expected_error):
+    async with running(STATIC_QUORUM, guards=guards) as peer:
+        assert await peer.retire_code(STALE) == expected_error
+
+
+async def test_d11_error_for_an_unregistered_id_says_that_it_is_in_the_voter_list():
     async with running(release="4.2", static_voters=[SELF, UNKNOWN]) as peer:
-        code, text = await peer.retire(UNKNOWN)
-        assert code == 136
-        assert "controller.quorum.voters" in (text or "")
+        error_code, message = await peer.retire(UNKNOWN)
+
+    assert error_code == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+    assert "controller.quorum.voters" in message
 
 
-@pytest.mark.parametrize("level", [29, 33])
-async def test_d10_not_a_live_voter(level: int) -> None:
-    """D10: and the message names the command that removes one."""
+@pytest.mark.parametrize("level", [MV_4_2, MV_4_4])
+async def test_d10_live_voter_is_rejected_with_the_command_that_removes_it(level):
     async with running(metadata_version=level, voters=[SELF, STALE], register=[STALE_4_0]) as peer:
-        code, text = await peer.retire(STALE)
-        assert code == 42
-        assert "kafka-metadata-quorum remove-controller" in (text or "")
+        error_code, message = await peer.retire(STALE)
+
+    assert error_code == ErrorCode.INVALID_REQUEST
+    assert "kafka-metadata-quorum remove-controller" in message
 
 
-async def test_d10_neither_voter_nor_listed() -> None:
+async def test_d10_other_voters_and_listed_ids_do_not_block():
     async with running(release="4.2", voters=[SELF, 3001], static_voters=[3002], register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE) == 0
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
 
 
-async def test_d10_an_uncommitted_addition_counts_and_an_uncommitted_removal_frees() -> None:
+async def test_d10_guard_uses_the_uncommitted_voter_set():
     committer = HeldCommitter(holding=False)
-    async with (
-        running(release="4.2", committer=committer, voters=[SELF, STALE], register=[STALE_4_0, "9991=4.0"]) as peer,
-        trio.open_nursery() as nursery,
-    ):
+    options = {"release": "4.2", "voters": [SELF, STALE], "register": [STALE_4_0, f"{OTHER_STALE}=4.0"]}
+    error_codes = []
+
+    async def retire_removed_voter(peer):
+        error_codes.append(await peer.retire_code(STALE))
+
+    async with running(options, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
-        nursery.start_soon(peer.controller.append, _voters(SELF, 9991))
+        nursery.start_soon(peer.controller.append, build_voters_batch(SELF, OTHER_STALE))
         await committer.held()
-        assert await peer.retire_code(9991) == 42
-        codes: list[int] = []
 
-        async def freed() -> None:
-            codes.append(await peer.retire_code(STALE))
+        assert await peer.retire_code(OTHER_STALE) == ErrorCode.INVALID_REQUEST
 
-        nursery.start_soon(freed)
+        nursery.start_soon(retire_removed_voter, peer)
+        await trio.testing.wait_all_tasks_blocked()
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
-        assert codes == [0]
+        assert error_codes == [ErrorCode.NONE]
 
 
-@pytest.mark.parametrize("level", [29, 33])
-async def test_guards_none_is_upstreams_form(level: int) -> None:
-    """D10, KIP-1312: voters can be retired where no guard stands."""
-    async with running(
-        metadata_version=level, guards="none", voters=[SELF, STALE], static_voters=[STALE], register=[STALE_4_0]
-    ) as peer:
-        assert await peer.retire_code(STALE) == 0
-        assert await peer.list_controller_ids() == ([SELF] if level == 33 else [SELF, STALE])
+@pytest.mark.parametrize(("level", "remaining_ids"), [(MV_4_2, [SELF, STALE]), (MV_4_4, [SELF])])
+async def test_d10_without_guards_a_voter_is_accepted_as_in_kip_1312(level, remaining_ids):
+    options = {"voters": [SELF, STALE], "static_voters": [STALE], "register": [STALE_4_0]}
+    async with running(options, metadata_version=level, guards="none") as peer:
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+
+        assert await peer.list_controller_ids() == remaining_ids
 
 
-def _nobody(principal: str, operation: AclOperation) -> bool:
-    return False
-
-
-async def test_d11_authorization_comes_first() -> None:
-    """31 before everything, also where the node isn't active."""
-    async with running(release="4.2", authorizer=_nobody) as peer:
+async def test_d11_authorization_is_checked_before_leadership_and_the_id():
+    async with running(release="4.2", authorizer=lambda principal, operation: False) as peer:
         peer.controller.resign()
-        assert await peer.retire_code(SELF) == 31
+
+        assert await peer.retire_code(SELF) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
-async def test_d11_only_alter_is_asked_for() -> None:
-    asked: list[tuple[str, AclOperation]] = []
+async def test_d11_request_needs_only_the_alter_permission():
+    checked_permissions = []
 
-    def authorizer(principal: str, operation: AclOperation) -> bool:
-        asked.append((principal, operation))
+    def allow_and_record(principal, operation):
+        checked_permissions.append((principal, operation))
         return True
 
-    async with running(authorizer=authorizer, register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE, principal="User:alice") == 0
-    assert asked == [("User:alice", AclOperation.ALTER)]
+    async with running(authorizer=allow_and_record, register=[STALE_4_0]) as peer:
+        assert await peer.retire_code(STALE, principal="User:alice") == ErrorCode.NONE
+
+    assert checked_permissions == [("User:alice", AclOperation.ALTER)]
 
 
 @pytest.mark.parametrize(
-    ("options", "controller_id", "code"),
+    ("options", "controller_id", "expected_error"),
     [
-        pytest.param({"metadata_version": 14}, SELF, 42, id="self before metadata.version"),
-        pytest.param({"metadata_version": 14, "static_voters": [UNKNOWN]}, UNKNOWN, 35, id="level before registration"),
-        pytest.param({"static_voters": [UNKNOWN]}, UNKNOWN, 136, id="registration before static list"),
-        pytest.param({"voters": [SELF, UNKNOWN]}, UNKNOWN, 136, id="registration before voters"),
+        pytest.param({"metadata_version": 14}, SELF, ErrorCode.INVALID_REQUEST, id="own id before level"),
         pytest.param(
-            {"voters": [SELF, STALE], "static_voters": [STALE], "register": [STALE_4_0]}, STALE, 42, id="both"
+            {"metadata_version": 14, "static_voters": [UNKNOWN]},
+            UNKNOWN,
+            ErrorCode.UNSUPPORTED_VERSION,
+            id="level before registration",
+        ),
+        pytest.param(
+            {"static_voters": [UNKNOWN]},
+            UNKNOWN,
+            ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+            id="registration before voter list",
+        ),
+        pytest.param(
+            {"voters": [SELF, UNKNOWN]},
+            UNKNOWN,
+            ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+            id="registration before voters",
+        ),
+        pytest.param(
+            {"voters": [SELF, STALE], "static_voters": [STALE], "register": [STALE_4_0]},
+            STALE,
+            ErrorCode.INVALID_REQUEST,
+            id="voter list and voters",
         ),
     ],
 )
-async def test_d11_order(options: dict[str, object], controller_id: int, code: int) -> None:
-    """D11, pairwise."""
+async def test_d11_first_failing_check_decides_and_leadership_precedes_them_all(options, controller_id, expected_error):
     async with running(options, release="4.2") as peer:
-        assert await peer.retire_code(controller_id) == code
+        assert await peer.retire_code(controller_id) == expected_error
+
         peer.controller.resign(3001)
-        assert await peer.retire(controller_id) == (41, "the active controller appears to be node 3001")
+
+        error_code, message = await peer.retire(controller_id)
+        assert error_code == ErrorCode.NOT_CONTROLLER
+        assert message == "the active controller appears to be node 3001"
 
 
-async def test_d11_the_static_list_is_named_before_the_voter_set() -> None:
+async def test_d11_voter_list_is_reported_before_the_voter_set():
     async with running(release="4.2", voters=[SELF, STALE], static_voters=[STALE], register=[STALE_4_0]) as peer:
-        _, text = await peer.retire(STALE)
-        assert "controller.quorum.voters" in (text or "")
-        assert "remove-controller" not in (text or "")
+        _, message = await peer.retire(STALE)
+
+    assert "controller.quorum.voters" in message
+    assert "remove-controller" not in message

@@ -1,95 +1,109 @@
-"""N5: Envelope (58), by which brokers forward what their clients ask (kafka-behaviour, §3)."""
-
-from __future__ import annotations
-
-from typing import Any
+"""N5: Envelope, in which brokers forward the requests of their clients (kafka-behaviour, §3)."""
 
 import pytest
 import trio
 
 import kafkaproto
+from kafkaproto.constants import AclOperation
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DeleteTopicsRequest,
     EnvelopeRequest,
     EnvelopeResponse,
     UnregisterControllerRequest,
+    UnregisterControllerResponse,
 )
-from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, running
+from tests.unit.controller.harness import STALE, STALE_4_0, running
 from tests.unit.handlers.envelopes import build_envelope
 
+UNREGISTER_STALE = build_envelope(UnregisterControllerRequest(controller_id=STALE))
+DELETE_TOPICS_VERSION_99 = b"\0\x14\0\x63\0\0\0\0\xff\xff\0"
+"""The header of a request with an unsupported version."""
 
-async def forward(peer: Peer, message: Message, version: int = 0) -> Message:
-    """The answer to the client."""
-    answer = await peer.ask(EnvelopeResponse, build_envelope(message, version))
-    assert answer.error_code == ErrorCode.NONE
-    assert answer.response_data is not None
-    key = message.schema().api_key
-    assert key is not None
-    inner = kafkaproto.decode_response(with_length(answer.response_data or b""), key, version)
+
+async def forward_unregistration(peer):
+    """Forward a request to unregister the stale controller, and return the error code of the inner response."""
+    outer = await peer.ask(EnvelopeResponse, UNREGISTER_STALE)
+    assert outer.error_code == ErrorCode.NONE
+    inner = kafkaproto.decode_response(with_length(outer.response_data), UnregisterControllerResponse, 0)
     assert inner.correlation_id == 3
-    return inner.body
+    return inner.body.error_code
 
 
-async def test_the_client_is_answered_as_if_it_had_asked_itself() -> None:
-    """Its own rights count, not those of the broker."""
-    seen: list[tuple[str, int]] = []
+def build_damaged_envelope(**fields):
+    return build_envelope(DeleteTopicsRequest(), version=1, **fields)
 
-    def rule(principal: str, operation: Any) -> bool:
-        seen.append((principal, int(operation)))
+
+async def test_inner_request_is_authorized_for_the_client_and_the_envelope_for_the_broker():
+    checked_permissions = []
+
+    def allow_and_record(principal, operation):
+        checked_permissions.append((principal, operation))
         return True
 
-    async with running(register=STALE_4_0, behaviour="vanilla", authorizer=rule) as peer:
-        answer = await forward(peer, UnregisterControllerRequest(controller_id=STALE))
-        assert answer.error_code == ErrorCode.NONE  # type: ignore[attr-defined]
+    async with running(register=STALE_4_0, behaviour="vanilla", authorizer=allow_and_record) as peer:
+        assert await forward_unregistration(peer) == ErrorCode.NONE
+
         assert STALE not in peer.controller.state.committed.registrations
-        assert seen == [("User:ANONYMOUS", 9), ("User:alice", 7)]
+    assert checked_permissions == [("User:ANONYMOUS", AclOperation.CLUSTER_ACTION), ("User:alice", AclOperation.ALTER)]
 
 
-async def test_the_answer_waits_for_the_commit() -> None:
+async def test_response_waits_for_the_commit():
     committer = HeldCommitter(holding=False)
+    error_codes = []
+
+    async def forward(peer):
+        error_codes.append(await forward_unregistration(peer))
+
     async with running(register=STALE_4_0, behaviour="vanilla", committer=committer) as peer:
         committer.hold()
-        codes: list[int] = []
-
-        async def ask() -> None:
-            answer = await forward(peer, UnregisterControllerRequest(controller_id=STALE))
-            codes.append(answer.error_code)  # type: ignore[attr-defined]
-
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(ask)
+            nursery.start_soon(forward, peer)
             await committer.held()
             assert STALE in peer.controller.state.committed.registrations
-            assert codes == []
+            assert error_codes == []
+
             committer.release()
-        assert codes == [0]
+
+    assert error_codes == [ErrorCode.NONE]
 
 
 @pytest.mark.parametrize(
-    ("asked", "code"),
+    ("envelope", "expected_error"),
     [
-        (build_envelope(ApiVersionsRequest()), 42),
-        (build_envelope(build_envelope(ApiVersionsRequest())), 42),
-        (build_envelope(DeleteTopicsRequest(), 1, request_data=b"\0\x14\0\x63\0\0\0\0\xff\xff\0"), 35),
-        (build_envelope(DeleteTopicsRequest(), 1, request_data=b"\0"), 35),
-        (build_envelope(DeleteTopicsRequest(), 1, request_principal=b""), 97),
-        (build_envelope(DeleteTopicsRequest(), 1, client_host_address=b"1"), 42),
-        (EnvelopeRequest(), 97),
+        pytest.param(build_envelope(ApiVersionsRequest()), ErrorCode.INVALID_REQUEST, id="API is not forwardable"),
+        pytest.param(build_envelope(build_envelope(ApiVersionsRequest())), ErrorCode.INVALID_REQUEST, id="nested"),
+        pytest.param(
+            build_damaged_envelope(request_data=DELETE_TOPICS_VERSION_99),
+            ErrorCode.UNSUPPORTED_VERSION,
+            id="unsupported version",
+        ),
+        pytest.param(build_damaged_envelope(request_data=b"\0"), ErrorCode.UNSUPPORTED_VERSION, id="truncated header"),
+        pytest.param(
+            build_damaged_envelope(request_principal=b""),
+            ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE,
+            id="no principal",
+        ),
+        pytest.param(build_damaged_envelope(client_host_address=b"1"), ErrorCode.INVALID_REQUEST, id="invalid address"),
+        pytest.param(EnvelopeRequest(), ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE, id="empty"),
     ],
 )
-async def test_what_is_not_forwarded(asked: EnvelopeRequest, code: int) -> None:
+async def test_invalid_envelope_is_rejected(envelope, expected_error):
     async with running() as peer:
-        assert (await peer.ask(EnvelopeResponse, asked)).error_code == code
+        response = await peer.ask(EnvelopeResponse, envelope)
+
+    assert response.error_code == expected_error
 
 
-async def test_a_node_that_is_not_active_says_so_outside() -> None:
-    """So that the broker looks for the new controller."""
+async def test_follower_returns_not_controller_in_the_envelope_itself():
+    """The broker, not its client, must see the error, so that it looks for the new controller."""
     async with running(behaviour="vanilla") as peer:
         peer.controller.resign(3001)
-        answer = await peer.ask(EnvelopeResponse, build_envelope(UnregisterControllerRequest(controller_id=STALE)))
-        assert answer.error_code == ErrorCode.NOT_CONTROLLER
-        assert answer.response_data is None
+
+        response = await peer.ask(EnvelopeResponse, UNREGISTER_STALE)
+
+    assert response.error_code == ErrorCode.NOT_CONTROLLER
+    assert response.response_data is None

@@ -1,6 +1,6 @@
-"""N2: random histories of brokers and partitions. Whatever happens, each partition is in a state that makes sense.
+"""N2: in random histories of brokers and partitions, every partition stays consistent.
 
-`make test` tries a few, `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
+`make test` runs a few histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
 """
 
 from __future__ import annotations
@@ -8,8 +8,6 @@ from __future__ import annotations
 import random
 
 import pytest
-import trio
-import trio.testing
 
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
@@ -21,53 +19,71 @@ from .partitions import Cluster
 
 HISTORIES = 4
 STEPS = 150
-LEVELS = {"with eligible leader replicas": None, "without them": 25, "without directories": 14}
-"""The metadata.version by what the records then have."""
+HEARTBEAT_PROBABILITY = 0.2
+ASSIGNMENT = ([1, 2, 3], [2, 3, 4], [4, 1, 2])
+METADATA_VERSIONS = {"with eligible leader replicas": None, "without them": 25, "without directories": 14}
+"""The metadata.version for each variant of the partition records. ``None`` is the latest."""
 
 
-class Witness:
-    """Looks at every partition after each step."""
+class InvariantChecker:
+    """Checks the committed state of every partition, and that its epochs have not fallen since the last check."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._epochs: dict[int, tuple[int, int]] = {}
+        self._previous_epochs: dict[int, tuple[int, int]] = {}
 
-    def look(self) -> None:
-        state = self._cluster.peer.controller.state
-        active = {one.broker_id for one in state.committed.brokers.values() if one.active}
-        for index in range(3):
-            part = self._cluster.partition(index)
-            eligible = set(part.eligible_leader_replicas or ())
-            epochs = (part.leader_epoch, part.partition_epoch)
-            before = self._epochs.get(index, (0, 0))
-            assert part.leader in {*part.isr, NO_LEADER}, f"the leader isn't in sync: {part}"
-            assert part.leader in {*active, NO_LEADER}, f"a broker that is gone leads: {part}"
-            # As in Kafka, an eligible one may be a replica no more.
-            assert set(part.isr) <= set(part.replicas), f"there is no such replica: {part}"
-            assert eligible.isdisjoint(part.isr), f"a replica in sync is eligible too: {part}"
-            assert part.leader != NO_LEADER or active.isdisjoint(part.isr), f"somebody could lead: {part}"
-            assert {*part.adding_replicas, *part.removing_replicas} <= set(part.replicas), f"nobody moves: {part}"
-            assert epochs[0] >= before[0], f"the leader's epoch fell: {part}"
-            assert epochs[1] >= before[1], f"the partition's epoch fell: {part}"
-            self._epochs[index] = epochs
+    def check(self) -> None:
+        brokers = self._cluster.peer.controller.state.committed.brokers
+        active_ids = {broker.broker_id for broker in brokers.values() if broker.active}
+        for index in range(len(ASSIGNMENT)):
+            partition = self._cluster.partition(index)
+            self._check_leader(partition, active_ids)
+            self._check_replicas(partition)
+            self._check_epochs(partition)
+
+    @staticmethod
+    def _check_leader(partition, active_ids) -> None:
+        if partition.leader == NO_LEADER:
+            assert active_ids.isdisjoint(partition.isr), f"an active replica in the ISR could lead: {partition}"
+        else:
+            assert partition.leader in partition.isr, f"the leader is not in sync: {partition}"
+            assert partition.leader in active_ids, f"the leader is not active: {partition}"
+
+    @staticmethod
+    def _check_replicas(partition) -> None:
+        replicas = set(partition.replicas)
+        moving_replicas = {*partition.adding_replicas, *partition.removing_replicas}
+        # As in Kafka, an eligible leader replica need not be a replica any more.
+        eligible_replicas = set(partition.eligible_leader_replicas or ())
+        assert set(partition.isr) <= replicas, f"the ISR has a broker that is not a replica: {partition}"
+        assert moving_replicas <= replicas, f"a moving broker is not a replica: {partition}"
+        assert eligible_replicas.isdisjoint(partition.isr), f"a replica is both in sync and eligible: {partition}"
+
+    def _check_epochs(self, partition) -> None:
+        leader_epoch, partition_epoch = self._previous_epochs.get(partition.partition_id, (0, 0))
+        assert partition.leader_epoch >= leader_epoch, f"the leader epoch fell: {partition}"
+        assert partition.partition_epoch >= partition_epoch, f"the partition epoch fell: {partition}"
+        self._previous_epochs[partition.partition_id] = (partition.leader_epoch, partition.partition_epoch)
 
 
-@pytest.mark.parametrize("level", LEVELS)
-async def test_n2_partitions_stay_sound(level: str, autojump_clock: trio.testing.MockClock) -> None:
-    """The leader is alive and in sync, the ISR within the replicas, and epochs never fall."""
+async def run_history(cluster: Cluster, rng: random.Random) -> None:
+    for broker_id in BROKERS:
+        await cluster.start(broker_id, log_dirs=list_directories(broker_id))
+    await cluster.create(*ASSIGNMENT)
+    running_ids = set(BROKERS)
+    checker = InvariantChecker(cluster)
+
+    for _ in range(STEPS):
+        await take_step(cluster, rng, running_ids)
+        checker.check()
+        if rng.random() < HEARTBEAT_PROBABILITY:
+            await send_heartbeats(cluster, running_ids)
+            checker.check()
+
+
+@pytest.mark.parametrize("variant", METADATA_VERSIONS)
+async def test_n2_partition_invariants_hold_after_every_step(variant, autojump_clock):
     print(f"KAFKAPROTO_SEED={SEED}")
     for number in range(HISTORIES * ROUNDS):
-        source = random.Random(f"{SEED} {level} {number}")
-        async with running(CLUSTER_OPTIONS, metadata_version=LEVELS[level]) as peer:
-            cluster = Cluster(peer)
-            for one in BROKERS:
-                await cluster.start(one, log_dirs=list_directories(one))
-            await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
-            witness = Witness(cluster)
-            alive = set(BROKERS)
-            for _ in range(STEPS):
-                await take_step(cluster, source, alive)
-                witness.look()
-                if source.random() < 0.2:
-                    await send_heartbeats(cluster, alive)
-                    witness.look()
+        async with running(CLUSTER_OPTIONS, metadata_version=METADATA_VERSIONS[variant]) as peer:
+            await run_history(Cluster(peer), random.Random(f"{SEED} {variant} {number}"))

@@ -17,18 +17,20 @@ UNKNOWN = ListPartitionReassignmentsTopics(name="unknown", partition_indexes=[0]
     "topics",
     [pytest.param(None, id="all"), pytest.param([], id="none"), pytest.param([KNOWN, UNKNOWN], id="some")],
 )
-async def test_nothing_is_being_moved(topics: list[ListPartitionReassignmentsTopics] | None) -> None:
-    """An empty list without an error, on an active node and on another."""
-    request = ListPartitionReassignmentsRequest(topics=topics)
+@pytest.mark.parametrize("is_active", [True, False])
+async def test_without_reassignments_the_list_is_empty_on_any_node(topics, is_active):
     async with running(topic="known") as peer:
-        for _ in range(2):
-            answer = await peer.ask(ListPartitionReassignmentsResponse, request)
-            assert answer == ListPartitionReassignmentsResponse(error_message=None)
+        if not is_active:
             peer.controller.resign(3001)
 
+        response = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest(topics=topics))
 
-async def test_without_describe_on_the_cluster_it_is_refused() -> None:
+    assert response == ListPartitionReassignmentsResponse(error_message=None)
+
+
+async def test_listing_needs_permission_to_describe_the_cluster():
     async with running(authorizer=lambda principal, operation: False) as peer:
-        answer = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest())
-        assert answer.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        assert answer.topics == []
+        response = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest())
+
+    assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    assert response.topics == []
