@@ -1,10 +1,10 @@
-"""Writes the log, as text or as JSON. Each request has one line.
+"""Formats the log as text or JSON, with one line for each request.
 
 The log uses the standard library's ``logging``, with loggers named ``mockcontroller.*``. The command calls `configure`.
-A program that embeds the mock configures these loggers as it likes.
+A program that embeds the mock configures these loggers itself.
 
-A client can't break a line of text, since control characters are escaped. Only a traceback has lines of its own, after
-that of its error. Values of configs and credentials are never logged. An unread log never blocks the server.
+Control characters are escaped, so a client cannot break a line of text. Only a traceback takes several lines, after the
+line of its error. Values of configs and credentials are never logged. An unread log never blocks the server.
 """
 
 from __future__ import annotations
@@ -26,106 +26,143 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.requests import Reply, RequestContext
 
 request_logger = logging.getLogger("mockcontroller.request")
-"""Gets one record for each request. Its attributes ``context`` and ``reply`` are the `RequestContext` and the `Reply`.
+"""Gets one record for each request, whose attributes ``context`` and ``reply`` are the `RequestContext` and `Reply`.
 
-Its level is INFO, and DEBUG for the polling of nodes.
+A record has the level INFO, or DEBUG for the polling of nodes.
 """
 
-_SHOWN_CHARACTERS = 120
+_root_logger = logging.getLogger()
+_package_logger = logging.getLogger("mockcontroller")
+
+_MAX_FIELD_LENGTH = 120
 """The length at which client-supplied text is truncated. A client id may have 32,767 characters."""
 
-_RESET, _DIM, _RED, _GREEN, _YELLOW = "\x1b[0m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"
+_MAX_BUFFERED_LINES = 512
+"""The number of buffered request lines at which the buffer is flushed."""
+
+_FEATURE_FIELDS = ("name", "min_supported_version", "max_supported_version")
+"""The fields of a struct that describes a supported feature."""
+
+_RESET = "\x1b[0m"
+_DIM = "\x1b[2m"
+_RED = "\x1b[31m"
+_GREEN = "\x1b[32m"
+_YELLOW = "\x1b[33m"
 
 
 def request_log() -> Callable[[RequestContext, Reply], None] | None:
-    """A function that logs a request and its response, or ``None`` if requests are not logged.
+    """Return a function that logs a request and its response, or ``None`` if requests are not logged.
 
-    The caller gets it again for each burst of requests, and calls ``flush_requests`` after the burst. Until then the
-    lines may be kept in memory, but they are always written before any other line of the log.
+    The caller gets the function again for each burst of requests, and calls `flush_requests` after the burst. Until
+    then the lines may be kept in memory, but they are always written before any other line of the log.
     """
     if not request_logger.isEnabledFor(logging.INFO):
         return None
-    lines = _own_handler()
-    return _log_record if lines is None else lines.add
+    handler = _find_sole_handler()
+    return _log_record if handler is None else handler.add
 
 
 def _log_record(context: RequestContext, reply: Reply) -> None:
     if reply.forwarded is not None:
         _log_record(*reply.forwarded)
-    request_logger.log(_level(context, reply), "%s", _Line(context, reply), extra={"context": context, "reply": reply})
+    line = _LazyRequestLine(context, reply)
+    request_logger.log(_choose_level(context, reply), "%s", line, extra={"context": context, "reply": reply})
 
 
-def _level(context: RequestContext, reply: Reply) -> int:
-    return logging.DEBUG if reply.is_polling(context.request.header.request_api_key) else logging.INFO
+def _choose_level(context: RequestContext, reply: Reply) -> int:
+    api_key = context.request.header.request_api_key
+    return logging.DEBUG if reply.is_polling(api_key) else logging.INFO
 
 
 def flush_requests() -> None:
-    """Write the lines of all requests so far."""
-    lines = _own_handler()
-    if lines is not None and lines.holds_any:
-        lines.flush()
+    """Write the request lines that are still buffered."""
+    handler = _find_sole_handler()
+    if handler is not None and handler.has_buffered_lines:
+        handler.flush()
 
 
-def _own_handler() -> _Lines | None:
-    """This module's handler, if it is the only one. Then requests are logged without a ``LogRecord``, to be faster."""
-    handlers = _root.handlers
-    if len(handlers) == 1 and type(handlers[0]) is _Lines and not (_package.handlers or request_logger.handlers):
+def _find_sole_handler() -> _BufferingHandler | None:
+    """Return this module's handler, if no other handler would receive request records.
+
+    In that case requests are logged without a ``LogRecord``, which is faster.
+    """
+    if _package_logger.handlers or request_logger.handlers:
+        return None
+    handlers = _root_logger.handlers
+    if len(handlers) == 1 and type(handlers[0]) is _BufferingHandler:
         return handlers[0]
     return None
 
 
-_root = logging.getLogger()
-_package = logging.getLogger("mockcontroller")
-
-
-class _Line:
-    """A request line, formatted lazily."""
+class _LazyRequestLine:
+    """A request line that is formatted only if a handler needs its text."""
 
     def __init__(self, context: RequestContext, reply: Reply) -> None:
         self._context = context
         self._reply = reply
 
     def __str__(self) -> str:
-        return _request_text(self._context, self._reply, self._reply.outcome)
+        return _format_request(self._context, self._reply, self._reply.outcome)
 
 
-def _request_text(context: RequestContext, reply: Reply, outcome: str) -> str:
-    """The peer, the client id (``-`` for null), the API, its version, the outcome, and the records written."""
-    header, client = context.request.header, context.client
-    name, version = context.request.body.NAME, header.request_api_version
-    requested = _requested(client.peer, client.principal, header.client_id, name, version)
+def _format_request(context: RequestContext, reply: Reply, outcome: str) -> str:
+    """Format the peer, the client id (``-`` for null), the API, its version, the outcome and the written records."""
+    header = context.request.header
+    client = context.client
+    prefix = _format_request_prefix(
+        client.peer, client.principal, header.client_id, context.request.body.NAME, header.request_api_version
+    )
     if not reply.records:
-        return f"{requested} {outcome}"
-    return " ".join([requested, outcome, *map(format_record, reply.records)])
+        return f"{prefix} {outcome}"
+    return " ".join([prefix, outcome, *map(format_record, reply.records)])
 
 
 @lru_cache(maxsize=256)
-def _requested(peer: str, principal: str, client_id: str | None, name: str, version: int) -> str:
+def _format_request_prefix(
+    peer: str, principal: str, client_id: str | None, request_name: str, api_version: int
+) -> str:
     # This is most of the work of a line, and the same for all requests of one kind on a connection.
     from mockcontroller.exchange.requests import ANONYMOUS
 
-    who = escape(peer) if principal == ANONYMOUS else quote(f"{principal}@{peer}")
-    shown = "-" if client_id is None else quote(client_id)
-    return f"{who} {shown} {name.removesuffix('Request')} v{version}"
+    sender = escape(peer) if principal == ANONYMOUS else quote(f"{principal}@{peer}")
+    client_id_field = "-" if client_id is None else quote(client_id)
+    api_name = request_name.removesuffix("Request")
+    return f"{sender} {client_id_field} {api_name} v{api_version}"
 
 
 def escape(text: str) -> str:
-    """Write characters that could end a line or control a terminal as ``\\x..``, ``\\u....`` or ``\\U........``."""
+    """Escape characters that could end a line or control a terminal, as ``\\x..``, ``\\u....`` or ``\\U........``."""
     if text.isprintable():
         return text
-    return "".join(sign if sign.isprintable() else sign.encode("unicode_escape").decode("ascii") for sign in text)
+
+    pieces = []
+    for character in text:
+        if character.isprintable():
+            pieces.append(character)
+        else:
+            pieces.append(character.encode("unicode_escape").decode("ascii"))
+    return "".join(pieces)
 
 
 def quote(text: str) -> str:
-    """The text as one field of a line, quoted if it is empty, has spaces or quotes, or looks like null."""
-    shown = text if len(text) <= _SHOWN_CHARACTERS else text[:_SHOWN_CHARACTERS] + "…"
-    if not shown or shown == "-" or any(sign in ' "\\' for sign in shown) or not shown.isprintable():
-        return '"' + escape(shown.replace("\\", "\\\\").replace('"', '\\"')) + '"'
-    return shown
+    """Format text as one field of a line.
+
+    Long text is truncated. The field is quoted if it is empty, looks like null (``-``), or contains spaces, quotes,
+    backslashes or unprintable characters.
+    """
+    if len(text) > _MAX_FIELD_LENGTH:
+        text = text[:_MAX_FIELD_LENGTH] + "…"
+
+    looks_missing = text in ("", "-")
+    has_delimiters = any(character in ' "\\' for character in text)
+    if looks_missing or has_delimiters or not text.isprintable():
+        escaped = escape(text.replace("\\", "\\\\").replace('"', '\\"'))
+        return f'"{escaped}"'
+    return text
 
 
 def format_record(record: Struct) -> str:
-    """The record on one line, with features as ``name: min-max`` and bytes as their length."""
+    """Format a record on one line, with features as ``name: min-max`` and bytes as their length."""
     return f"{type(record).__name__}({_format_fields(record)})"
 
 
@@ -140,12 +177,12 @@ def _format_fields(struct: Struct) -> str:
             # Most fields are numbers, and this saves a call for each.
             fields.append(f"{name}={value}")
         else:
-            fields.append(f"{name}={_text(value)}")
+            fields.append(f"{name}={_format_value(value)}")
     return ", ".join(fields)
 
 
 def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
-    """The text that replaces each secret value of a struct."""
+    """Return the placeholder for each secret field of a struct, by field name."""
     if not _may_have_secrets(type(struct).__name__):
         return {}
     from kafkaproto.config.secrets import HIDDEN, is_hidden
@@ -162,15 +199,17 @@ def _may_have_secrets(struct_name: str) -> bool:
 
 
 _format_uuid = lru_cache(maxsize=64)(uuid_to_text)
-"""The records of one request repeat the ids of their topic and directories."""
+"""Formats a UUID. It is cached because the records of one request repeat the ids of their topic and directories."""
 
 
-def _text(value: object) -> str:
+def _format_value(value: object) -> str:
     # The most frequent types come first.
     match value:
         case list() | tuple():
-            has_numbers = type(value) is list and (not value or type(value[0]) is int)
-            return str(value) if has_numbers else "[" + ", ".join(map(_text, value)) + "]"
+            is_list_of_numbers = type(value) is list and (not value or type(value[0]) is int)
+            if is_list_of_numbers:
+                return str(value)
+            return "[" + ", ".join(map(_format_value, value)) + "]"
         case None:
             return "null"
         case uuid.UUID():
@@ -182,23 +221,23 @@ def _text(value: object) -> str:
         case bytes() | bytearray() | memoryview():
             return f"<{len(value)} bytes>"
         case Struct():
-            if value.FIELDS == ("name", "min_supported_version", "max_supported_version"):
-                name, low, high = (getattr(value, field) for field in value.FIELDS)
-                return f"{escape(name)}: {low}-{high}"
+            if value.FIELDS == _FEATURE_FIELDS:
+                name, min_version, max_version = (getattr(value, field) for field in value.FIELDS)
+                return f"{escape(name)}: {min_version}-{max_version}"
             return "{" + _format_fields(value) + "}"
         case _:
             return str(value)
 
 
-def _time(created: float) -> str:
-    return _time_of(int(created * 1000))
+def _format_time(created: float) -> str:
+    return _format_milliseconds(int(created * 1000))
 
 
 @lru_cache(maxsize=4)
-def _time_of(milliseconds: int) -> str:
+def _format_milliseconds(epoch_ms: int) -> str:
     # Many lines of a burst have the same millisecond.
-    seconds, rest = divmod(milliseconds, 1000)
-    return f"{_format_second(seconds)}.{rest:03d}Z"
+    seconds, milliseconds = divmod(epoch_ms, 1000)
+    return f"{_format_second(seconds)}.{milliseconds:03d}Z"
 
 
 @lru_cache(maxsize=2)
@@ -207,7 +246,7 @@ def _format_second(seconds: int) -> str:
 
 
 class _Formatter(logging.Formatter):
-    """Formats a request line from a ``LogRecord`` or without one, and all other lines from a ``LogRecord``."""
+    """The base of both log formats. It can also format a request that has no ``LogRecord``."""
 
     def format(self, record: logging.LogRecord) -> str:
         reply: Reply | None = getattr(record, "reply", None)
@@ -217,15 +256,19 @@ class _Formatter(logging.Formatter):
         return self.request_line(record.created, context, reply)
 
     def other_line(self, record: logging.LogRecord) -> str:
+        """Format a record that does not describe a request."""
         raise NotImplementedError
 
     def request_line(self, created: float, context: RequestContext, reply: Reply) -> str:
+        """Format a request and its response. ``created`` is the time in seconds since the epoch."""
         raise NotImplementedError
 
 
 class TextFormatter(_Formatter):
-    """A request is ``2026-01-31T12:00:00.000Z peer client-id API version outcome records``, and the peer is
-    ``User:alice@127.0.0.1:40123`` if it is authenticated. Other lines have the time, a level and a message.
+    """Formats the log as plain text.
+
+    A request line is ``2026-01-31T12:00:00.000Z peer client-id API version outcome records``. An authenticated peer is
+    written as ``User:alice@127.0.0.1:40123``. Other lines have the time, a level and a message.
     """
 
     def __init__(self, *, colour: bool = False) -> None:
@@ -233,26 +276,36 @@ class TextFormatter(_Formatter):
         self._colour = colour
 
     def other_line(self, record: logging.LogRecord) -> str:
-        level = self._paint(record.levelname, _YELLOW if record.levelno < logging.ERROR else _RED)
-        line = f"{self._paint(_time(record.created), _DIM)} {level} {escape(record.getMessage())}"
-        return f"{line}\n{self.formatException(record.exc_info)}" if record.exc_info else line
+        level_colour = _YELLOW if record.levelno < logging.ERROR else _RED
+        level = self._paint(record.levelname, level_colour)
+        timestamp = self._paint(_format_time(record.created), _DIM)
+        line = f"{timestamp} {level} {escape(record.getMessage())}"
+        if record.exc_info:
+            return f"{line}\n{self.formatException(record.exc_info)}"
+        return line
 
     def request_line(self, created: float, context: RequestContext, reply: Reply) -> str:
-        if not self._colour:
-            return f"{_time(created)} {_request_text(context, reply, reply.outcome)}"
-        outcome = self._paint(reply.outcome, _GREEN if reply.outcome == "NONE" else _RED)
-        return f"{self._paint(_time(created), _DIM)} {_request_text(context, reply, outcome)}"
+        timestamp = _format_time(created)
+        outcome = reply.outcome
+        if self._colour:
+            outcome_colour = _GREEN if outcome == "NONE" else _RED
+            outcome = self._paint(outcome, outcome_colour)
+            timestamp = self._paint(timestamp, _DIM)
+        return f"{timestamp} {_format_request(context, reply, outcome)}"
 
     def _paint(self, text: str, colour: str) -> str:
         return f"{colour}{text}{_RESET}" if self._colour else text
 
 
 class JsonFormatter(_Formatter):
-    """Each line is a JSON object with ``time``, ``level``, ``event`` (``request`` or ``log``), and the event's data."""
+    """Formats each line of the log as a JSON object.
+
+    The object has ``time``, ``level``, ``event`` (``request`` or ``log``), and the data of the event.
+    """
 
     def other_line(self, record: logging.LogRecord) -> str:
         line = {
-            "time": _time(record.created),
+            "time": _format_time(record.created),
             "level": record.levelname.lower(),
             "event": "log",
             "logger": record.name,
@@ -260,14 +313,14 @@ class JsonFormatter(_Formatter):
         }
         if record.exc_info:
             line["traceback"] = self.formatException(record.exc_info)
-        return self._dumped(line)
+        return self._encode(line)
 
     def request_line(self, created: float, context: RequestContext, reply: Reply) -> str:
         request = context.request
-        return self._dumped(
+        return self._encode(
             {
-                "time": _time(created),
-                "level": logging.getLevelName(_level(context, reply)).lower(),
+                "time": _format_time(created),
+                "level": logging.getLevelName(_choose_level(context, reply)).lower(),
                 "event": "request",
                 "peer": context.client.peer,
                 "principal": context.client.principal,
@@ -280,47 +333,46 @@ class JsonFormatter(_Formatter):
             }
         )
 
-    def _dumped(self, line: Mapping[str, object]) -> str:
+    def _encode(self, line: Mapping[str, object]) -> str:
+        # Imported lazily, to keep start-up fast.
         import json
 
         return json.dumps(line)
 
 
-_MOST_HELD = 512
-"""The most request lines that are buffered."""
+class _BufferingHandler(logging.StreamHandler["TextIO | Output"]):
+    """Writes the log to one stream, and buffers the request lines.
 
-
-class _Lines(logging.StreamHandler["TextIO | Output"]):
-    """Writes to one stream. Request lines are written together, since one write takes as long as making several lines.
-
-    Only the thread that serves requests may call ``add``.
+    Request lines are written together, since one write takes as long as formatting several lines. Only the thread that
+    serves requests may call `add`.
     """
 
     def __init__(self, stream: TextIO | Output, formatter: _Formatter) -> None:
         super().__init__(stream)
         self.setFormatter(formatter)
         self._request_line = formatter.request_line
-        self._held: list[str] = []
+        self._buffered_lines: list[str] = []
 
     @property
-    def holds_any(self) -> bool:
-        return bool(self._held)
+    def has_buffered_lines(self) -> bool:
+        return bool(self._buffered_lines)
 
     def add(self, context: RequestContext, reply: Reply) -> None:
-        """Add the line of one request."""
+        """Buffer the line of one request, after the line of the request that it forwarded, if any."""
         if reply.forwarded is not None:
             self.add(*reply.forwarded)
-        if _level(context, reply) == logging.DEBUG and not request_logger.isEnabledFor(logging.DEBUG):
+        if _choose_level(context, reply) == logging.DEBUG and not request_logger.isEnabledFor(logging.DEBUG):
             return
-        self._held.append(self._request_line(time.time(), context, reply))
-        if len(self._held) >= _MOST_HELD:
+        self._buffered_lines.append(self._request_line(time.time(), context, reply))
+        if len(self._buffered_lines) >= _MAX_BUFFERED_LINES:
             self.flush()
 
     def flush(self) -> None:
-        if self._held:
-            held, self._held = self._held, []
+        if self._buffered_lines:
+            lines = self._buffered_lines
+            self._buffered_lines = []
             try:
-                self.stream.write("\n".join(held) + "\n")
+                self.stream.write("\n".join(lines) + "\n")
             except (OSError, ValueError):
                 # The log's reader is gone. `configure` makes the logging library ignore that too.
                 return
@@ -328,6 +380,7 @@ class _Lines(logging.StreamHandler["TextIO | Output"]):
             super().flush()
 
     def emit(self, record: logging.LogRecord) -> None:
+        # The buffered requests happened before this record.
         self.flush()
         super().emit(record)
 
@@ -337,28 +390,41 @@ def configure(
 ) -> None:
     """Write every log line of the process to ``stream``, by default stderr. ``form`` is ``text`` or ``json``.
 
-    ``level`` is for this package's own lines. Lines of other packages are written from WARNING on. By default there is
-    ``colour`` on a terminal, unless the environment has NO_COLOR or says that the terminal is dumb.
+    ``level`` applies to this package's own lines. Lines of other packages are written from WARNING on. By default
+    ``colour`` is used on a terminal, unless NO_COLOR is set or TERM is ``dumb``.
     """
-    stream = sys.stderr if stream is None else stream
-    if form == "json":
-        formatter: _Formatter = JsonFormatter()
-    else:
-        formatter = TextFormatter(colour=_wants_colour(stream) if colour is None else colour)
+    if stream is None:
+        stream = sys.stderr
 
-    def left_out(count: int) -> str:
-        text = "%d lines were dropped because the log was not being read"
-        record = _package.makeRecord(__name__, logging.WARNING, __file__, 0, text, (count,), None)
+    formatter: _Formatter
+    if form == "json":
+        formatter = JsonFormatter()
+    else:
+        if colour is None:
+            colour = _supports_colour(stream)
+        formatter = TextFormatter(colour=colour)
+
+    def format_dropped_notice(count: int) -> str:
+        record = _package_logger.makeRecord(
+            name=__name__,
+            level=logging.WARNING,
+            fn=__file__,
+            lno=0,
+            msg="%d lines were dropped because the log was not being read",
+            args=(count,),
+            exc_info=None,
+        )
         return formatter.format(record) + "\n"
 
-    _root.handlers[:] = [_Lines(open_nonblocking(stream, left_out), formatter)]
-    _root.setLevel(logging.WARNING)
-    _package.setLevel(level)
+    output = open_nonblocking(stream, format_dropped_notice)
+    _root_logger.handlers[:] = [_BufferingHandler(output, formatter)]
+    _root_logger.setLevel(logging.WARNING)
+    _package_logger.setLevel(level)
     # Otherwise the logging library prints a traceback when the log's reader is gone.
     logging.raiseExceptions = False
 
 
-def _wants_colour(stream: TextIO) -> bool:
+def _supports_colour(stream: TextIO) -> bool:
     import os
 
     return stream.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"

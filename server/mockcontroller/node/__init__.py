@@ -1,1 +1,1 @@
-"""One node, or several of one quorum, put together from listener and controller."""
+"""Assembles listeners and controllers into a mock node, and nodes into a quorum."""

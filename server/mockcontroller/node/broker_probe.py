@@ -19,33 +19,37 @@ if TYPE_CHECKING:
     from mockcontroller.metadata.topics import Topics
 
 _TIMEOUT_S = 0.5
-"""Short, since the heartbeat arrives in the meantime."""
+"""The timeout of a probe. It can be short, since the broker's next heartbeat reports the same offset."""
 _CONSUMER_REPLICA_ID = -1
 _EARLIEST_TIMESTAMP = -2
 
 
 async def has_applied(settings: Mapping[str, str], broker: BrokerRegistration, offset: int, topics: Topics) -> bool:
-    """Whether the broker has the metadata up to that offset, and serves the partitions that it leads in ``topics``.
+    """Return whether the broker has the metadata up to ``offset``, and serves the partitions that it leads.
 
-    ``settings`` connect to the inter-broker listener. False without a response.
+    ``settings`` are the client settings for its inter-broker listener. A broker that does not respond counts as not
+    having the metadata.
     """
     endpoint = next(endpoint for endpoint in broker.endpoints if endpoint.name == INTER_BROKER)
     versions = await probe_api_versions(settings, endpoint.host, endpoint.port, _TIMEOUT_S)
     # A broker reports the offset of its metadata cache as this epoch.
     if versions is None or versions.finalized_features_epoch < offset:
         return False
-    # It updates that cache before it becomes the leader of its partitions.
+    # The broker updates that cache before it becomes the leader of its partitions, so those are checked too.
     request = _build_list_offsets(broker.broker_id, topics)
     if not request.topics:
         return True
     response = await send_request(settings, endpoint.host, endpoint.port, _TIMEOUT_S, request, ListOffsetsResponse)
     if response is None:
         return False
-    return not any(partition.error_code for topic in response.topics for partition in topic.partitions)
+    for topic in response.topics:
+        if any(partition.error_code for partition in topic.partitions):
+            return False
+    return True
 
 
 def _build_list_offsets(leader_id: int, topics: Topics) -> ListOffsetsRequest:
-    """A request for all partitions of that leader."""
+    """Build a ListOffsets request for all partitions that the broker leads."""
     requested_topics = []
     for topic in topics.all():
         partitions = [

@@ -27,37 +27,43 @@ if TYPE_CHECKING:
 
 
 class BrokerProxies:
-    """One proxy for each real broker. `aclose` must be called even if `open` fails."""
+    """Runs one proxy for each real broker. `aclose` must be called even if `open` fails."""
 
     def __init__(self, cluster: Cluster, config: RealBrokerConfig) -> None:
         self._cluster = cluster
         self._config = config
         self._listeners: dict[int, Sequence[OpenListener]] = {}
         self._broker_addresses: dict[int, dict[str, Address]] = {}
-        self._scopes = {node_id: trio.CancelScope() for node_id in config.node_ids}
+        self._cancel_scopes = {node_id: trio.CancelScope() for node_id in config.node_ids}
 
     async def open(self) -> None:
-        """Bind the addresses. Raises ``ListenError``."""
+        """Bind the listeners of all proxies. Raises ``ListenError``."""
         self._listeners |= await listen_for(self._config.node_ids, self._config.proxies)
 
     def start(self, node_id: int, nursery: trio.Nursery) -> dict[str, BrokerAddresses]:
-        """Serve that broker's clients. Returns what the broker must bind and advertise, by listener name."""
-        addresses = {
-            listener.config.name: BrokerAddresses(Address("127.0.0.1", reserve_port()), listener.config.advertised)
-            for listener in self._listeners[node_id]
-        }
-        hooks = ProxyHooks(partial(self._cluster.note_request, node_id), self._answer)
-        bound = {name: pair.bound for name, pair in addresses.items()}
-        self._broker_addresses[node_id] = bound
-        nursery.start_soon(self._serve, node_id, BrokerProxy(node_id, bound, self._cluster.plan.limits, hooks))
+        """Start a broker's proxy, and return the addresses that the broker must use, by listener name."""
+        addresses = {}
+        for listener in self._listeners[node_id]:
+            bound = Address("127.0.0.1", reserve_port())
+            addresses[listener.config.name] = BrokerAddresses(bound, listener.config.advertised)
+        bound_addresses = {name: pair.bound for name, pair in addresses.items()}
+        self._broker_addresses[node_id] = bound_addresses
+
+        hooks = ProxyHooks(partial(self._cluster.note_request, node_id), self._respond)
+        proxy = BrokerProxy(node_id, bound_addresses, self._cluster.plan.limits, hooks)
+        nursery.start_soon(self._serve, node_id, proxy)
         return addresses
 
     def find_address(self, node_id: int) -> Address:
-        """Where clients on this machine reach that broker."""
-        return loopback_of(self._listeners[node_id][0].config.listen)
+        """Return the address at which clients on this machine reach a broker's proxy."""
+        first_listener = self._listeners[node_id][0]
+        return loopback_of(first_listener.config.listen)
 
     async def can_connect(self, node_id: int) -> bool:
-        """Whether the broker listens behind its proxy. Kafka binds a fixed port only at the very end of its start."""
+        """Return whether the broker itself accepts connections on all its proxied listeners.
+
+        Kafka binds a fixed port only at the very end of its start.
+        """
         for address in self._broker_addresses[node_id].values():
             try:
                 stream = await trio.open_tcp_stream(*address)
@@ -67,20 +73,22 @@ class BrokerProxies:
         return True
 
     def stop(self, node_id: int) -> None:
-        """Close that proxy's listeners and connections, as the end of its broker would."""
-        self._scopes[node_id].cancel()
+        """Close the listeners and connections of a broker's proxy, as the broker's exit would."""
+        self._cancel_scopes[node_id].cancel()
 
     async def aclose(self) -> None:
-        """Stop all."""
+        """Stop all proxies, and close their listeners."""
         for node_id, listeners in self._listeners.items():
             self.stop(node_id)
             for listener in listeners:
                 await listener.aclose()
 
     async def _serve(self, node_id: int, proxy: BrokerProxy) -> None:
-        with self._scopes[node_id]:
+        with self._cancel_scopes[node_id]:
             await proxy.serve(self._listeners[node_id])
 
-    def _answer(self, broker: Responder, context: RequestContext) -> Reply | Awaitable[Reply]:
+    def _respond(self, broker: Responder, context: RequestContext) -> Reply | Awaitable[Reply]:
         faults = self._cluster.faults
-        return FaultInjector(broker, faults, self._cluster).answer(context) if faults else broker.answer(context)
+        if not faults:
+            return broker.answer(context)
+        return FaultInjector(broker, faults, self._cluster).answer(context)

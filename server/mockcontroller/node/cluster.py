@@ -146,11 +146,15 @@ class Cluster:
 
     def take_failed_faults(self) -> list[str]:
         """Describe the required faults that failed since the last call, each with the reason."""
-        return [] if self._faults is None else self._faults.take_failed()
+        if self._faults is None:
+            return []
+        return self._faults.take_failed()
 
     def take_unmet_faults(self) -> list[str]:
         """Remove the required faults that never triggered, and describe them."""
-        return [] if self._faults is None else self._faults.take_untriggered()
+        if self._faults is None:
+            return []
+        return self._faults.take_untriggered()
 
     def committer_of(self, node_id: int) -> HeldCommitter:
         """Return the committer that can hold or fail a node's commits."""
@@ -251,7 +255,10 @@ class Cluster:
         """
         if self.plan.real_brokers is not None:
             raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
-        cluster_id = uuid_to_text(random_uuid(random.Random())) if new_cluster_id else self.cluster_id
+        if new_cluster_id:
+            cluster_id = uuid_to_text(random_uuid(random.Random()))
+        else:
+            cluster_id = self.cluster_id
         nodes = [node._replace(cluster_id=cluster_id) for node in self.plan.nodes]
         # The first node of a plan leads.
         nodes.sort(key=lambda node: node.node_id != self.active_id)
@@ -265,6 +272,7 @@ class Cluster:
         )
 
     def _build_initial_quorum(self) -> Raft:
+        """Build the plan's quorum. With ``--absent-voters down``, the voters that do not run here are dead."""
         plan = self.plan
         raft = plan.quorum()
         raft.on_change = self._notify_change

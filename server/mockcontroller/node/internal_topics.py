@@ -1,7 +1,7 @@
 """Makes the real brokers create a coordinator's topic when a client asks the mock for that coordinator.
 
-A broker creates the topic at its first FindCoordinator, with its own settings. A client that asks only its bootstrap
-address would never send it one.
+A broker creates the topic, with its own settings, when it receives its first FindCoordinator request. A client that
+asks only its bootstrap address would never send that request to a broker.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ _TIMEOUT_S = 5.0
 
 
 class InternalTopicRequester:
-    """Repeats a client's request at a real broker. The client's own retries make up for one that is lost."""
+    """Repeats a client's FindCoordinator request at a real broker.
+
+    A lost request is not retried here, since the client retries.
+    """
 
     def __init__(self, cluster: Cluster, config: RealBrokerConfig) -> None:
         self._cluster = cluster
@@ -33,30 +36,37 @@ class InternalTopicRequester:
         self._has_keys = trio.Event()
 
     def request(self, key_type: int, key: str) -> None:
-        """Return at once. One key of each type is kept, since they share their topic."""
+        """Queue a request without blocking. Only one key of each type is kept, since they share their topic."""
         self._keys_by_type[key_type] = key
         self._has_keys.set()
 
     async def run(self) -> None:
-        """Send the requests, until cancelled."""
+        """Send the queued requests until cancelled."""
         while True:
             await self._has_keys.wait()
-            keys_by_type, self._keys_by_type = self._keys_by_type, {}
+            keys_by_type = self._keys_by_type
+            self._keys_by_type = {}
             self._has_keys = trio.Event()
             await self._ask_brokers(keys_by_type)
 
     async def _ask_brokers(self, keys_by_type: Mapping[int, str]) -> None:
+        """Send each key to one broker after another, until a broker responds."""
         settings = self._config.client_properties
         for key_type, key in keys_by_type.items():
             request = FindCoordinatorRequest(key_type=key_type, coordinator_keys=[key])
             for endpoint in self._list_endpoints():
-                address = (endpoint.host, endpoint.port)
-                response = await send_request(settings, *address, _TIMEOUT_S, request, FindCoordinatorResponse)
+                response = await send_request(
+                    settings, endpoint.host, endpoint.port, _TIMEOUT_S, request, FindCoordinatorResponse
+                )
                 if response is not None:
                     break
 
     def _list_endpoints(self) -> list[Endpoint]:
-        """The inter-broker listeners, which accept the brokers' own credentials."""
-        registrations = map(self._cluster.state.committed.brokers.get, self._config.node_ids)
-        unfenced = [broker for broker in registrations if broker is not None and not broker.fenced]
-        return [endpoint for broker in unfenced for endpoint in broker.endpoints if endpoint.name == INTER_BROKER]
+        """Return the inter-broker endpoints of the unfenced brokers, which accept the brokers' own credentials."""
+        registrations = self._cluster.state.committed.brokers
+        endpoints = []
+        for node_id in self._config.node_ids:
+            broker = registrations.get(node_id)
+            if broker is not None and not broker.fenced:
+                endpoints += [endpoint for endpoint in broker.endpoints if endpoint.name == INTER_BROKER]
+        return endpoints

@@ -25,81 +25,109 @@ if TYPE_CHECKING:
 
 
 def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
-    """The security of these listeners. Raises ValueError with a one-line message."""
-    users, files = dict(_users(said.get("sasl_user", ()))), None
+    """Build the security of the listeners from the mock's options (``said``).
+
+    Raises ValueError with a one-line message.
+    """
+    users = _parse_users(said.get("sasl_user", ()))
+    client_files = None
     if "tls" in said:
-        listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
+        listeners, client_files = _add_generated_keys(listeners, users, said.get("tls_dir"))
     elif "tls_dir" in said:
         raise OptionError("--tls-dir requires --tls auto")
-    found = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
-    if users and not any(access.wants_login for access in found.values()):
+
+    security_by_name = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
+    if users and not any(security.wants_login for security in security_by_name.values()):
         raise OptionError("--sasl-user: no listener uses SASL according to listener.security.protocol.map")
-    return Security(
-        {name: access for name, access in found.items() if access.tls is not None or access.wants_login},
-        files,
-        _as_a_node(listeners[0]) if files is None else files.settings,
-    )
+    secured_listeners = {
+        name: security
+        for name, security in security_by_name.items()
+        if security.tls is not None or security.wants_login
+    }
+
+    if client_files is None:
+        peer_settings = _build_peer_settings(listeners[0])
+    else:
+        peer_settings = client_files.settings
+    return Security(access=secured_listeners, client_files=client_files, to_others=peer_settings)
 
 
-def _as_a_node(listener: ListenerConfig) -> Mapping[str, str]:
-    """The client settings with which controllers connect to that listener of one another."""
+def _build_peer_settings(listener: ListenerConfig) -> Mapping[str, str]:
+    """Build the client settings with which a controller connects to this listener of another controller."""
     mechanism = listener.settings.get("sasl.mechanism.controller.protocol", "GSSAPI")
     jaas = listener.settings.get(f"{mechanism.lower()}.{JAAS}", "")
     if not jaas and listener.protocol.startswith("SASL_"):
-        with suppress(ValueError):  # most mocks never connect to another controller
+        # Missing credentials are not an error here, since most mocks never connect to another controller.
+        with suppress(ValueError):
             jaas = jaas_from_environment([f"{listener.name.lower()}.KafkaServer", "KafkaServer"], mechanism)
-    return Settings(
-        {
-            **{name: value for name, value in listener.settings.items() if name.startswith("ssl.")},
-            "security.protocol": listener.protocol,
-            "sasl.mechanism": mechanism,
-            JAAS: jaas,
-        }
-    )
+
+    tls_settings = {name: value for name, value in listener.settings.items() if name.startswith("ssl.")}
+    return Settings({**tls_settings, "security.protocol": listener.protocol, "sasl.mechanism": mechanism, JAAS: jaas})
 
 
-def _users(given: str | Iterable[str]) -> Iterable[tuple[str, str]]:
-    for entry in [given] if isinstance(given, str) else given:
+def _parse_users(entries: str | Iterable[str]) -> dict[str, str]:
+    """Parse ``--sasl-user`` into passwords by user name."""
+    if isinstance(entries, str):
+        entries = [entries]
+    users = {}
+    for entry in entries:
         name, _, password = entry.partition("=")
         if not name or not password:
             raise OptionError("--sasl-user: expected NAME=PASSWORD")
-        yield name, password
+        users[name] = password
+    return users
 
 
-def _with_keys(
+def _add_generated_keys(
     listeners: Sequence[ListenerConfig], users: Mapping[str, str], directory: str | PathLike[str] | None
 ) -> tuple[Sequence[ListenerConfig], ClientFiles]:
-    """The listeners with a key that is made now, where they have TLS and no key of their own."""
+    """Generate a key for the TLS listeners that have none.
+
+    Returns all listeners, and the files with which clients connect to the first listener that got the key.
+    """
     from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
-    without_key = [
-        listener for listener in listeners if listener.protocol.endswith("SSL") and not _has(listener, "keystore")
+    keyless_listeners = [
+        listener for listener in listeners if listener.protocol.endswith("SSL") and not _has_store(listener, "keystore")
     ]
-    if not without_key:
+    if not keyless_listeners:
         raise OptionError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
+
     path = None if directory is None else Path(directory)
     authority = CertificateAuthority(path)
-    key = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
+    key_settings = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
+    client_settings = _build_client_settings(keyless_listeners[0], authority, users)
+    client_files = ClientFiles(authority.certificate, client_settings, path)
 
-    def with_key(listener: ListenerConfig) -> ListenerConfig:
-        trust = {} if _has(listener, "truststore") else authority.trust_store()
-        return listener._replace(settings=Settings({**listener.settings, **key, **trust}))
+    updated_listeners = []
+    for listener in listeners:
+        if listener in keyless_listeners:
+            settings = Settings({**listener.settings, **key_settings})
+            if not _has_store(listener, "truststore"):
+                settings.update(authority.trust_store())
+            listener = listener._replace(settings=settings)
+        updated_listeners.append(listener)
+    return updated_listeners, client_files
 
-    files = ClientFiles(authority.certificate, _client_settings(without_key[0], authority, users), path)
-    return [with_key(listener) if listener in without_key else listener for listener in listeners], files
 
-
-def _has(listener: ListenerConfig, store: str) -> bool:
+def _has_store(listener: ListenerConfig, store: str) -> bool:
+    """Return whether the listener configures its own ``keystore`` or ``truststore``."""
     return any(name.startswith(f"ssl.{store}.") for name in listener.settings)
 
 
-def _client_settings(
+def _build_client_settings(
     listener: ListenerConfig, authority: CertificateAuthority, users: Mapping[str, str]
 ) -> Mapping[str, str]:
-    """The client settings for that listener, as the first user."""
-    found = {"security.protocol": listener.protocol, **authority.trust_store()}
-    if listener.settings.get(CLIENT_AUTH, "none") != "none" and not _has(listener, "truststore"):
-        found |= authority.key_store("client")
+    """Build the settings with which a client connects to the listener, and authenticates as the first user."""
+    settings = {"security.protocol": listener.protocol, **authority.trust_store()}
+
+    # A listener with its own trust store would not accept a certificate from the generated authority.
+    requests_certificate = listener.settings.get(CLIENT_AUTH, "none") != "none"
+    if requests_certificate and not _has_store(listener, "truststore"):
+        settings |= authority.key_store("client")
+
     if users and listener.protocol.startswith("SASL_"):
-        found |= build_sasl_properties(*next(iter(users.items())), split_list(listener.settings[ENABLED_MECHANISMS]))
-    return found
+        user, password = next(iter(users.items()))
+        mechanisms = split_list(listener.settings[ENABLED_MECHANISMS])
+        settings |= build_sasl_properties(user, password, mechanisms)
+    return settings

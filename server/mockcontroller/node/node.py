@@ -38,21 +38,21 @@ M = TypeVar("M", bound="Message")
 
 
 class Security(NamedTuple):
-    """The security of the listeners. One that ``access`` does not name is open.
-
-    ``client_files`` are generated files for clients. ``to_others`` are client settings for remote controllers.
-    """
+    """The TLS and SASL configuration of a node."""
 
     access: Mapping[str, ListenerSecurity] = MappingProxyType({})
+    """The security of each secured listener, by name. All other listeners are open."""
     client_files: ClientFiles | None = None
+    """The generated files for clients."""
     to_others: Mapping[str, str] = MappingProxyType({})
+    """The client settings for connections to remote controllers."""
 
 
 OPEN_TO_ALL = Security()
 
 
 class Node:
-    """`run` may be called once."""
+    """A controller and the server that passes requests to it. `run` may be called once."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class Node:
         raft: Raft | None = None,
         security: Security = OPEN_TO_ALL,
     ) -> None:
-        """Optional arguments:
+        """Create a node that does not run yet.
 
         * ``seed`` makes random values the same at each start.
         * ``committer`` decides when records are committed. Without one they are committed at once.
@@ -74,15 +74,15 @@ class Node:
         * ``security`` has the TLS and SASL settings of the listeners, by default none.
         """
         self.config = config
-        self._to_others = {"client.id": f"raft-client-{config.node_id}", **security.to_others}
+        self._peer_settings = {"client.id": f"raft-client-{config.node_id}", **security.to_others}
         self.controller = Controller(
             config,
             clock=time.time,
-            random=random.Random(_seed(seed, raft)),
+            random=random.Random(_derive_seed(seed, raft)),
             committer=committer,
             is_connected=self.is_connected,
-            dial=self._dial,
-            ask=self._ask,
+            dial=self._probe_peer,
+            ask=self._send_to_peer,
             raft=raft,
         )
         self.handler: Controller | OverlayAdapter = self.controller
@@ -95,14 +95,14 @@ class Node:
 
     @property
     def cluster_id(self) -> str:
-        """The configured id, or the one that was made at the start: 22 characters of URL-safe base64."""
+        """The configured cluster id, or the one generated at the start: 22 characters of URL-safe base64."""
         return self.controller.cluster_id
 
     def is_connected(self, node_id: int) -> bool:
-        """Whether that controller is known to run.
+        """Return whether another controller is known to be running.
 
-        That is so if it belongs to the same quorum in this process, or if the connection by which it registered is
-        still open.
+        It is if it belongs to the same quorum in this process, or if the connection by which it registered is still
+        open.
         """
         state = self.controller.state
         return node_id in state.raft.members or state.registered_by.get(node_id) in self.server.peers
@@ -110,7 +110,7 @@ class Node:
     async def run(
         self, listeners: Sequence[OpenListener], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
-        """Serve until `stop` is called, and close the listeners, whatever happens.
+        """Serve until `stop` is called. The listeners are closed at the end, even after an error or cancellation.
 
         ``nursery.start(run, ...)`` returns once clients can connect.
         """
@@ -118,9 +118,10 @@ class Node:
         try:
             async with trio.open_nursery() as nursery:
                 await nursery.start(self.controller.run)
-                await self.controller.register_self(
-                    *(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "controller")
-                )
+                controller_endpoints = [
+                    endpoint_of(listener.config) for listener in listeners if listener.config.kind == "controller"
+                ]
+                await self.controller.register_self(*controller_endpoints)
                 await self.controller.register_brokers(hang_up=partial(self.server.hang_up, "broker"))
                 await self.server.serve(listeners, task_status=task_status)
                 nursery.cancel_scope.cancel()
@@ -136,25 +137,31 @@ class Node:
         """
         self.server.stop()
 
-    async def _dial(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
+    async def _probe_peer(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
         # Imported only here, because the client takes time to import, and few quorums are ever changed.
         from mockcontroller.node.peer_client import probe_api_versions
 
-        return await probe_api_versions(self._to_others, host, port, seconds)
+        return await probe_api_versions(self._peer_settings, host, port, seconds)
 
-    async def _ask(self, host: str, port: int, seconds: float, request: Message, response: type[M]) -> M | None:
+    async def _send_to_peer(
+        self, host: str, port: int, seconds: float, request: Message, response_type: type[M]
+    ) -> M | None:
         from mockcontroller.node.peer_client import send_request
 
-        return await send_request(self._to_others, host, port, seconds, request, response)
+        return await send_request(self._peer_settings, host, port, seconds, request, response_type)
 
 
 def endpoint_of(listener: ListenerConfig) -> Endpoint:
-    """The listener's endpoint in the node's registration."""
-    return Endpoint(listener.name, *listener.advertised, int(SecurityProtocol[listener.protocol]))
+    """Return the endpoint under which the node registers a listener."""
+    host, port = listener.advertised
+    return Endpoint(listener.name, host, port, security_protocol=int(SecurityProtocol[listener.protocol]))
 
 
-def _seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
-    """A restarted node is a new incarnation, so its random values must be new ones, seeded or not."""
+def _derive_seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
+    """Mix the quorum's epoch into the seed.
+
+    A restarted node is a new incarnation, so it must draw new random values even if it has a seed.
+    """
     if seed is None or raft is None or raft.epoch == 0:
         return seed
     return f"{seed}/{raft.epoch}"

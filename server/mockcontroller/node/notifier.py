@@ -6,21 +6,23 @@ from collections.abc import Callable
 
 
 class Notifier:
-    """A notification without waiters costs almost nothing."""
+    """Calls one-shot callbacks at the next change. A notification without waiters costs almost nothing."""
 
     def __init__(self) -> None:
-        self._waiting: list[Callable[[], None]] = []
+        self._waiters: list[Callable[[], None]] = []
 
     def notify(self) -> None:
-        """Call each waiter once."""
-        if self._waiting:
-            waiting, self._waiting = self._waiting, []
-            for waiter in waiting:
+        """Call each waiter once, and remove it."""
+        if self._waiters:
+            # A waiter may register again, for the change after this one.
+            waiters = self._waiters
+            self._waiters = []
+            for waiter in waiters:
                 waiter()
 
     def call_at_next(self, function: Callable[[], None]) -> None:
         """Call a non-blocking function at the next change."""
-        self._waiting.append(function)
+        self._waiters.append(function)
 
     # Released names.
     happened = notify

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from kafkaproto.errors import UnknownMessageError
 from kafkaproto.messages.base import Message, Struct
@@ -26,16 +26,17 @@ if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerKind
 
 M = TypeVar("M", bound=Message)
+_StructT = TypeVar("_StructT", bound=Struct)
 
 
 class OverlayAdapter:
-    """A controller as the server sees it, with the overlay's messages."""
+    """Wraps a controller so that its server uses the overlay's messages."""
 
     def __init__(self, controller: Controller, overlay: str | Path) -> None:
         self._controller = controller
-        self._known = controller.schema_set
+        self._handler_schema_set = controller.schema_set
         self.schema_set: SchemaSet = load_overlay(Path(overlay), *controller.config.overlays)
-        """The messages that clients are understood in."""
+        """The messages with which requests are decoded and responses are encoded."""
 
     @property
     def node_id(self) -> int:
@@ -50,7 +51,9 @@ class OverlayAdapter:
     def check_of(self, api_key: int, listener: ListenerKind) -> RequestCheck | None:
         """See `Controller.check_of`."""
         check = self._controller.check_of(api_key, listener)
-        return None if check is None else lambda body: check(self._as_known(api_key, body))
+        if check is None:
+            return None
+        return lambda body: check(self._adapt_request(api_key, body))
 
     def scram_keys(self, user: str, mechanism: int) -> ScramKeys | None:
         """See `Controller.scram_keys`."""
@@ -59,44 +62,57 @@ class OverlayAdapter:
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """See `Controller.answer`."""
         request = context.request
-        if handler_of(request.api_key, context.client.kind) is None and self._is_new(request.body):
-            return Reply(self.schema_set.response(request.api_key)(), request.api_version)
-        key = request.api_key
-        known = replace(request, body=self._as_known(key, request.body))
-        found = self._controller.answer(replace(context, request=known))
-        return self._as_proposed(key, found) if isinstance(found, Reply) else self._later(key, found)
+        api_key = request.api_key
+        has_handler = handler_of(api_key, context.client.kind) is not None
+        if not has_handler and self._is_from_overlay(request.body):
+            response_class = self.schema_set.response(api_key)
+            return Reply(response_class(), request.api_version)
 
-    async def _later(self, api_key: int, found: Awaitable[Reply]) -> Reply:
-        return self._as_proposed(api_key, await found)
+        adapted_request = replace(request, body=self._adapt_request(api_key, request.body))
+        reply = self._controller.answer(replace(context, request=adapted_request))
+        if isinstance(reply, Reply):
+            return self._adapt_reply(api_key, reply)
+        return self._adapt_pending_reply(api_key, reply)
 
-    def _is_new(self, body: Message) -> bool:
-        return type(body) is not self._known_class(MessageKind.REQUEST, body.schema().api_key)
+    def _is_from_overlay(self, body: Message) -> bool:
+        return type(body) is not self._find_handler_request_class(body.schema().api_key)
 
-    def _known_class(self, kind: MessageKind, api_key: int | None) -> type[Message] | None:
+    def _find_handler_request_class(self, api_key: int | None) -> type[Message] | None:
+        """Return the request class that the handlers use for an API, or ``None`` if only the overlay defines it."""
+        if api_key is None:
+            return None
         try:
-            return None if api_key is None else class_of(self._known.definitions.by_key(kind, api_key))
+            return class_of(self._handler_schema_set.definitions.by_key(MessageKind.REQUEST, api_key))
         except UnknownMessageError:
             return None
 
-    def _as_known(self, api_key: int, body: Message) -> Message:
-        known = self._known_class(MessageKind.REQUEST, api_key)
-        return body if known is None else recast(body, known)
+    def _adapt_request(self, api_key: int, body: Message) -> Message:
+        request_class = self._find_handler_request_class(api_key)
+        return body if request_class is None else recast(body, request_class)
 
-    def _as_proposed(self, api_key: int, reply: Reply) -> Reply:
+    def _adapt_reply(self, api_key: int, reply: Reply) -> Reply:
         return replace(reply, body=recast(reply.body, self.schema_set.response(api_key)))
+
+    async def _adapt_pending_reply(self, api_key: int, pending_reply: Awaitable[Reply]) -> Reply:
+        return self._adapt_reply(api_key, await pending_reply)
 
 
 def recast(message: Message, target: type[M]) -> M:
-    """The message as one of another class: fields that both have are kept, all others have their defaults."""
-    return message if isinstance(message, target) else _recast(message, target, target.STRUCTS)
+    """Convert a message to another class. Fields that both classes have are kept, and the others get their defaults."""
+    if isinstance(message, target):
+        return message
+    return _recast_struct(message, target, target.STRUCTS)
 
 
-def _recast(source: Struct, target: type[Any], structs: Mapping[str, type[Struct]]) -> Any:
-    def value(found: object) -> object:
-        if isinstance(found, Struct):
-            return _recast(found, structs[type(found).__name__], structs)
-        if isinstance(found, list):
-            return [value(element) for element in found]
-        return found
+def _recast_struct(source: Struct, target: type[_StructT], struct_classes: Mapping[str, type[Struct]]) -> _StructT:
+    """Convert a struct. Each nested struct becomes the class of the same name in ``struct_classes``."""
 
-    return target(**{name: value(getattr(source, name)) for name in target.FIELDS if name in source.FIELDS})
+    def recast_value(value: object) -> object:
+        if isinstance(value, Struct):
+            return _recast_struct(value, struct_classes[type(value).__name__], struct_classes)
+        if isinstance(value, list):
+            return [recast_value(element) for element in value]
+        return value
+
+    fields = {name: recast_value(getattr(source, name)) for name in target.FIELDS if name in source.FIELDS}
+    return target(**fields)

@@ -1,6 +1,6 @@
-"""How a node reaches other nodes of its quorum: one that is to become a voter, and voters that run elsewhere.
+"""Sends requests from a node to other nodes, such as a prospective voter or a voter in another process.
 
-It opens a connection for one request, as Kafka's raft channel does.
+Each request has its own connection, as in Kafka's raft channel.
 """
 
 from __future__ import annotations
@@ -26,9 +26,10 @@ logger = logging.getLogger("mockcontroller.server")
 async def send_request(
     settings: Mapping[str, str], host: str, port: int, seconds: float, request: Message, answer: type[M]
 ) -> M | None:
-    """Send a request to the node at that address, as a client with these settings of Kafka's.
+    """Send a request to a node, and return its response of the class ``answer``.
 
-    Returns ``None`` without a response in time.
+    ``settings`` are Kafka client properties. Returns ``None`` if the request fails, or if no response arrives within
+    ``seconds``.
     """
     address = Address(host, port)
     with trio.move_on_after(seconds):
@@ -44,6 +45,7 @@ async def send_request(
         except (AuthenticationError, ConfigError) as error:
             logger.warning("a request to a quorum member failed: %s", error)
         except (OSError, ClientError):
+            # An unreachable node is a normal condition, unlike invalid settings, so it is not logged.
             return None
     return None
 
@@ -51,7 +53,7 @@ async def send_request(
 async def probe_api_versions(
     settings: Mapping[str, str], host: str, port: int, seconds: float
 ) -> ApiVersionsResponse | None:
-    """Send ApiVersions to the node at that address."""
+    """Return a node's ApiVersions response, or ``None`` as `send_request` does."""
     # Every connection starts with ApiVersions. A leader sends a second one, and uses that response.
-    question = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
-    return await send_request(settings, host, port, seconds, question, ApiVersionsResponse)
+    request = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
+    return await send_request(settings, host, port, seconds, request, ApiVersionsResponse)

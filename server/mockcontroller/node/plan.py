@@ -1,13 +1,13 @@
 """Turns options into a plan: nodes, limits, addresses and the stored log.
 
-The command and the functions for programs both come here, so an option means the same for both. The modules that read
-and write a disk are imported only for ``--data-dir`` and for copies of other clusters.
+The command and the Python API both use this module, so an option means the same in both. The modules that read and
+write a disk are imported only for ``--data-dir`` and for copies of other clusters.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.addresses import parse_addresses
@@ -31,46 +31,48 @@ if TYPE_CHECKING:
 STORED = frozenset({"data_dir", "from_", "from_controller"})
 """The options that load or persist a log."""
 
+_Fault = str | Mapping[str, object]
+"""A fault as the user writes it: a string, or a mapping of its parameters."""
+
 
 class Plan(NamedTuple):
-    """The validated options of a mock.
-
-    ``nodes`` are in the order in which they start, and the first one leads. ``several`` means that they were named by
-    ``--nodes``, even if that named only one.
-
-    Every node has the same ``listeners``, at ports of its own.
-
-    ``first_epoch`` is that of a new log.  In memory it comes from the clock if the cluster has an id of its own: nodes
-    that have run under that id before then see that this log is later than theirs.
-
-    ``store`` holds files and a lock. A caller that does not start the plan must close it.
-
-    ``beginning`` is the state that a fork begins with. The nodes of ``killed`` crash once all have registered.
-
-    ``faults`` has the parameters of each initial fault.
-    """
+    """The validated options of a mock."""
 
     nodes: tuple[NodeConfig, ...]
+    """The nodes in the order in which they start. The first one leads."""
     several: bool
+    """Whether the nodes come from ``--nodes``, even if it names only one."""
     limits: Limits
     listeners: tuple[ListenerConfig, ...]
+    """The listeners that every node has, each node at its own ports. The first is a controller listener."""
     seed: int | None = None
     first_epoch: int = 1
+    """The first leader epoch of a new log.
+
+    For a log in memory it comes from the clock if the cluster id is configured. Nodes that have run under that id
+    before then see that this log is later than theirs.
+    """
     store: Store | None = None
+    """The stored or copied log. It holds files and a lock, so a caller that does not start the plan must close it."""
     beginning: Raft | None = None
+    """The state that a fork begins with."""
     security: Security = OPEN_TO_ALL
     faults: tuple[Mapping[str, Any], ...] = ()
+    """The parameters of each initial fault."""
     killed: tuple[int, ...] = ()
+    """The ids of the nodes that crash once all nodes have registered."""
     real_brokers: RealBrokerConfig | None = None
 
     @property
     def proxied_ids(self) -> tuple[int, ...]:
-        """The brokers of ``--proxy-brokers``."""
+        """The ids of the real brokers that ``--proxy-brokers`` puts a proxy in front of."""
         brokers = self.real_brokers
-        return brokers.node_ids if brokers is not None and brokers.proxies else ()
+        if brokers is None or not brokers.proxies:
+            return ()
+        return brokers.node_ids
 
     def describe_fault_reach(self) -> FaultReach:
-        """Which requests the faults of this mock can reach."""
+        """Describe which requests the faults of this mock can reach."""
         from mockcontroller.faults.reach import FaultReach
 
         brokers = self.real_brokers
@@ -87,7 +89,7 @@ class Plan(NamedTuple):
         check_fault(parameters, self.nodes, self.proxied_ids)
 
     def quorum(self) -> Raft:
-        """The initial quorum: a new one at each call, unless the log is on disk."""
+        """Return the initial quorum. Each call returns a new one, unless the log is on disk."""
         if self.store is not None and self.store.disk_log is not None:
             return self.store.raft
         beginning = self.beginning if self.store is None else self.store.raft
@@ -102,52 +104,51 @@ class Plan(NamedTuple):
         ``None`` means an omitted option. Raises a ValueError for invalid options, ``DirectoryError`` or
         ``ClientError``. It blocks while it loads a log, and with ``--from-controller`` must be called outside trio.
         """
-        given = {name: value for name, value in with_scenario(options).items() if value is not None}
-        check(given)
+        explicit_options = {name: value for name, value in with_scenario(options).items() if value is not None}
+        check(explicit_options)
         if options.get("scenario") is not None:
-            warn_of_process_options(options["scenario"], given)
-        listeners = listeners_of(given)
-        seed = given.get("seed")
-        limits = Limits(
-            max_frame_bytes=given.get("max_frame_bytes", default_of("max_frame_bytes")),
-            max_connections=given.get("max_connections", default_of("max_connections")),
-            idle_timeout=given.get("idle_timeout_ms", default_of("idle_timeout_ms")) / 1000,
-        )
-        faults = _faults(given["fault"]) if "fault" in given else ()
-        security = OPEN_TO_ALL
-        if not given.keys().isdisjoint(OF_SECURITY):
-            from mockcontroller.node.listener_security import build_security
+            warn_of_process_options(options["scenario"], explicit_options)
+        return cls._build(explicit_options)
 
-            security = build_security(listeners, given)
-        properties = _read_properties(given, listeners)
-        first, *others = listeners
-        nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
+    @classmethod
+    def _build(cls, options: Mapping[str, Any]) -> Plan:
+        """Build a plan from options whose names and types have been checked, and none of which is ``None``."""
+        listeners = listeners_of(options)
+        limits = _build_limits(options)
+        faults = _parse_faults(options["fault"]) if "fault" in options else ()
+        security = _build_security(options, listeners)
+        properties = _read_applied_properties(options, listeners)
+
+        store = None
+        if STORED & options.keys():
+            nodes, store = _load_nodes(options, listeners[0].name)
+        else:
+            nodes = _build_nodes(options, listeners[0].name)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
-        killed = ids_of(given.get("killed", ()), "--killed")
+        killed = ids_of(options.get("killed", ()), "--killed")
+
+        # A stored log may know the controller listener by another name.
         if nodes[0].listener_name not in {listener.name for listener in listeners}:
-            # The log knows the listener of controllers by another name.
-            named = first._replace(name=nodes[0].listener_name)
-            listeners = (named, *others)
-            renamed = {named.name if name == first.name else name: access for name, access in security.access.items()}
-            security = security._replace(access=renamed)
-        first_epoch = int(time.time()) if "cluster_id" in given and seed is None else 1
+            listeners, security = _rename_controller_listener(listeners, security, nodes[0].listener_name)
+
+        seed = options.get("seed")
+        first_epoch = 1
+        if "cluster_id" in options and seed is None:
+            first_epoch = int(time.time())
+
         plan = cls(
-            nodes,
-            "nodes" in given,
-            limits,
-            listeners,
-            seed,
-            first_epoch,
-            store,
+            nodes=nodes,
+            several="nodes" in options,
+            limits=limits,
+            listeners=listeners,
+            seed=seed,
+            first_epoch=first_epoch,
+            store=store,
             security=security,
             faults=faults,
             killed=killed,
         )
-        if given.get("real_brokers"):
-            from mockcontroller.node.real_broker_config import add_real_brokers
-
-            entries, proxied = given.get("real_broker_property", ()), given.get("proxy_brokers", False)
-            plan = add_real_brokers(plan, given["real_brokers"], entries, proxied=proxied)
+        plan = _add_real_brokers(plan, options)
         try:
             _check_against_nodes(plan)
         except OptionError:
@@ -157,22 +158,78 @@ class Plan(NamedTuple):
         return plan
 
 
-def _read_properties(given: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> tuple[tuple[str, str], ...]:
-    """The static configs that take effect. Overrides that take none get a warning."""
-    if given.keys().isdisjoint(("config", "override")):
+def _get_or_default(options: Mapping[str, Any], name: str) -> Any:
+    return options.get(name, default_of(name))
+
+
+def _select_node_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if name in OF_ONE_NODE}
+
+
+def _build_limits(options: Mapping[str, Any]) -> Limits:
+    return Limits(
+        max_frame_bytes=_get_or_default(options, "max_frame_bytes"),
+        max_connections=_get_or_default(options, "max_connections"),
+        idle_timeout=_get_or_default(options, "idle_timeout_ms") / 1000,
+    )
+
+
+def _parse_faults(faults: _Fault | Iterable[_Fault]) -> tuple[Mapping[str, Any], ...]:
+    from mockcontroller.options.fault_syntax import parse_fault
+
+    if isinstance(faults, str | Mapping):
+        return (parse_fault(faults),)
+    return tuple(map(parse_fault, faults))
+
+
+def _build_security(options: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> Security:
+    if options.keys().isdisjoint(OF_SECURITY):
+        return OPEN_TO_ALL
+    from mockcontroller.node.listener_security import build_security
+
+    return build_security(listeners, options)
+
+
+def _read_applied_properties(
+    options: Mapping[str, Any], listeners: Sequence[ListenerConfig]
+) -> tuple[tuple[str, str], ...]:
+    """Return the static configs that take effect as pairs of name and value, and warn of ignored overrides."""
+    if options.keys().isdisjoint(("config", "override")):
         return ()
     from mockcontroller.options.node_settings import NodeSettings
     from mockcontroller.options.static_configs import read_static_configs
 
-    configs = read_static_configs(given)
-    NodeSettings(given).warn_of_ignored_overrides(listeners)
+    configs = read_static_configs(options)
+    NodeSettings(options).warn_of_ignored_overrides(listeners)
     return tuple(configs.items())
 
 
-def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
-    from mockcontroller.options.fault_syntax import parse_fault
+def _rename_controller_listener(
+    listeners: Sequence[ListenerConfig], security: Security, new_name: str
+) -> tuple[tuple[ListenerConfig, ...], Security]:
+    """Return the listeners and their security, with the first listener renamed in both."""
+    controller_listener, *other_listeners = listeners
+    access = {}
+    for name, listener_security in security.access.items():
+        if name == controller_listener.name:
+            name = new_name
+        access[name] = listener_security
+    renamed_listeners = (controller_listener._replace(name=new_name), *other_listeners)
+    return renamed_listeners, security._replace(access=access)
 
-    return tuple(map(parse_fault, [given] if isinstance(given, str | Mapping) else given))
+
+def _add_real_brokers(plan: Plan, options: Mapping[str, Any]) -> Plan:
+    """Return the plan with the brokers of ``--real-brokers``, if there are any."""
+    if not options.get("real_brokers"):
+        return plan
+    from mockcontroller.node.real_broker_config import add_real_brokers
+
+    return add_real_brokers(
+        plan,
+        number=options["real_brokers"],
+        entries=options.get("real_broker_property", ()),
+        proxied=options.get("proxy_brokers", False),
+    )
 
 
 def _check_against_nodes(plan: Plan) -> None:
@@ -181,101 +238,112 @@ def _check_against_nodes(plan: Plan) -> None:
     for node_id in plan.killed:
         if node_id not in node_ids:
             raise OptionError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
+
     for parameters in plan.faults:
         plan.check_fault(parameters)
+
     if plan.real_brokers is not None:
         broker_count = len(plan.real_brokers.node_ids)
+    elif any(listener.kind == "broker" for listener in plan.listeners):
+        broker_count = len(node_ids)
     else:
-        broker_count = len(node_ids) if any(listener.kind == "broker" for listener in plan.listeners) else 0
+        broker_count = 0
     check_replicas(plan.nodes[0].configs.topics, broker_count)
 
 
-def _nodes(given: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:
-    of_nodes: dict[str, Any] = {name: value for name, value in given.items() if name in OF_ONE_NODE}
-    if "nodes" not in given:
-        return (NodeConfig.of(listener_name=listener_name, **of_nodes),)
+def _build_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:
+    """Build the config of the single node, or of each node of ``--nodes``."""
+    node_options = _select_node_options(options)
+    if "nodes" not in options:
+        return (NodeConfig.of(listener_name=listener_name, **node_options),)
     from mockcontroller.options.cluster import node_configs
 
-    made = node_configs(nodes=given["nodes"], seed=given.get("seed"), **of_nodes)
-    return tuple(config._replace(listener_name=listener_name) for config in made)
+    configs = node_configs(nodes=options["nodes"], seed=options.get("seed"), **node_options)
+    return tuple(config._replace(listener_name=listener_name) for config in configs)
 
 
-def _stored(given: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
-    """The nodes that continue a directory's log."""
-    if "nodes" not in given:
-        of_the_node = {name: value for name, value in given.items() if name in OF_ONE_NODE}
-        store = _open_store(given, {**of_the_node, "listener_name": listener_name})
+def _load_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
+    """Load a stored or copied log, and return the nodes that continue it, and its store."""
+    if "nodes" not in options:
+        store = _open_store(options, {**_select_node_options(options), "listener_name": listener_name})
         return (store.config,), store
-    if "data_dir" in given:
+    if "data_dir" in options:
         raise OptionError("--data-dir cannot be used with --nodes; use --from to start from existing metadata")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
-    store = _open_store(
-        given, {name: given.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
-    )
-    facts = store.settled
-    assert facts is not None, "a copy has begun"
-    nodes = _nodes({**given, **facts.shared(given), "cluster_id": store.config.cluster_id}, listener_name)
-    return tuple(map(facts.adapt, nodes)), store
+    log_options = {name: options.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
+    store = _open_store(options, log_options)
+    log_facts = store.settled
+    assert log_facts is not None, "a copied log is never empty"
+
+    effective_options = {**options, **log_facts.shared(options), "cluster_id": store.config.cluster_id}
+    nodes = _build_nodes(effective_options, listener_name)
+    return tuple(map(log_facts.adapt, nodes)), store
 
 
-def _open_store(given: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Store:
-    """Open the directory. On a terminal a line shows how far a long load is."""
+def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any]) -> Store:
+    """Open the store. On a terminal, a line shows the progress of a long load."""
     from mockcontroller.storage.progress import ProgressLine
     from mockcontroller.storage.startup import open_store
 
-    line = ProgressLine(f"loading {given.get('from_controller') or given.get('from_') or given['data_dir']}")
+    source = options.get("from_controller") or options.get("from_") or options["data_dir"]
+    progress = ProgressLine(f"loading {source}")
     try:
-        return open_store(of_the_node, _storage_options(given), seed=given.get("seed"), report=line)
+        return open_store(node_options, _build_storage_options(options), seed=options.get("seed"), report=progress)
     finally:
-        line.end()
+        progress.end()
 
 
-def _storage_options(given: Mapping[str, Any]) -> StorageOptions:
+def _build_storage_options(options: Mapping[str, Any]) -> StorageOptions:
     from pathlib import Path
 
     from mockcontroller.storage.options import StorageOptions
     from mockcontroller.storage.snapshot_generator import SnapshotLimits
 
-    def value(name: str) -> Any:
-        return given.get(name, default_of(name))
+    def get_path(name: str) -> Path | None:
+        return Path(options[name]) if name in options else None
 
-    if {"from_", "from_controller"} <= given.keys():
+    if {"from_", "from_controller"} <= options.keys():
         raise OptionError("--from-controller cannot be used with --from")
-    if "from_controller" in given:
+    client = None
+    if "from_controller" in options:
         try:
-            parse_addresses(given["from_controller"])
+            parse_addresses(options["from_controller"])
         except ValueError as error:
             raise OptionError(f"--from-controller: {error}") from None
-    data_dir, source = given.get("data_dir"), given.get("from_")
+        client = _read_client_config(options)
+
     return StorageOptions(
-        None if data_dir is None else Path(data_dir),
-        None if source is None else Path(source),
-        given.get("from_controller"),
-        value("metadata_log_segment_bytes"),
-        SnapshotLimits(
-            value("metadata_log_max_record_bytes_between_snapshots"),
-            value("metadata_log_max_snapshot_interval_ms"),
-            value("metadata_max_retention_bytes"),
+        data_dir=get_path("data_dir"),
+        source=get_path("from_"),
+        controllers=options.get("from_controller"),
+        segment_bytes=_get_or_default(options, "metadata_log_segment_bytes"),
+        snapshots=SnapshotLimits(
+            bytes_between=_get_or_default(options, "metadata_log_max_record_bytes_between_snapshots"),
+            interval_ms=_get_or_default(options, "metadata_log_max_snapshot_interval_ms"),
+            retention_bytes=_get_or_default(options, "metadata_max_retention_bytes"),
         ),
-        Path(given["schemas"]) if "schemas" in given else None,
-        client=_read_client_config(given) if "from_controller" in given else None,
+        schemas=get_path("schemas"),
+        client=client,
     )
 
 
-def _read_client_config(given: Mapping[str, Any]) -> ClientConfig:
+def _read_client_config(options: Mapping[str, Any]) -> ClientConfig:
+    """Read the settings for the connections of ``--from-controller``."""
     from dataclasses import replace
 
     from kafkaproto.client import ClientConfig, ConfigError
     from kafkaproto.tools.runner import read_config
 
     config = ClientConfig()
-    if "command_config" in given:
+    if "command_config" in options:
         try:
-            config = read_config(str(given["command_config"]), "mock-controller")
+            config = read_config(str(options["command_config"]), "mock-controller")
         except ConfigError as error:
             raise OptionError(f"--command-config: {error}") from None
     try:
-        return replace(config, connect_to=given.get("connect_to", ()), expect_cluster_id=given.get("expect_cluster_id"))
+        return replace(
+            config, connect_to=options.get("connect_to", ()), expect_cluster_id=options.get("expect_cluster_id")
+        )
     except ConfigError as error:
         raise OptionError(f"--connect-to: {error.reason}") from None

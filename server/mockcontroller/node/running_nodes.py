@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 
 class _NodeTask(NamedTuple):
+    """A running node, its open listeners, and the means to cancel its task and wait for the end."""
+
     node: Node
     listeners: Sequence[OpenListener]
     cancel_scope: trio.CancelScope

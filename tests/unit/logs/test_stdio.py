@@ -39,7 +39,7 @@ def unread(request: pytest.FixtureRequest) -> Iterator[tuple[int, TextIO]]:
 def _every_way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Not every system lets a stream be written to without waiting."""
     if not request.param:
-        monkeypatch.setattr(stdio, "_without_waiting_by", lambda _: lambda _: 0)
+        monkeypatch.setattr(stdio, "_build_nonblocking_writer", lambda _: lambda _: 0)
 
 
 def read_to(reader: int, end: str) -> list[str]:
@@ -80,7 +80,7 @@ def test_lines_that_are_too_many_are_left_out_and_counted(unread: tuple[int, Tex
 def test_the_end_does_not_wait_for_a_reader_who_takes_nothing(
     unread: tuple[int, TextIO], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(stdio, "_PATIENCE_S", 0.01)
+    monkeypatch.setattr(stdio, "_STALL_TIMEOUT_S", 0.01)
     _, stream = unread
     output = Output(stream, str)
     for _ in range(LINES):
