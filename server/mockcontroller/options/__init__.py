@@ -1,1 +1,1 @@
-"""The options that a mock is made from, and their checks."""
+"""Defines, parses and validates the options of a mock."""

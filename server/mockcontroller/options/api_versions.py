@@ -13,55 +13,76 @@ from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.options.table import OptionError, suggest_name
 
-_WITH_TELEMETRY = frozenset({71, 72})
-"""A broker advertises these APIs only with a client telemetry plugin."""
+_TELEMETRY_API_KEYS = frozenset({71, 72})
+"""GetTelemetrySubscriptions and PushTelemetry, which a broker advertises only with a client telemetry plugin."""
+
+_LIMIT_PATTERN = re.compile(r"(\w+)=(?:none|(\d{1,5})(?:-(\d{1,5}))?)", re.ASCII)
+"""An entry of ``--api-versions``. The groups are the API, the first version and the last version."""
 
 
 def list_api_versions(
     facts: ReleaseFacts, overlays: Iterable[str | Path] = (), listener: ListenerKind = "controller"
 ) -> Mapping[int, tuple[int, int]]:
-    """The lowest and highest version by API key, in ascending order of the keys.
+    """Return the lowest and highest version by API key, in ascending order of the keys.
 
-    It lists every API of the release for that kind of listener, whether or not a handler serves it, except for the
-    versions that Kafka 4.0 removed. An API that an overlay defines has the overlay's versions.
+    The result has every API of the release for that kind of listener, whether or not a handler serves it, except for
+    the versions that Kafka 4.0 removed. An API that an overlay defines has the overlay's versions.
     """
-    served = facts.apis if is_since(facts.release, "4.0") else release_facts("4.0").apis
-    gate = {
-        key: (served[key].min, api.max)
-        for key, api in facts.apis.items()
-        if listener in api.listeners and min(api.max, served[key].max) >= 0 and key not in _WITH_TELEMETRY
-    }
-    for entry in (entry for overlay in overlays for entry in overlay_entries(overlay)):
+    apis_since_4_0 = facts.apis if is_since(facts.release, "4.0") else release_facts("4.0").apis
+    version_ranges = {}
+    for key, api in facts.apis.items():
+        if listener not in api.listeners or key in _TELEMETRY_API_KEYS:
+            continue
+        has_versions = api.max >= 0 and apis_since_4_0[key].max >= 0
+        if has_versions:
+            version_ranges[key] = (apis_since_4_0[key].min, api.max)
+
+    for overlay in overlays:
+        version_ranges |= _list_overlay_versions(overlay, listener)
+    return dict(sorted(version_ranges.items()))
+
+
+def _list_overlay_versions(overlay: str | Path, listener: ListenerKind) -> dict[int, tuple[int, int]]:
+    version_ranges = {}
+    for entry in overlay_entries(overlay):
         if entry.kind is MessageKind.REQUEST and entry.api_key is not None:
             definition = entry.load()
             if listener in definition.listeners:
                 versions = definition.valid_versions
-                gate[entry.api_key] = (versions.lowest, versions.highest)
-    return dict(sorted(gate.items()))
-
-
-_ENTRY = re.compile(r"(\w+)=(?:none|(\d{1,5})(?:-(\d{1,5}))?)", re.ASCII)
+                version_ranges[entry.api_key] = (versions.lowest, versions.highest)
+    return version_ranges
 
 
 def parse_version_limits(
     entries: str | Iterable[str], supported: Mapping[int, tuple[int, int]]
 ) -> dict[int, tuple[int, int] | None]:
-    """The remaining versions of each named API, or ``None`` if it is withheld. Raises `OptionError`."""
+    """Parse ``--api-versions`` into the remaining version range of each API key that it names.
+
+    The range is ``None`` if the API is withheld, or is not among the ``supported`` ones. Raises `OptionError`.
+    """
+    if isinstance(entries, str):
+        entries = entries.split(",")
     limits: dict[int, tuple[int, int] | None] = {}
-    for entry in entries.split(",") if isinstance(entries, str) else entries:
-        option, match = f"--api-versions {entry}", _ENTRY.fullmatch(entry.strip())
+    for entry in entries:
+        option = f"--api-versions {entry}"
+        match = _LIMIT_PATTERN.fullmatch(entry.strip())
         if match is None:
             raise OptionError(f"{option}: expected API=MIN-MAX, API=VERSION or API=none, for example Metadata=0-8")
         name, first, last = match.groups()
+
         key = int(name) if name.isdecimal() else api_keys().get(name)
         if key is None or (key not in supported and key not in api_keys().values()):
             raise OptionError(f"{option}: unknown API{suggest_name(name, api_keys())}")
         if key in limits:
             raise OptionError(f"{option}: duplicate API")
-        limits[key] = None
-        if first is not None and key in supported:
-            lowest, highest = supported[key]
-            limits[key] = narrowed = max(lowest, int(first)), min(highest, int(last or first))
-            if narrowed[0] > narrowed[1]:
-                raise OptionError(f"{option}: no version remains; this node supports {lowest}-{highest}")
+        if first is None or key not in supported:
+            limits[key] = None
+            continue
+
+        supported_min, supported_max = supported[key]
+        min_version = max(supported_min, int(first))
+        max_version = min(supported_max, int(last or first))
+        if min_version > max_version:
+            raise OptionError(f"{option}: no version remains; this node supports {supported_min}-{supported_max}")
+        limits[key] = (min_version, max_version)
     return limits

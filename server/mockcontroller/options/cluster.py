@@ -1,4 +1,4 @@
-"""The configs of several nodes, from ``--nodes`` and the shared options.
+"""Builds the configs of several nodes from ``--nodes`` and the shared options.
 
 This is an example of ``--nodes``::
 
@@ -17,8 +17,8 @@ from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.options.node import NODES_MAX, NodeConfig, StaleRegistration
 from mockcontroller.options.table import OPTIONS, Option, OptionError, default_of
 
-_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
-_SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}
+_EXPECTED_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
+_NODE_SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}
 """The options that ``--nodes`` can set for a single node, by the names that they have there."""
 
 
@@ -33,79 +33,102 @@ def node_configs(
     seed: int | None = None,
     **shared: Any,
 ) -> tuple[NodeConfig, ...]:
-    """The nodes in the order in which they start. The first voter leads, and has the stale registrations.
+    """Return the configs of the nodes in the order in which they start.
 
-    All nodes have the same cluster id, quorum form, metadata.version and voters. By default metadata.version is the
-    latest that every node knows, and all nodes are voters. In a static quorum a node may have a list of voters of its
-    own.
+    The first voter leads, and has the stale registrations. All nodes have the same cluster id, kind of quorum,
+    metadata.version and voters. By default metadata.version is the latest that every node knows, and all nodes are
+    voters. In a static quorum a node may have its own list of voters.
 
     ``shared`` are options that every node has, unless its entry in ``nodes`` has another value. Raises ``OptionError``
-    with one line of text.
+    with a one-line message.
     """
-    parsed = [_Node.parse(entry) for entry in (nodes.split(",") if isinstance(nodes, str) else nodes)]
-    if not 1 <= len(parsed) <= NODES_MAX:
-        raise OptionError(f"--nodes: expected 1 to {NODES_MAX} nodes, got {len(parsed):,}")
-    ids = [spec.node_id for spec in parsed]
-    if len(set(ids)) != len(ids):
-        raise OptionError(f"--nodes: duplicate id in {', '.join(ids)}")
-    stale = StaleRegistration.parse_all(register)
-    for registration in stale:
-        if str(registration.node_id) in ids:
+    entries = _parse_entries(nodes)
+    node_ids = [entry.node_id for entry in entries]
+    stale_registrations = StaleRegistration.parse_all(register)
+    for registration in stale_registrations:
+        if str(registration.node_id) in node_ids:
             raise OptionError(
                 f"--register {registration.node_id}={registration.release}: one of --nodes; it registers itself"
             )
+
     if metadata_version is None:
-        oldest = min((spec.release for spec in parsed), key=RELEASES.index)
-        metadata_version = release_facts(oldest).latest_production_metadata_version.level
-    common: dict[str, Any] = {
+        oldest_release = min((entry.release for entry in entries), key=RELEASES.index)
+        metadata_version = release_facts(oldest_release).latest_production_metadata_version.level
+    if voters is None:
+        voters = ",".join(node_ids)
+    quorum_options = {
         "cluster_id": cluster_id or uuid_to_text(random_uuid(random.Random(seed))),
         "metadata_version": metadata_version,
         "quorum": quorum,
-        "voters": ",".join(ids) if voters is None else voters,
-        "register": stale,
+        "voters": voters,
+        "register": stale_registrations,
     }
-    made = [spec.config(common, shared) for spec in parsed]
-    leader = next((config for config in made if config.node_id in config.voters), None)
+    configs = [entry.build_config(quorum_options, shared) for entry in entries]
+
+    leader = next((config for config in configs if config.node_id in config.voters), None)
     if leader is None:
-        voter_ids = ",".join(map(str, made[0].voters))
+        voter_ids = ",".join(map(str, configs[0].voters))
         raise OptionError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
-    return (leader, *(config._replace(registrations=()) for config in made if config is not leader))
+    followers = [config._replace(registrations=()) for config in configs if config is not leader]
+    return (leader, *followers)
+
+
+def _parse_entries(nodes: str | Iterable[str]) -> list[_NodeEntry]:
+    """Parse ``--nodes``, and check the number of nodes and that their ids are unique."""
+    texts = nodes.split(",") if isinstance(nodes, str) else nodes
+    entries = [_NodeEntry.parse(text) for text in texts]
+    if not 1 <= len(entries) <= NODES_MAX:
+        raise OptionError(f"--nodes: expected 1 to {NODES_MAX} nodes, got {len(entries):,}")
+    node_ids = [entry.node_id for entry in entries]
+    if len(set(node_ids)) != len(node_ids):
+        raise OptionError(f"--nodes: duplicate id in {', '.join(node_ids)}")
+    return entries
 
 
 @dataclass(frozen=True, slots=True)
-class _Node:
+class _NodeEntry:
+    """One entry of ``--nodes``. Its id, behaviour and values are validated only by `build_config`."""
+
     node_id: str
     release: str
     behaviour: str
     settings: Mapping[str, str]
 
     @classmethod
-    def parse(cls, text: str) -> _Node:
+    def parse(cls, text: str) -> _NodeEntry:
         node_id, equals, rest = text.strip().partition("=")
-        release, *more = rest.split("/")
+        release, *parts = rest.split("/")
         if not equals or not release:
-            raise OptionError(f"--nodes {text}: {_FORM}")
+            raise OptionError(f"--nodes {text}: {_EXPECTED_FORM}")
         release = release_of(release)
         if release not in RELEASES:
             raise OptionError(f"--nodes {text}: unknown release {release!r}; expected one of {', '.join(RELEASES)}")
-        behaviour = more.pop(0) if more and "=" not in more[0] else "patched"
+
+        behaviour = "patched"
+        if parts and "=" not in parts[0]:
+            behaviour = parts.pop(0)
+
         settings: dict[str, str] = {}
-        for entry in _join_rack(more):
+        for entry in _join_rack(parts):
             name, equals, value = entry.partition("=")
-            if not equals or name not in _SETTINGS:
+            if not equals or name not in _NODE_SETTINGS:
                 raise OptionError(
-                    f"--nodes {text}: unknown node setting {entry!r}; expected one of {', '.join(_SETTINGS)}"
+                    f"--nodes {text}: unknown node setting {entry!r}; expected one of {', '.join(_NODE_SETTINGS)}"
                 )
             settings[name] = value
         return cls(node_id.strip(), release, behaviour, settings)
 
-    def config(self, common: Mapping[str, Any], shared: Mapping[str, Any]) -> NodeConfig:
-        options = {**common, "node_id": self.node_id, "release": self.release, "behaviour": self.behaviour}
-        # Of the shared options, a vanilla node has no use for those of patched ones.
-        vanilla = self.behaviour != "patched"
-        options |= {name: value for name, value in shared.items() if not (vanilla and OPTIONS[name].of_patched)}
-        for name, value in self.settings.items():
-            options[_SETTINGS[name].name] = _value(_SETTINGS[name], value)
+    def build_config(self, quorum_options: Mapping[str, Any], shared_options: Mapping[str, Any]) -> NodeConfig:
+        """Build the node's config. Its own settings take precedence over the shared options."""
+        options = {**quorum_options, "node_id": self.node_id, "release": self.release, "behaviour": self.behaviour}
+        for name, value in shared_options.items():
+            # A vanilla node would reject the options that are meant for the patched nodes beside it.
+            if self.behaviour == "patched" or not OPTIONS[name].of_patched:
+                options[name] = value
+        for name, text in self.settings.items():
+            option = _NODE_SETTINGS[name]
+            options[option.name] = _parse_setting_value(option, text)
+
         try:
             return NodeConfig.of(**options, observer=True)
         except OptionError as error:
@@ -113,7 +136,7 @@ class _Node:
 
 
 def _join_rack(parts: Iterable[str]) -> list[str]:
-    """The settings, with the parts of a rack joined again, since Kafka allows slashes in a rack."""
+    """Return the settings with the parts of a rack joined again, since Kafka allows slashes in a rack."""
     entries: list[str] = []
     for part in parts:
         follows_rack = bool(entries) and entries[-1].startswith("broker-rack=")
@@ -126,10 +149,12 @@ def _join_rack(parts: Iterable[str]) -> list[str]:
     return entries
 
 
-def _value(option: Option, text: str) -> str | bool:
+def _parse_setting_value(option: Option, text: str) -> str | bool:
     if option.type.form == "yes or no":
         if text not in ("on", "off"):
             raise OptionError(f"--nodes: {option.name}={text}: must be on or off")
         return text == "on"
-    # A comma would end the node's entry, so a list has + in its place.
-    return text.replace("+", ",") if option.type.form == "list" else text
+    if option.type.form == "list":
+        # A comma would end the node's entry, so a list has + in its place.
+        return text.replace("+", ",")
+    return text

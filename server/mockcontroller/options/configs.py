@@ -1,4 +1,4 @@
-"""The validated options of the group "configs and topics"."""
+"""Parses and validates the options of the help section "configs and topics"."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ TOTAL_PARTITIONS_MAX = 500_000
 """The limit for all ``--topic`` options together. Copied or stored metadata has none."""
 TOPIC_NAME_MAX = 249
 _COUNT_LIMITS = {"partitions": PARTITIONS_MAX, "replicas": 2**15 - 1}
-"""The numbers of ``--topic``, in order. The protocol's replication factor is an int16."""
-_NAME = r"[a-zA-Z0-9._-]+"
+"""The upper limit of each number in ``--topic``, in order. The protocol's replication factor is an int16."""
+_TOPIC_NAME_PATTERN = r"[a-zA-Z0-9._-]+"
 
 AUTO_CREATE_TOPICS = "auto.create.topics.enable"
 MIN_INSYNC_REPLICAS = "min.insync.replicas"
@@ -37,23 +37,20 @@ class InitialTopic(NamedTuple):
 
 
 class ConfigSettings(NamedTuple):
-    """The config and topic settings of a node.
-
-    * ``static_configs`` allows brokers to report theirs.
-    * ``validation`` checks values by the rules of the finalized metadata.version. Without it they are checked as Kafka
-      4.4 does.
-    * ``constraints`` come from the constraints file.
-    * ``topics`` are those that the log begins with.
-    * ``release`` determines the config definitions.
-    * ``properties`` are those of `APPLIED_CONFIGS` that the node was started with, in canonical form.
-    """
+    """The config and topic settings of a node."""
 
     static_configs: bool = False
+    """Whether brokers may report their static configs."""
     validation: bool = False
+    """Whether values are checked by the rules of the finalized metadata.version, instead of as in Kafka 4.4."""
     constraints: Constraints | None = None
+    """The contents of the constraints file."""
     topics: tuple[InitialTopic, ...] = ()
+    """The topics that the log begins with."""
     release: str = RELEASES[-1]
+    """The release whose config definitions apply."""
     properties: tuple[tuple[str, str], ...] = ()
+    """The name and canonical value of each of the `APPLIED_CONFIGS` that the node was started with."""
 
     @property
     def auto_creates_topics(self) -> bool:
@@ -67,28 +64,36 @@ class ConfigSettings(NamedTuple):
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> ConfigSettings:
-        """From options of the table. Raises ``OptionError``.
+        """Build the settings from a node's options. Raises ``OptionError``.
 
-        The file of constraints is read only now. So errors in it are known before the node runs, and later changes of
-        it count at the next start.
+        The constraints file is read once, here. Its errors are therefore reported before the node runs, and later
+        changes to it take effect at the next start.
         """
-        validation, constraints = options.get("config_validation"), options.get("config_constraints")
+        validation = options.get("config_validation")
+        constraints_path = options.get("config_constraints")
         if validation not in (None, True, False, "on", "off"):
             raise OptionError(f"--config-validation {validation}: must be on or off")
-        checks = constraints is not None if validation is None else validation in (True, "on")
-        if constraints is not None and not checks:
-            raise OptionError("--config-constraints has no effect with --config-validation off")
-        topic = options.get("topic") or ()
+        if validation is None:
+            validates = constraints_path is not None
+        else:
+            validates = validation in (True, "on")
+
+        constraints = None
+        if constraints_path is not None:
+            if not validates:
+                raise OptionError("--config-constraints has no effect with --config-validation off")
+            constraints = _load_constraints(str(constraints_path))
+
         return cls(
             static_configs=bool(options.get("static_configs")),
-            validation=checks,
-            constraints=None if constraints is None else _constraints(str(constraints)),
-            topics=_topics([topic] if isinstance(topic, str) else topic),
+            validation=validates,
+            constraints=constraints,
+            topics=_parse_topics(options.get("topic") or ()),
             release=release_of(str(options.get("release") or RELEASES[-1])),
         )
 
 
-def _constraints(path: str) -> Constraints:
+def _load_constraints(path: str) -> Constraints:
     # Imported only if there is a file, because the definitions take time to read.
     from kafkaproto.config.constraints import load_constraints
 
@@ -98,24 +103,27 @@ def _constraints(path: str) -> Constraints:
         raise OptionError(f"--config-constraints {path}: {error}") from None
 
 
-def _topics(texts: Iterable[str]) -> tuple[InitialTopic, ...]:
-    found: dict[str, InitialTopic] = {}
+def _parse_topics(texts: str | Iterable[str]) -> tuple[InitialTopic, ...]:
+    if isinstance(texts, str):
+        texts = [texts]
+    topics: dict[str, InitialTopic] = {}
     for text in texts:
         topic = _parse_topic(text)
-        if topic.name in found:
+        if topic.name in topics:
             raise OptionError(f"--topic {text}: duplicate topic {topic.name}")
-        found[topic.name] = topic
-    total = sum(topic.partitions for topic in found.values())
+        topics[topic.name] = topic
+
+    total = sum(topic.partitions for topic in topics.values())
     if total > TOTAL_PARTITIONS_MAX:
         raise OptionError(f"--topic: {total:,} partitions in total; the limit is {TOTAL_PARTITIONS_MAX:,}")
-    return tuple(found.values())
+    return tuple(topics.values())
 
 
 def _parse_topic(text: str) -> InitialTopic:
     name, *counts = text.split(":")
-    fault = check_topic_name(name)
-    if fault is not None:
-        raise OptionError(f"--topic {text}: {fault}")
+    problem = check_topic_name(name)
+    if problem is not None:
+        raise OptionError(f"--topic {text}: {problem}")
     if len(counts) > len(_COUNT_LIMITS):
         raise OptionError(f"--topic {text}: expected NAME[:PARTITIONS[:REPLICAS]]")
     for count, (meaning, limit) in zip(counts, _COUNT_LIMITS.items(), strict=False):
@@ -136,13 +144,13 @@ def check_replicas(topics: Iterable[InitialTopic], brokers: int) -> None:
 
 
 def check_topic_name(name: str) -> str | None:
-    """Why a topic can't have this name. ``None`` if it can (Kafka's ``Topic.validate``)."""
+    """Return the reason why a topic name is invalid, or ``None`` if it is valid (Kafka's ``Topic.validate``)."""
     if not name:
         return "the name of a topic may not be empty"
     if name in (".", ".."):
         return "the name of a topic may not be . or .."
     if len(name) > TOPIC_NAME_MAX:
         return f"the name of a topic has at most {TOPIC_NAME_MAX} characters"
-    if re.fullmatch(_NAME, name) is None:
+    if re.fullmatch(_TOPIC_NAME_PATTERN, name) is None:
         return f"invalid topic name {name!r}: expected only ASCII letters, digits, '.', '_' and '-'"
     return None

@@ -32,14 +32,15 @@ _INEFFECTIVE_WITH: Mapping[str, tuple[str, ...]] = {
 
 
 def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
-    """Parse and validate a fault in the form of a string or a mapping, and return its parameters.
+    """Parse and validate a fault (``said``) in the form of a string or a mapping, and return its parameters.
 
     Raises `OptionError`, with a suggestion for a misspelled parameter.
     """
     raw_parameters = split_parameters(said) if isinstance(said, str) else said
     parameters = _parse_values(raw_parameters)
     _check_prerequisites(parameters)
-    if parameters.pop("lag", False):
+    lags = parameters.pop("lag", False)
+    if lags:
         # A lagging broker stays behind until it is released, not for one request.
         parameters = {"times": None, "lag": True, **parameters}
     _check_actions(parameters)

@@ -86,8 +86,10 @@ def build_choice_parser(*choices: str) -> Callable[[object], str]:
 def parse_api(value: object) -> str:
     """Parse an API's name or key, and return its name."""
     keys = api_keys()
-    is_number = isinstance(value, str) and value.isdecimal()
-    name = _find_name(int(str(value)) if is_number else value, keys)
+    name_or_key = value
+    if isinstance(value, str) and value.isdecimal():
+        name_or_key = int(value)
+    name = _find_name(name_or_key, keys)
     if name is None:
         raise ValueError(f"unknown API{suggest_name(value, keys)}")
     return name
@@ -98,8 +100,10 @@ def parse_error(value: object) -> str:
     from kafkaproto.protocol.error_codes import ErrorCode
 
     codes = {code.name: code.value for code in ErrorCode if code is not ErrorCode.NONE}
-    is_number = isinstance(value, str) and re.fullmatch(r"-?\d{1,5}", value)
-    name = _find_name(int(str(value)) if is_number else value, codes)
+    name_or_code = value
+    if isinstance(value, str) and re.fullmatch(r"-?\d{1,5}", value):
+        name_or_code = int(value)
+    name = _find_name(name_or_code, codes)
     if name is None:
         raise ValueError(f"unknown error code{suggest_name(value, codes)}")
     return name

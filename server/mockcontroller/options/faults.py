@@ -233,8 +233,10 @@ MODIFIERS = {"message": "error", "item": "error"}
 """The parameters that only modify another one, and the parameter that each modifies."""
 
 _NAMES = list(PARAMETERS)
-# The parameters up to "optional" select requests.
-ACTIONS = frozenset(_NAMES[_NAMES.index("optional") + 1 :] - MODIFIERS.keys())
+_FIRST_ACTION_INDEX = _NAMES.index("optional") + 1
+"""The parameters before this index select requests, and the rest are actions or their modifiers."""
+
+ACTIONS = frozenset(_NAMES[_FIRST_ACTION_INDEX:]).difference(MODIFIERS)
 """The parameters that are actions."""
 
 

@@ -1,4 +1,4 @@
-"""One listener: its name, kind, security protocol and addresses."""
+"""The configuration of one listener: its name, kind, security protocol and addresses."""
 
 from __future__ import annotations
 
@@ -16,29 +16,27 @@ LISTENER_KINDS: tuple[ListenerKind, ...] = get_args(ListenerKind)
 
 
 class ListenerConfig(NamedTuple):
-    """One listener.
-
-    * ``listen`` is the address that it is bound to. Port 0 is any free one.
-    * ``advertise`` is the advertised address, by default ``listen``. Port 0 stands for the bound port.
-    * ``protocol`` is the name of a ``SecurityProtocol``.
-    * ``settings`` are Kafka's own ``ssl.*`` and ``sasl.*`` settings, as they count for this listener.
-    """
+    """The configuration of one listener."""
 
     name: str
     kind: ListenerKind
     listen: Address
+    """The address to bind. Port 0 means any free port."""
     advertise: Address | None = None
+    """The address to advertise, by default ``listen``. Port 0 means the bound port."""
     protocol: str = "PLAINTEXT"
+    """The name of a ``SecurityProtocol``."""
     settings: Mapping[str, str] = MappingProxyType({})
+    """Kafka's ``ssl.*`` and ``sasl.*`` settings that apply to this listener, without a listener prefix."""
 
     @property
     def advertised(self) -> Address:
-        """The advertised address."""
-        reported = self.listen if self.advertise is None else self.advertise
-        return reported._replace(port=reported.port or self.listen.port)
+        """The advertised address, with its defaults taken from ``listen``."""
+        address = self.listen if self.advertise is None else self.advertise
+        return address._replace(port=address.port or self.listen.port)
 
     def anywhere(self) -> ListenerConfig:
-        """The same listener at any free port."""
+        """Return a copy of the listener that binds and advertises any free port."""
         advertise = None if self.advertise is None else self.advertise._replace(port=0)
         return self._replace(listen=self.listen._replace(port=0), advertise=advertise)
 
@@ -50,27 +48,30 @@ class ListenerAddresses(NamedTuple):
     listen: Address
     advertise: Address | None
     said_by: tuple[str, str]
+    """The names of the options or settings for ``listen`` and for ``advertise``, which errors quote."""
 
     def config(self, kind: ListenerKind, *, several_nodes: bool, nodes_option: str = "--nodes") -> ListenerConfig:
-        """The listener, as plaintext. Raises ``OptionError`` if its address cannot be advertised.
+        """Build a plaintext listener. Raises ``OptionError`` if its address cannot be advertised.
 
-        ``nodes_option`` is the option that asks for the several nodes.
+        ``nodes_option`` is the option that asks for several nodes, which an error quotes.
         """
-        found = ListenerConfig(self.name, kind, self.listen, self.advertise)
-        by, advertise_by = self.said_by
-        if is_wildcard(found.advertised.host):
-            by = by if self.advertise is None else advertise_by
-            raise OptionError(f"{by}: clients can't connect to {found.advertised}; set an address with {advertise_by}")
-        if several_nodes and self.advertise is not None and self.advertise.port:
-            host = self.advertise.host
+        listener = ListenerConfig(self.name, kind, self.listen, self.advertise)
+        listen_source, advertise_source = self.said_by
+        if is_wildcard(listener.advertised.host):
+            source = listen_source if self.advertise is None else advertise_source
             raise OptionError(
-                f"{advertise_by}: each of {nodes_option} advertises its own port; give only the host, as in {host}:0"
+                f"{source}: clients can't connect to {listener.advertised}; set an address with {advertise_source}"
             )
-        return found
+        if several_nodes and self.advertise is not None and self.advertise.port:
+            raise OptionError(
+                f"{advertise_source}: each of {nodes_option} advertises its own port; give only the host, as in "
+                f"{self.advertise.host}:0"
+            )
+        return listener
 
 
 def for_lookup(host: str) -> str | bytes | None:
-    """The host as ``getaddrinfo`` takes it. It is ``None`` if there is none.
+    """Convert a host to the argument of ``getaddrinfo``. An empty host becomes ``None``.
 
     Passing bytes avoids loading the IDNA tables for an IPv4 address.
     """
@@ -82,18 +83,21 @@ def for_lookup(host: str) -> str | bytes | None:
 
 
 def is_wildcard(host: str) -> bool:
-    """Whether the host is a wildcard, so that no client can connect to it by that name."""
+    """Return whether the host is a wildcard address, to which no client can connect."""
     try:
         infos = socket.getaddrinfo(
             for_lookup(host), 0, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST | socket.AI_PASSIVE
         )
     except OSError:
+        # Only numeric hosts are resolved here, and a host name is never a wildcard.
         return False
-    return any(info[4][0] in {"0.0.0.0", "::"} for info in infos)
+    socket_addresses = [socket_address for *_, socket_address in infos]
+    return any(ip_address in {"0.0.0.0", "::"} for ip_address, *_ in socket_addresses)
 
 
 def loopback_of(bound: Address) -> Address:
-    """The address by which a client on this machine reaches a listener. For a wildcard it is the loopback address."""
+    """Return the address at which a local client reaches a listener: its own, or loopback for a wildcard."""
     if not is_wildcard(bound.host):
         return bound
-    return Address("::1" if ":" in bound.host else "127.0.0.1", bound.port)
+    loopback_host = "::1" if ":" in bound.host else "127.0.0.1"
+    return Address(loopback_host, bound.port)

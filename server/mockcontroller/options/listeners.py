@@ -1,74 +1,131 @@
-"""The listeners of a node: which ones it has by the options, and where they are."""
+"""Derives the listeners of a node, and their addresses, from the mock's options."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, ListenerKind
+from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerAddresses, ListenerConfig, ListenerKind
 from mockcontroller.options.table import OptionError, default_of, flag
 
-_SHORT_FORMS: tuple[tuple[ListenerKind, str, str], ...] = (
-    ("controller", "listen", "advertise"),
-    ("broker", "broker_listen", "broker_advertise"),
-)
+if TYPE_CHECKING:
+    from mockcontroller.options.node_settings import NodeSettings
+
+_ADDRESS_OPTIONS: Mapping[ListenerKind, tuple[str, str]] = {
+    "controller": ("listen", "advertise"),
+    "broker": ("broker_listen", "broker_advertise"),
+}
 """The options for the bound and advertised addresses of the first listener of each kind."""
 
-_NAMES: Mapping[ListenerKind, str] = {"controller": "CONTROLLER", "broker": "PLAINTEXT"}
+_DEFAULT_NAMES: Mapping[ListenerKind, str] = {"controller": "CONTROLLER", "broker": "PLAINTEXT"}
 
 OF_SECURITY = ("config", "override", "tls", "tls_dir", "sasl_user")
-"""Without any of these options, all listeners are in plain text."""
+"""The security options. Without any of them, all listeners are in plain text."""
 
 
 def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
-    """The listeners that every node has by these options. Raises ValueError with one line of text."""
+    """Build the listeners of a node from the mock's options (``said``), controller listeners first.
+
+    Raises ValueError with a one-line message.
+    """
     settings = None
     if not said.keys().isdisjoint(OF_SECURITY):
         # Imported lazily, since most mocks have no security.
         from mockcontroller.options.node_settings import NodeSettings
 
         settings = NodeSettings(said)
-    found: list[ListenerConfig] = []
-    for kind, listen, advertise in _SHORT_FORMS:
-        places = [] if settings is None else settings.places(kind)
-        if kind == "broker" and not places and said.get("real_brokers"):
-            # Real brokers copy this listener, and take over the partitions of --topic from the mock's own broker.
-            said = {listen: "127.0.0.1:0", **said}
-        options = flag(listen), flag(advertise)
-        if listen in said or (not places and default_of(listen) is not None):
-            names = [place.name for place in places] or [_NAMES[kind] if settings is None else settings.name(kind)]
-            index = names.index(_prefix(said, listen)) if _prefix(said, listen) in names else 0
-            del places[index : index + 1]
-            places.insert(0, ListenerAddresses(names[index], _address(said, listen), None, options))
-        if advertise in said:
-            if not places:
-                raise OptionError(f"{flag(advertise)} requires {flag(listen)} HOST:PORT")
-            by = places[0].said_by[0], flag(advertise)
-            places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
-        if kind == "broker" and said.get("proxy_brokers"):
-            several_nodes, nodes_option = said["real_brokers"] > 1, "--real-brokers"
+
+    listeners: list[ListenerConfig] = []
+    for kind in LISTENER_KINDS:
+        listeners += _build_plaintext_listeners(said, settings, kind)
+    if settings is not None:
+        listeners = list(settings.secured(listeners))
+
+    for kind in LISTENER_KINDS:
+        _check_security_prefix(said, listeners, kind)
+    return tuple(listeners)
+
+
+def _build_plaintext_listeners(
+    options: Mapping[str, Any], settings: NodeSettings | None, kind: ListenerKind
+) -> list[ListenerConfig]:
+    """Build the listeners of one kind, without their security."""
+    all_addresses = _list_addresses(options, settings, kind)
+    if kind == "broker" and options.get("proxy_brokers"):
+        several_nodes = options["real_brokers"] > 1
+        nodes_option = "--real-brokers"
+    else:
+        several_nodes = "nodes" in options
+        nodes_option = "--nodes"
+    return [
+        addresses.config(kind, several_nodes=several_nodes, nodes_option=nodes_option) for addresses in all_addresses
+    ]
+
+
+def _list_addresses(
+    options: Mapping[str, Any], settings: NodeSettings | None, kind: ListenerKind
+) -> list[ListenerAddresses]:
+    """Return the addresses of the listeners of one kind. The listener that the address options set comes first."""
+    listen_option, advertise_option = _ADDRESS_OPTIONS[kind]
+    listeners = [] if settings is None else settings.places(kind)
+    if kind == "broker" and not listeners and options.get("real_brokers"):
+        # Real brokers copy this listener, and take over the partitions of --topic from the mock's own broker.
+        options = {listen_option: "127.0.0.1:0", **options}
+
+    uses_default_address = not listeners and default_of(listen_option) is not None
+    if listen_option in options or uses_default_address:
+        if listeners:
+            name = _pop_selected_listener(listeners, _parse_prefix(options, listen_option)).name
+        elif settings is not None:
+            name = settings.name(kind)
         else:
-            several_nodes, nodes_option = "nodes" in said, "--nodes"
-        found += [place.config(kind, several_nodes=several_nodes, nodes_option=nodes_option) for place in places]
-    listeners = tuple(found if settings is None else settings.secured(found))
-    for kind, listen, _ in _SHORT_FORMS:
-        wanted = _prefix(said, listen)
-        if wanted in ("SSL", "SASL_SSL", "SASL_PLAINTEXT"):
-            first = next(listener for listener in listeners if listener.kind == kind)
-            if wanted not in (first.name, first.protocol):
-                advice = "set its security with --tls, --sasl-user or --config"
-                raise OptionError(f"{flag(listen)}: the prefix is {wanted}://, but it uses {first.protocol}; {advice}")
+            name = _DEFAULT_NAMES[kind]
+        listen = _parse_address(options, listen_option)
+        sources = (flag(listen_option), flag(advertise_option))
+        listeners.insert(0, ListenerAddresses(name, listen, advertise=None, said_by=sources))
+
+    if advertise_option in options:
+        if not listeners:
+            raise OptionError(f"{flag(advertise_option)} requires {flag(listen_option)} HOST:PORT")
+        advertise = _parse_address(options, advertise_option)
+        listen_source, _ = listeners[0].said_by
+        listeners[0] = listeners[0]._replace(advertise=advertise, said_by=(listen_source, flag(advertise_option)))
     return listeners
 
 
-def _prefix(given: Mapping[str, Any], option: str) -> str:
-    """The NAME of ``NAME://HOST:PORT``, which selects among the configured listeners."""
-    return str(given.get(option, "")).rpartition("://")[0].upper()
+def _pop_selected_listener(listeners: list[ListenerAddresses], name: str) -> ListenerAddresses:
+    """Remove and return the listener with this name, or else the first listener."""
+    for index, listener in enumerate(listeners):
+        if listener.name == name:
+            return listeners.pop(index)
+    return listeners.pop(0)
 
 
-def _address(given: Mapping[str, Any], option: str) -> Address:
+def _check_security_prefix(options: Mapping[str, Any], listeners: Sequence[ListenerConfig], kind: ListenerKind) -> None:
+    """Raise `OptionError` if an address such as ``SSL://HOST:PORT`` names a protocol that its listener does not use."""
+    listen_option, _ = _ADDRESS_OPTIONS[kind]
+    prefix = _parse_prefix(options, listen_option)
+    if prefix not in ("SSL", "SASL_SSL", "SASL_PLAINTEXT"):
+        return
+    listener = next(listener for listener in listeners if listener.kind == kind)
+    if prefix not in (listener.name, listener.protocol):
+        raise OptionError(
+            f"{flag(listen_option)}: the prefix is {prefix}://, but it uses {listener.protocol}; "
+            "set its security with --tls, --sasl-user or --config"
+        )
+
+
+def _parse_prefix(options: Mapping[str, Any], option: str) -> str:
+    """Return the NAME of ``NAME://HOST:PORT``, which selects among the configured listeners. It may be empty."""
+    prefix, _, _ = str(options.get(option, "")).rpartition("://")
+    return prefix.upper()
+
+
+def _parse_address(options: Mapping[str, Any], option: str) -> Address:
+    text = options.get(option, default_of(option))
+    _, _, host_and_port = text.rpartition("://")
     try:
-        return Address.parse(given.get(option, default_of(option)).rpartition("://")[2])
+        return Address.parse(host_and_port)
     except ValueError as error:
         raise OptionError(f"{flag(option)}: {error}") from None

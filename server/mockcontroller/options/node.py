@@ -6,7 +6,7 @@ A ``NodeConfig`` is complete and consistent, with the documented defaults. It op
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
@@ -15,7 +15,6 @@ from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
     REGISTERING_RELEASES,
     RELEASES,
-    MetadataVersionFacts,
     ReleaseFacts,
     release_facts,
     release_of,
@@ -33,6 +32,11 @@ NODES_MAX = 100
 """The limit for nodes, and for voters. Real quorums have three to seven."""
 REGISTRATIONS_MAX = 10_000
 
+_STRING_MAX_BYTES = 32_767
+"""The longest string that the protocol can carry."""
+
+_PATCH_RELEASE = re.compile(r"^(\d+\.\d+)\.\d+$")
+"""A release such as 3.9.1. The group is its minor release."""
 
 FIRST_RELEASE_WITH_UPSTREAM_KEY_94 = "4.4"
 """In earlier releases an overlay defines the messages of key 94."""
@@ -50,18 +54,20 @@ class StaleRegistration(NamedTuple):
     def parse(cls, text: str) -> StaleRegistration:
         """Parse ``ID=RELEASE[@HOST:PORT]``. Raises ``OptionError``."""
         option = f"--register {text}"
-        node, separator, rest = text.partition("=")
+        id_text, separator, rest = text.partition("=")
         if not separator:
             raise OptionError(f"{option}: expected ID=RELEASE[@HOST:PORT], for example 9990=4.0")
-        release, at, address = rest.partition("@")
-        found = cls(_node_id(node, option), _release(release, option, REGISTERING_RELEASES))
-        if not at:
-            return found
+        release_text, at_sign, address = rest.partition("@")
+        node_id = _parse_node_id(id_text, option)
+        release = _parse_release(release_text, option, REGISTERING_RELEASES)
+        if not at_sign:
+            return cls(node_id, release)
+
         try:
             host, port = Address.parse(address, remote=True)
         except ValueError as error:
             raise OptionError(f"{option}: {error}") from None
-        return found._replace(host=host, port=port)
+        return cls(node_id, release, host, port)
 
     @classmethod
     def parse_all(cls, register: str | Iterable[str | StaleRegistration]) -> list[StaleRegistration]:
@@ -69,40 +75,46 @@ class StaleRegistration(NamedTuple):
         entries = [register] if isinstance(register, str) else list(register)
         if len(entries) > REGISTRATIONS_MAX:
             raise OptionError(f"--register: {len(entries):,} registrations; the limit is {REGISTRATIONS_MAX:,}")
-        return [cls.parse(entry) if isinstance(entry, str) else entry for entry in entries]
+
+        registrations = []
+        for entry in entries:
+            if isinstance(entry, str):
+                entry = cls.parse(entry)
+            registrations.append(entry)
+        return registrations
 
 
 class AuthorizerConfig(NamedTuple):
-    """Kafka's StandardAuthorizer by its settings: ``super.users`` and ``allow.everyone.if.no.acl.found``."""
+    """The settings of Kafka's StandardAuthorizer: ``super.users`` and ``allow.everyone.if.no.acl.found``."""
 
     super_users: frozenset[str] = frozenset()
     allow_everyone_if_no_acl_found: bool = False
 
 
 class NodeConfig(NamedTuple):
-    """One node, checked.  Made by ``NodeConfig.of``.
-
-    ``metadata_version`` is a level, ``voters`` the voter set of the first boot, ``static_voters`` this node's own
-    ``controller.quorum.voters``, and in a static quorum both are that; ``absent_voters_up`` is whether voters that are
-    never started acknowledge; ``cluster_id`` is ``None`` where the controller is to make one, ``authorizer`` where
-    there is none.
-    """
+    """The validated configuration of one node, which `NodeConfig.of` builds."""
 
     node_id: int
     cluster_id: str | None
+    """The cluster id, or ``None`` if the controller generates one."""
     release: str
     behaviour: Behaviour
     metadata_version: int
+    """The level of metadata.version."""
     quorum: str
+    """``dynamic`` or ``static``."""
     voters: tuple[int, ...]
+    """The voter set at the first start. In a static quorum it equals ``static_voters``."""
     absent_voters_up: bool
+    """Whether voters that are never started acknowledge records."""
     static_voters: tuple[int, ...]
+    """The ids in this node's own ``controller.quorum.voters``."""
     registrations: tuple[StaleRegistration, ...]
     listener_name: str
     authorizer: AuthorizerConfig | None
     configs: ConfigSettings
     values: Mapping[str, Any]
-    """Every option of the node as it was given, or its default.  What has a field of its own is to be read there."""
+    """The unparsed value or default of every node option. An option that has its own field must be read from there."""
 
     @property
     def facts(self) -> ReleaseFacts:
@@ -117,25 +129,33 @@ class NodeConfig(NamedTuple):
     @property
     def overlays(self) -> tuple[str, ...]:
         """The bundled overlays, by name, that define messages which the node's release does not have."""
-        decommission = self.behaviour.patched and self.release != FIRST_RELEASE_WITH_UPSTREAM_KEY_94
-        wanted = {"decommission": decommission, "static-configs": self.configs.static_configs}
-        return tuple(name for name in wanted if wanted[name])
+        overlays = []
+        if self.behaviour.patched and self.release != FIRST_RELEASE_WITH_UPSTREAM_KEY_94:
+            overlays.append("decommission")
+        if self.configs.static_configs:
+            overlays.append("static-configs")
+        return tuple(overlays)
 
     def list_api_versions(self) -> dict[ListenerKind, Mapping[int, tuple[int, int]]]:
-        """The served version range of each API key, by kind of listener. Raises ``OptionError``."""
+        """Return the served version range of each API key, by kind of listener. Raises ``OptionError``."""
         from mockcontroller.options.api_versions import list_api_versions, parse_version_limits
 
-        overlays: Iterable[str | Path] = (
-            self.overlays if self.values["overlay"] is None else (*self.overlays, Path(self.values["overlay"]))
-        )
-        supported = {kind: list_api_versions(self.facts, overlays, kind) for kind in LISTENER_KINDS}
-        limits = parse_version_limits(
-            self.values["api_versions"] or (), {**supported["controller"], **supported["broker"]}
-        )
-        return {
-            kind: {key: narrowed for key, versions in apis.items() if (narrowed := limits.get(key, versions))}
-            for kind, apis in supported.items()
-        }
+        overlays: list[str | Path] = list(self.overlays)
+        if self.values["overlay"] is not None:
+            overlays.append(Path(self.values["overlay"]))
+        supported_by_kind = {kind: list_api_versions(self.facts, overlays, kind) for kind in LISTENER_KINDS}
+        all_supported = {**supported_by_kind["controller"], **supported_by_kind["broker"]}
+        limits = parse_version_limits(self.values["api_versions"] or (), all_supported)
+
+        served_by_kind: dict[ListenerKind, Mapping[int, tuple[int, int]]] = {}
+        for kind, supported in supported_by_kind.items():
+            served = {}
+            for key, supported_range in supported.items():
+                served_range = limits.get(key, supported_range)
+                if served_range is not None:
+                    served[key] = served_range
+            served_by_kind[kind] = served
+        return served_by_kind
 
     @property
     def fetch_timeout_s(self) -> float:
@@ -146,75 +166,104 @@ class NodeConfig(NamedTuple):
     def of(
         cls, *, listener_name: str = "CONTROLLER", observer: bool = False, **options: Unpack[NodeOptions]
     ) -> NodeConfig:
-        """A node from options of the table; lists may be comma-separated text.
+        """Build a node's config from its options. A list may be comma-separated text.
 
-        ``observer`` lets it be none of the voters, as a node of a cluster may be.
-        ``OptionError`` (one line) for anything out of range, unknown or contradictory.
+        With ``observer`` the node need not be a voter, as in a cluster of several nodes. Raises ``OptionError``, with a
+        one-line message, for an option that is out of range, unknown or contradictory.
 
         A dynamic quorum below metadata.version 21, where kraft.version 1 appeared, is allowed: ``kafka-storage``
         of 4.x formats one, and it is how an old log that was moved to a dynamic quorum looks.
         """
-        found = node_values(options)
-        quorum, voters, static_voters, cluster_id = (
-            found[name] for name in ("quorum", "voters", "static_voters", "cluster_id")
-        )
-        node = _node_id(found["node_id"], "--node-id")
-        static_ids = () if static_voters is None else ids_of(static_voters, "--static-voters")
-        facts = release_facts(_release(found["release"], "--release"))
-        level = _metadata_version(facts, found["metadata_version"])
-        if quorum not in ("dynamic", "static"):
-            raise OptionError(f"--quorum {quorum}: must be dynamic or static")
-        voter_ids, option = ids_of(voters, "--voters") if voters is not None else (node,), "--voters"
-        if quorum == "static":
-            if static_voters is not None:
-                if not static_ids:
-                    raise OptionError("--static-voters: may not be empty in a static quorum, where it is the voter set")
-                voter_ids, option = static_ids, "--static-voters"
-            static_ids = voter_ids
-        if found["absent_voters"] not in ("up", "down"):
-            raise OptionError(f"--absent-voters {found['absent_voters']}: must be up or down")
-        if node not in voter_ids and not observer:
-            raise OptionError(f"{option} {_text(voter_ids)}: this node ({node}) leads, so it must be one of the voters")
-        if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= 2**15 - 1:
-            raise OptionError("--cluster-id: may not be empty or longer than 32767 bytes")
+        values = node_values(options)
+        node_id = _parse_node_id(values["node_id"], "--node-id")
+        static_voters = None
+        if values["static_voters"] is not None:
+            static_voters = ids_of(values["static_voters"], "--static-voters")
+        facts = release_facts(_parse_release(values["release"], "--release"))
+        level = _parse_metadata_version(facts, values["metadata_version"])
+
+        voters = _choose_voters(values, node_id, static_voters, observer=observer)
+        if values["quorum"] == "static":
+            static_voters = voters
+
+        cluster_id = values["cluster_id"]
+        if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= _STRING_MAX_BYTES:
+            raise OptionError(f"--cluster-id: may not be empty or longer than {_STRING_MAX_BYTES} bytes")
         if not listener_name:
             raise OptionError("--listener-name: may not be empty")
-        made = cls(
-            node_id=node,
+
+        config = cls(
+            node_id=node_id,
             cluster_id=cluster_id,
             release=facts.release,
-            behaviour=behaviour_of(facts, found),
+            behaviour=behaviour_of(facts, values),
             metadata_version=level,
-            quorum=quorum,
-            voters=voter_ids,
-            absent_voters_up=found["absent_voters"] == "up",
-            static_voters=static_ids,
-            registrations=_registrations(found["register"] or (), node, level),
+            quorum=values["quorum"],
+            voters=voters,
+            absent_voters_up=values["absent_voters"] == "up",
+            static_voters=static_voters or (),
+            registrations=_parse_registrations(values["register"] or (), node_id, level),
             listener_name=listener_name,
-            authorizer=_authorizer(found),
-            configs=ConfigSettings.of(found),
-            values=found,
+            authorizer=_parse_authorizer(values),
+            configs=ConfigSettings.of(values),
+            values=values,
         )
-        if found["overlay"] is not None:
-            from mockcontroller.options.overlay import check_overlay
-
-            check_overlay(found["overlay"], made.overlays)
-        if found["api_versions"]:
-            made.list_api_versions()
-        if len((found["broker_rack"] or "").encode()) >= 2**15:
-            raise OptionError("--broker-rack: may not be longer than 32767 bytes")
-        return made
+        _check_unparsed_values(config)
+        return config
 
 
-def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
-    name, super_users = options["authorizer"], options["super_users"] or ()
-    allow_everyone = bool(options["allow_everyone_if_no_acl_found"])
-    # As super.users is written: a principal may hold a comma, but no semicolon.
-    named = super_users.split(";") if isinstance(super_users, str) else super_users
-    principals = [entry.strip() for entry in named if entry.strip()]
+def _choose_voters(
+    values: Mapping[str, Any], node_id: int, static_voters: tuple[int, ...] | None, *, observer: bool
+) -> tuple[int, ...]:
+    """Validate the options of the quorum, and return its voter set.
+
+    In a static quorum ``--static-voters`` takes precedence over ``--voters``. By default the node is the only voter.
+    """
+    quorum = values["quorum"]
+    if quorum not in ("dynamic", "static"):
+        raise OptionError(f"--quorum {quorum}: must be dynamic or static")
+
+    option = "--voters"
+    voters = (node_id,) if values["voters"] is None else ids_of(values["voters"], option)
+    if quorum == "static" and static_voters is not None:
+        if not static_voters:
+            raise OptionError("--static-voters: may not be empty in a static quorum, where it is the voter set")
+        option = "--static-voters"
+        voters = static_voters
+
+    if values["absent_voters"] not in ("up", "down"):
+        raise OptionError(f"--absent-voters {values['absent_voters']}: must be up or down")
+    if node_id not in voters and not observer:
+        raise OptionError(f"{option} {_join_ids(voters)}: this node ({node_id}) leads, so it must be one of the voters")
+    return voters
+
+
+def _check_unparsed_values(config: NodeConfig) -> None:
+    """Validate the options that have no field of their own, so that they fail before the node starts."""
+    values = config.values
+    if values["overlay"] is not None:
+        from mockcontroller.options.overlay import check_overlay
+
+        check_overlay(values["overlay"], config.overlays)
+    if values["api_versions"]:
+        config.list_api_versions()
+    rack = values["broker_rack"] or ""
+    if len(rack.encode()) > _STRING_MAX_BYTES:
+        raise OptionError(f"--broker-rack: may not be longer than {_STRING_MAX_BYTES} bytes")
+
+
+def _parse_authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
+    super_users = options["super_users"] or ()
+    if isinstance(super_users, str):
+        # As in super.users, the separator is a semicolon, because a principal may contain commas.
+        super_users = super_users.split(";")
+    principals = [entry.strip() for entry in super_users if entry.strip()]
     for principal in principals:
         if ":" not in principal:
             raise OptionError(f"--super-users {principal}: expected principals with their type, as User:alice;User:bob")
+
+    name = options["authorizer"]
+    allow_everyone = bool(options["allow_everyone_if_no_acl_found"])
     if name == "standard":
         return AuthorizerConfig(frozenset(principals), allow_everyone)
     if name != "none":
@@ -224,53 +273,53 @@ def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
     return None
 
 
-def _metadata_version(facts: ReleaseFacts, requested: int | str | None) -> int:
+def _parse_metadata_version(facts: ReleaseFacts, requested: int | str | None) -> int:
+    """Return the level of ``--metadata-version``, by default the release's latest level for production."""
     latest = facts.latest_production_metadata_version
     if requested is None:
         return latest.level
+
+    # A patch release has the metadata.version of its minor release.
+    name = _PATCH_RELEASE.sub(r"\1", str(requested).strip())
     try:
-        # A patch release, such as 3.9.1, has the metadata.version of its minor release.
-        found: MetadataVersionFacts = facts.metadata_version(
-            re.sub(r"^(\d+\.\d+)\.\d+$", r"\1", str(requested).strip())
-        )
+        version = facts.metadata_version(name)
     except ValueError as error:
         raise OptionError(f"--metadata-version {requested}: {error}") from None
-    if not found.production:
+    if not version.production:
         raise OptionError(
-            f"--metadata-version {requested}: level {found.level} is not for production in release {facts.release}, "
+            f"--metadata-version {requested}: level {version.level} is not for production in release {facts.release}, "
             f"whose latest is {latest.level} ({latest.version})"
         )
-    return found.level
+    return version.level
 
 
-def _registrations(
+def _parse_registrations(
     register: str | Iterable[str | StaleRegistration], node_id: int, metadata_version: int
 ) -> tuple[StaleRegistration, ...]:
-    found: dict[int, StaleRegistration] = {}
+    registrations: dict[int, StaleRegistration] = {}
     for stale in StaleRegistration.parse_all(register):
+        option = f"--register {stale.node_id}={stale.release}"
         if metadata_version < CONTROLLER_REGISTRATION_LEVEL:
             raise OptionError(
-                f"--register {stale.node_id}={stale.release}: there are no registrations below metadata.version "
+                f"{option}: there are no registrations below metadata.version "
                 f"{CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0), and this one is {metadata_version}"
             )
         if stale.node_id == node_id:
-            raise OptionError(
-                f"--register {stale.node_id}={stale.release}: this is the node's own id; it registers itself"
-            )
-        if stale.node_id in found:
-            raise OptionError(f"--register {stale.node_id}={stale.release}: {stale.node_id} is registered already")
-        found[stale.node_id] = stale
-    return tuple(found.values())
+            raise OptionError(f"{option}: this is the node's own id; it registers itself")
+        if stale.node_id in registrations:
+            raise OptionError(f"{option}: {stale.node_id} is registered already")
+        registrations[stale.node_id] = stale
+    return tuple(registrations.values())
 
 
-def _release(text: str, option: str, known: tuple[str, ...] = RELEASES) -> str:
+def _parse_release(text: str, option: str, releases: tuple[str, ...] = RELEASES) -> str:
     release = release_of(str(text))
-    if release not in known:
-        raise OptionError(f"{option}: unknown release {text!r}; expected one of {', '.join(known)}")
+    if release not in releases:
+        raise OptionError(f"{option}: unknown release {text!r}; expected one of {', '.join(releases)}")
     return release
 
 
-def _node_id(value: int | str, option: str) -> int:
+def _parse_node_id(value: int | str, option: str) -> int:
     text = str(value).strip()
     if not text.isascii() or not text.removeprefix("-").isdigit():
         raise OptionError(f"{option}: invalid node id {value!r}: expected an integer")
@@ -281,20 +330,22 @@ def _node_id(value: int | str, option: str) -> int:
 
 
 def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
-    """The node ids in an option, each ``ID`` or Kafka's ``ID@HOST:PORT``. Raises `OptionError`."""
-    parts: list[int | str] = list(values.split(",") if isinstance(values, str) else values)
+    """Parse the node ids of an option, each ``ID`` or Kafka's ``ID@HOST:PORT``. Raises `OptionError`."""
+    parts: Sequence[int | str] = values.split(",") if isinstance(values, str) else list(values)
     if parts == [""]:
         return ()
     if len(parts) > NODES_MAX:
         raise OptionError(f"{option}: {len(parts):,} nodes; the limit is {NODES_MAX}")
-    ids = tuple(_node_id(_strip_address(str(part)), f"{option} {_text(parts)}") for part in parts)
+
+    option_with_value = f"{option} {_join_ids(parts)}"
+    ids = tuple(_parse_node_id(_strip_address(str(part)), option_with_value) for part in parts)
     if len(set(ids)) != len(ids):
-        raise OptionError(f"{option} {_text(ids)}: duplicate id")
+        raise OptionError(f"{option} {_join_ids(ids)}: duplicate id")
     return ids
 
 
 def _strip_address(entry: str) -> str:
-    """The id of a valid ``ID@HOST:PORT``. Anything else is left for the check of the id."""
+    """Return the id of a valid ``ID@HOST:PORT``. Any other entry is returned unchanged, to be parsed as an id."""
     try:
         node_id, _ = parse_voter(entry)
     except ValueError:
@@ -302,5 +353,5 @@ def _strip_address(entry: str) -> str:
     return str(node_id)
 
 
-def _text(ids: Iterable[object]) -> str:
+def _join_ids(ids: Iterable[object]) -> str:
     return ",".join(str(node_id) for node_id in ids)

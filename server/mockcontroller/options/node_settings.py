@@ -1,7 +1,6 @@
-"""Kafka's own settings of a node, from ``--config FILE`` and ``--override NAME=VALUE``, as far as they are about
-listeners.
+"""Reads the listener settings of a node from ``--config FILE`` and ``--override NAME=VALUE``.
 
-A value may be a secret, so no error here has one.
+A value may be a secret, so no error message here contains one.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from kafkaproto.config.node_listeners import (
     protocols,
 )
 from kafkaproto.config.providers import PROVIDERS, ResolvedProperties
-from kafkaproto.config.values import ConfigError as WrongSetting
+from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
@@ -31,52 +30,60 @@ from mockcontroller.options.listener_config import ListenerAddresses, ListenerCo
 from mockcontroller.options.table import CONTROLLER_SETTINGS, OptionError, flag
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.addresses import Address
     from mockcontroller.options.listener_config import ListenerKind
 
 ENABLED_MECHANISMS = "sasl.enabled.mechanisms"
 CLIENT_AUTH = "ssl.client.auth"
-_OTHERS_OF_SECURITY = {
+_OTHER_SECURITY_SETTINGS = {
     "connection.failed.authentication.delay.ms",
     "connections.max.reauth.ms",
     "principal.builder.class",
 }
+"""The security settings whose names start with neither ``ssl.`` nor ``sasl.``."""
 _CLIENT_ONLY = ("sasl.mechanism", "sasl.oauthbearer.header.urlencode", "security.protocol")
 _OUTBOUND = re.compile(r"sasl\.(login|client|kerberos|oauthbearer\.(token|assertion|client))\.|\.inter\.broker\.")
 """Settings for authenticating to other services, which the mock does not do."""
 _JAAS = "sasl.jaas.config"
 _PLAINTEXT = SecurityProtocol.PLAINTEXT.name
 _ALWAYS_APPLIED = (LISTENERS, ADVERTISED, PROTOCOLS, "controller.listener.names", *APPLIED_CONFIGS)
+"""The settings that take effect whatever the security of the listeners is."""
 _AUTHORIZER = "authorizer.class.name"
-_OPTIONS = {
+_OPTIONS_NAMED_AS_PROPERTIES = (
+    *CONTROLLER_SETTINGS,
+    "node_id",
+    "broker_rack",
+    "super_users",
+    "allow_everyone_if_no_acl_found",
+)
+_OPTIONS_BY_PROPERTY = {
     _AUTHORIZER: "authorizer",
-    **{
-        option.replace("_", "."): option
-        for option in (*CONTROLLER_SETTINGS, "node_id", "broker_rack", "super_users", "allow_everyone_if_no_acl_found")
-    },
+    **{option.replace("_", "."): option for option in _OPTIONS_NAMED_AS_PROPERTIES},
 }
-"""The options that replace a property, by its name."""
+"""The option that the mock uses in place of each of these properties."""
 
 _log = logging.getLogger("mockcontroller.options")
 
 
 class Settings(dict[str, str]):
-    """Settings by their names, which are all that the repr has."""
+    """Settings by name. The repr shows only the names, since a value may be a secret."""
 
     def __repr__(self) -> str:
         return f"Settings({', '.join(self)})"
 
 
 def read(config: str | PathLike[str] | None, override: str | Iterable[str]) -> Settings:
-    """The entries of a ``server.properties``, and those that go before them.
+    """Read a ``server.properties``, if there is one, and apply the overrides to it.
 
-    Raises ValueError with one line of text.
+    Raises ValueError with a one-line message.
     """
-    found = Settings() if config is None else _file(config)
-    found.update(map(_entry, [override] if isinstance(override, str) else override))
-    return found
+    settings = Settings() if config is None else _read_file(config)
+    entries = [override] if isinstance(override, str) else override
+    settings.update(map(_parse_override, entries))
+    return settings
 
 
-def _file(path: str | PathLike[str]) -> Settings:
+def _read_file(path: str | PathLike[str]) -> Settings:
     from pathlib import Path
 
     from kafkaproto.config.static import read_properties
@@ -87,7 +94,7 @@ def _file(path: str | PathLike[str]) -> Settings:
         raise OptionError(f"--config: {path}: {error.strerror or error}") from None
 
 
-def _entry(text: str) -> tuple[str, str]:
+def _parse_override(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not equals or not name.strip():
         raise OptionError("--override: expected NAME=VALUE")
@@ -95,165 +102,232 @@ def _entry(text: str) -> tuple[str, str]:
 
 
 class NodeSettings:
-    """A node's listeners according to its settings, and those that options add."""
+    """Derives a node's listeners and their security from its settings and the security options."""
 
     def __init__(self, said: Mapping[str, Any]) -> None:
-        """``said`` are the options of the mock. Raises ValueError with one line of text."""
-        self._given = said
+        """Read the settings that the mock's options (``said``) name. Raises ValueError with a one-line message."""
+        self._options = said
         self._settings = ResolvedProperties(read(said.get("config"), said.get("override", ())))
         self._has_users = "sasl_user" in said
-        self._by_options = ("SASL_" if self._has_users else "") + ("SSL" if "tls" in said else "PLAINTEXT")
-        self._controllers = controller_listeners(self._settings) or ["CONTROLLER"]
-        self._protocols = protocols(self._settings, self._controllers, self._by_options)
+        transport = "SSL" if "tls" in said else "PLAINTEXT"
+        self._default_protocol = f"SASL_{transport}" if self._has_users else transport
+        """The protocol that ``--tls`` and ``--sasl-user`` select."""
+        self._controller_names = controller_listeners(self._settings) or ["CONTROLLER"]
+        self._protocols = protocols(self._settings, self._controller_names, self._default_protocol)
 
     def places(self, kind: ListenerKind) -> list[ListenerAddresses]:
-        """The listeners of a kind that ``listeners`` names."""
+        """Return the addresses of the listeners of one kind that the ``listeners`` setting names."""
         try:
-            bound, advertised = addresses(self._settings, LISTENERS), addresses(self._settings, ADVERTISED)
-        except WrongSetting as error:
-            raise WrongSetting(error.config, self._settings.redact(error.rule, error.config)) from None
-        found = []
+            bound = addresses(self._settings, LISTENERS)
+            advertised = addresses(self._settings, ADVERTISED)
+        except ConfigError as error:
+            raise ConfigError(error.config, self._settings.redact(error.rule, error.config)) from None
+
+        listeners = []
         for name, listen in bound.items():
-            advertise = advertised.get(name)
-            if is_wildcard(listen.host) if advertise is None else not advertise.host:
-                advertise = loopback_of(advertise or listen)
-            if advertise is not None and advertise.port == listen.port:
-                # With several nodes, each listens on another port, and advertises it.
-                advertise = advertise._replace(port=0)
-            if (name in self._controllers) == (kind == "controller"):
-                found.append(ListenerAddresses(name, listen, advertise, (LISTENERS, ADVERTISED)))
-        return found
+            advertise = _choose_advertised_address(listen, advertised.get(name))
+            listener_kind = "controller" if name in self._controller_names else "broker"
+            if listener_kind == kind:
+                listeners.append(ListenerAddresses(name, listen, advertise, said_by=(LISTENERS, ADVERTISED)))
+        return listeners
 
     def name(self, kind: ListenerKind) -> str:
-        """The name of a listener that ``listeners`` doesn't have."""
-        return self._controllers[0] if kind == "controller" else self._by_options
+        """Return the name for a listener that an option adds, if the ``listeners`` setting has none of its kind."""
+        return self._controller_names[0] if kind == "controller" else self._default_protocol
 
     def secured(self, listeners: Iterable[ListenerConfig]) -> Iterable[ListenerConfig]:
-        """The same listeners, each with its protocol and its settings."""
+        """Return the listeners with their protocols and security settings, and warn of ignored settings."""
         self._warn_of_ignored_settings()
         self._warn_of_authorizer()
         listeners = list(listeners)
-        return [self._secured(listener, self._model(listener, listeners)) for listener in listeners]
+        return [self._add_security(listener, self._choose_template(listener, listeners)) for listener in listeners]
 
     def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
-        """Name each override without an effect. A file gets no such warnings, since most of its entries have none."""
-        applied = {*_ALWAYS_APPLIED, *(name for listener in listeners for name in self._list_applied(listener))}
-        reported = {*self._stray(), *self._list_without_listener()}
-        for name in read(None, self._given.get("override", ())):
-            if name in applied or name in reported or name.startswith(PROVIDERS):
+        """Warn of each override without an effect. A file gets no warnings, since most of its entries have none."""
+        applied = set(_ALWAYS_APPLIED)
+        for listener in listeners:
+            applied.update(self._list_applied(listener))
+        already_reported = {*self._list_client_settings(), *self._list_without_listener()}
+
+        for name in read(config=None, override=self._options.get("override", ())):
+            if name in applied or name in already_reported or name.startswith(PROVIDERS):
                 continue
             advice = ""
-            if name in _OPTIONS:
-                advice = f"; use {flag(_OPTIONS[name])}"
-            elif self._given.get("real_brokers"):
+            if name in _OPTIONS_BY_PROPERTY:
+                advice = f"; use {flag(_OPTIONS_BY_PROPERTY[name])}"
+            elif self._options.get("real_brokers"):
                 advice = "; for real brokers, use --real-broker-property"
             _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)
 
     def _list_applied(self, listener: ListenerConfig) -> list[str]:
-        """The full names of the security settings that this listener uses."""
+        """Return the full names of the security settings that the listener uses."""
         if listener.protocol == _PLAINTEXT:
             return []
-        own, mechanisms = self._own(listener.name), listener.settings.get(ENABLED_MECHANISMS, "")
+        full_names = self._find_own_settings(listener.name)
+        mechanisms = listener.settings.get(ENABLED_MECHANISMS, "")
         return [
-            own.get(name, name)
+            full_names.get(name, name)
             for name in listener.settings
-            if name in _OTHERS_OF_SECURITY or _is_used(name, listener.protocol, mechanisms)
+            if name in _OTHER_SECURITY_SETTINGS or _is_used(name, listener.protocol, mechanisms)
         ]
 
     def _list_without_listener(self) -> list[str]:
-        """The settings of listeners that do not exist."""
-        known = {*self._controllers, *self._protocols}
-        return [name for name in filter(listener_suffix, self._settings) if _parse_listener_name(name) not in known]
+        """Return the names of the settings for listeners that do not exist."""
+        listener_names = {*self._controller_names, *self._protocols}
+        return [
+            name
+            for name in self._settings
+            if listener_suffix(name) and _parse_listener_name(name) not in listener_names
+        ]
 
-    def _model(self, listener: ListenerConfig, listeners: Iterable[ListenerConfig]) -> str:
-        """The listener whose security applies. One that is added to a secured file must not be an open way in."""
-        configured = addresses(self._settings, LISTENERS)
-        declared = listener.name in (*configured, *controller_listeners(self._settings))
-        if declared or "config" not in self._given or self._protocols.get(listener.name, _PLAINTEXT) != _PLAINTEXT:
+    def _is_secured(self, listener_name: str) -> bool:
+        return self._protocols.get(listener_name, _PLAINTEXT) != _PLAINTEXT
+
+    def _choose_template(self, listener: ListenerConfig, listeners: Iterable[ListenerConfig]) -> str:
+        """Return the name of the listener whose security applies to ``listener``.
+
+        That is usually its own name. A listener that an option adds to a secured file copies the first secured
+        listener, so that it does not give access without authentication or encryption.
+        """
+        declared_names = {*addresses(self._settings, LISTENERS), *controller_listeners(self._settings)}
+        if listener.name in declared_names or "config" not in self._options or self._is_secured(listener.name):
             return listener.name
-        secured = (other.name for other in listeners if self._protocols.get(other.name, _PLAINTEXT) != _PLAINTEXT)
-        model = next(secured, listener.name)
-        if model != listener.name:
-            _log.warning("--config has no %s listener; the added one is secured like %s", listener.kind, model)
-        return model
 
-    def _secured(self, listener: ListenerConfig, model: str) -> ListenerConfig:
-        added = listener.kind == "broker" and model not in addresses(self._settings, LISTENERS)
-        protocol = self._protocols.get(model, self._by_options if added and "config" in self._given else "")
-        if protocol not in SecurityProtocol.__members__:
-            known = ", ".join(SecurityProtocol.__members__)
-            raise WrongSetting(PROTOCOLS, f"must have one of {known} for the listener {model}")
-        general = {name: name for name in self._settings if _is_of_security(name) and name not in self._stray()}
+        for candidate in listeners:
+            if self._is_secured(candidate.name):
+                _log.warning(
+                    "--config has no %s listener; the added one is secured like %s", listener.kind, candidate.name
+                )
+                return candidate.name
+        return listener.name
+
+    def _add_security(self, listener: ListenerConfig, template_name: str) -> ListenerConfig:
+        """Return the listener with the protocol and the security settings of the listener ``template_name``."""
+        is_added = listener.kind == "broker" and template_name not in addresses(self._settings, LISTENERS)
+        protocol = self._protocols.get(template_name)
+        if protocol is None and is_added and "config" in self._options:
+            protocol = self._default_protocol
+        if protocol is None or protocol not in SecurityProtocol.__members__:
+            valid_protocols = ", ".join(SecurityProtocol.__members__)
+            raise ConfigError(PROTOCOLS, f"must have one of {valid_protocols} for the listener {template_name}")
+        return listener._replace(protocol=protocol, settings=self._resolve_security_settings(template_name, protocol))
+
+    def _resolve_security_settings(self, listener_name: str, protocol: str) -> Settings:
+        """Return a listener's security settings. Its own settings take precedence over the general ones."""
+        client_settings = self._list_client_settings()
+        full_names = {
+            name: name for name in self._settings if _is_security_setting(name) and name not in client_settings
+        }
         if protocol == SecurityProtocol.SASL_SSL.name:
             # As in Kafka, SASL clients need a certificate only if the listener's own setting requires one.
-            general.pop(CLIENT_AUTH, None)
-        settings = Settings({ENABLED_MECHANISMS: "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"} if self._has_users else {})
+            full_names.pop(CLIENT_AUTH, None)
+        full_names.update(self._find_own_settings(listener_name))
+
+        settings = Settings()
+        if self._has_users:
+            settings[ENABLED_MECHANISMS] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"
         unresolved = {}
-        for name, source in {**general, **self._own(model)}.items():
+        for name, full_name in full_names.items():
             try:
-                settings[name] = self._settings[source]
-            except WrongSetting as error:
+                settings[name] = self._settings[full_name]
+            except ConfigError as error:
                 unresolved[name] = error
+
+        # An unresolved placeholder is an error only in a setting that is used, which depends on the mechanisms.
         for name, failure in unresolved.items():
             if _is_used(name, protocol, settings.get(ENABLED_MECHANISMS, "")):
                 raise failure
-        return listener._replace(protocol=protocol, settings=settings)
+        return settings
 
-    def _own(self, listener: str) -> Mapping[str, str]:
-        """The full names of that listener's own settings, by their names without the prefix."""
-        prefix, found = build_config_prefix(listener), {}
+    def _find_own_settings(self, listener_name: str) -> Mapping[str, str]:
+        """Return the full names of a listener's own security settings, by their names without the prefix."""
+        prefix = build_config_prefix(listener_name)
+        full_names = {}
         for name in self._settings:
+            if not name.startswith(prefix):
+                continue
             suffix = listener_suffix(name)
-            if name.startswith(prefix) and suffix not in config_facts("broker"):
-                raise WrongSetting(name, "Kafka has no such setting")
-            if name.startswith(prefix) and _is_of_security(suffix):
-                found[name.removeprefix(prefix)] = name
-        return found
+            if suffix not in config_facts("broker"):
+                raise ConfigError(name, "Kafka has no such setting")
+            if _is_security_setting(suffix):
+                full_names[name.removeprefix(prefix)] = name
+        return full_names
 
-    def _stray(self) -> list[str]:
-        """Client settings in the node's file, which Kafka ignores."""
-        superseded = _JAAS in self._settings and any(name.endswith(f".{_JAAS}") for name in self._settings)
-        return [name for name in _CLIENT_ONLY if name in self._settings] + [_JAAS] * superseded
+    def _list_client_settings(self) -> list[str]:
+        """Return the names of the client settings among the node's settings, which Kafka ignores."""
+        names = [name for name in _CLIENT_ONLY if name in self._settings]
+        has_prefixed_jaas = any(name.endswith(f".{_JAAS}") for name in self._settings)
+        if _JAAS in self._settings and has_prefixed_jaas:
+            names.append(_JAAS)
+        return names
 
     def _warn_of_ignored_settings(self) -> None:
-        if "config" in self._given and LISTENERS not in self._settings and PROTOCOLS not in self._settings:
-            if self._stray():
-                raise OptionError(f"--config: has {self._stray()[0]} and no listeners; expected a server.properties")
-            _log.warning("--config sets neither %s nor %s; using %s", LISTENERS, PROTOCOLS, self._by_options)
-        for name in self._stray():
+        """Warn of settings without an effect. Raises `OptionError` if ``--config`` looks like a client's file."""
+        client_settings = self._list_client_settings()
+        has_listeners = LISTENERS in self._settings or PROTOCOLS in self._settings
+        if "config" in self._options and not has_listeners:
+            if client_settings:
+                raise OptionError(f"--config: has {client_settings[0]} and no listeners; expected a server.properties")
+            _log.warning("--config sets neither %s nor %s; using %s", LISTENERS, PROTOCOLS, self._default_protocol)
+
+        for name in client_settings:
             _log.warning("ignoring %s: it is a client setting", name)
         for name in self._list_without_listener():
             _log.warning("ignoring %s: there is no listener %s", name, _parse_listener_name(name))
 
     def _warn_of_authorizer(self) -> None:
-        raw = {name: value.strip() for name, value in self._settings.raw.items()}
-        if not raw.get(_AUTHORIZER):
+        """Warn if the settings configure an authorizer, and name the options that would apply that configuration."""
+        raw_settings = {name: value.strip() for name, value in self._settings.raw.items()}
+        if not raw_settings.get(_AUTHORIZER):
             return
-        enabled = self._given.get("authorizer") == "standard"
-        options = [] if enabled else ["--authorizer", "standard"]
-        if raw.get("super.users") and "super_users" not in self._given:
-            options += ["--super-users", raw["super.users"]]
-        allow = raw.get("allow.everyone.if.no.acl.found", "").lower() == "true"
-        if allow and "allow_everyone_if_no_acl_found" not in self._given:
-            options += ["--allow-everyone-if-no-acl-found"]
-        if options:
-            what = "the authorizer's settings are" if enabled else "ACLs are not enforced: authorizer.class.name is"
-            _log.warning("%s not taken from --config or --override; add %s", what, shlex.join(options))
+
+        is_enabled = self._options.get("authorizer") == "standard"
+        missing_arguments = []
+        if not is_enabled:
+            missing_arguments += ["--authorizer", "standard"]
+        if raw_settings.get("super.users") and "super_users" not in self._options:
+            missing_arguments += ["--super-users", raw_settings["super.users"]]
+        allows_everyone = raw_settings.get("allow.everyone.if.no.acl.found", "").lower() == "true"
+        if allows_everyone and "allow_everyone_if_no_acl_found" not in self._options:
+            missing_arguments += ["--allow-everyone-if-no-acl-found"]
+        if not missing_arguments:
+            return
+
+        if is_enabled:
+            subject = "the authorizer's settings are"
+        else:
+            subject = "ACLs are not enforced: authorizer.class.name is"
+        _log.warning("%s not taken from --config or --override; add %s", subject, shlex.join(missing_arguments))
+
+
+def _choose_advertised_address(listen: Address, advertise: Address | None) -> Address | None:
+    """Return a listener's address to advertise, given the one in its settings. ``None`` means the bound address."""
+    if advertise is None:
+        if not is_wildcard(listen.host):
+            return None
+        advertise = loopback_of(listen)
+    elif not advertise.host:
+        advertise = loopback_of(advertise)
+
+    if advertise.port == listen.port:
+        # With several nodes, each listens on another port, and advertises it.
+        return advertise._replace(port=0)
+    return advertise
 
 
 def _parse_listener_name(setting: str) -> str:
-    """The NAME of ``listener.name.NAME.*``."""
+    """Return the NAME of ``listener.name.NAME.*``, in upper case."""
     return setting.split(".")[2].upper()
 
 
 def _is_used(name: str, protocol: str, mechanisms: str) -> bool:
-    """Whether a listener needs the value of a setting, whose name may start with a SASL mechanism."""
-    first = name.partition(".")[0]
-    if first == "ssl":
+    """Return whether a listener needs the value of a setting, whose name may start with a SASL mechanism."""
+    first_part, _, _ = name.partition(".")
+    if first_part == "ssl":
         return protocol.endswith("SSL")
-    applies = _is_of_security(name) or first in mechanisms.lower()
+    applies = _is_security_setting(name) or first_part in mechanisms.lower()
     return protocol.startswith("SASL_") and applies and not _OUTBOUND.search(name)
 
 
-def _is_of_security(name: str) -> bool:
-    return name.startswith(("ssl.", "sasl.")) or name in _OTHERS_OF_SECURITY
+def _is_security_setting(name: str) -> bool:
+    return name.startswith(("ssl.", "sasl.")) or name in _OTHER_SECURITY_SETTINGS

@@ -13,66 +13,81 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.text_files import parse_toml, read_text_file
-from mockcontroller.options.table import OPTIONS, PATH, OptionError, Scope, flag
+from mockcontroller.options.table import OPTIONS, PATH, OptionError, Scope, flag, suggest_name
 
 FOLDER = Path(__file__).with_name("scenarios")
+"""The directory of the built-in scenarios."""
 
 SCHEMA = FOLDER / "schema.json"
-"""Written by ``make generate``."""
+"""The JSON Schema of a scenario file, which ``make generate`` writes."""
 
-_LOG = logging.getLogger("mockcontroller.options")
+_log = logging.getLogger("mockcontroller.options")
 
 
 def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The options together with those of the scenario that they name, if they name one. Raises `OptionError`."""
+    """Return the options (``said``) merged with those of the scenario that they name, if any.
+
+    Raises `OptionError`.
+    """
     name = said.get("scenario")
     if name is None:
         return said
-    own = {option: value for option, value in said.items() if option != "scenario" and value is not None}
-    return {**read_scenario(name), **own}
+    explicit_options = {option: value for option, value in said.items() if option != "scenario" and value is not None}
+    return {**read_scenario(name), **explicit_options}
 
 
 def warn_of_process_options(name: str, options: Iterable[str]) -> None:
-    """Warn of each option of the scenario ``name`` that the process has applied before it reads a scenario."""
+    """Warn of each process option of the scenario ``name``. The command applies those before it reads a scenario."""
     for option in options:
         if OPTIONS[option].scope is Scope.PROCESS:
-            _LOG.warning("--scenario %s: %s is ignored; give %s on the command line", name, option, flag(option))
+            _log.warning("--scenario %s: %s is ignored; give %s on the command line", name, option, flag(option))
 
 
 def list_scenarios() -> Mapping[str, str]:
-    """The descriptions of the built-in scenarios, by name."""
-    return {path.stem: _read(path)["about"] for path in sorted(FOLDER.glob("*.toml"))}
+    """Return the descriptions of the built-in scenarios, by name."""
+    return {path.stem: _read_toml(path)["about"] for path in _list_built_in_files()}
 
 
 def read_scenario(name: str) -> dict[str, Any]:
-    """The options of a shipped scenario, or of a file."""
+    """Return the options of the built-in scenario with this name, or else of the file at this path.
+
+    Raises `OptionError`.
+    """
     path = FOLDER / f"{name}.toml"
     if not path.exists():
         path = Path(name)
     try:
-        found = _read(path)
+        document = _read_toml(path)
     except FileNotFoundError:
-        from mockcontroller.options.table import suggest_name
-
-        known = [path.stem for path in sorted(FOLDER.glob("*.toml"))]
-        hint = suggest_name(name, known) or f"; expected a file or one of {', '.join(known)}"
+        built_in_names = [file.stem for file in _list_built_in_files()]
+        hint = suggest_name(name, built_in_names) or f"; expected a file or one of {', '.join(built_in_names)}"
         raise OptionError(f"--scenario {name}: unknown scenario{hint}") from None
     except (OSError, ValueError) as error:
         raise OptionError(f"--scenario {name}: {error}") from None
-    unknown = found.keys() - {"about", "options"}
-    options = found.get("options", {})
-    if unknown or not isinstance(options, dict) or "scenario" in options:
+
+    unknown_keys = document.keys() - {"about", "options"}
+    options = document.get("options", {})
+    if unknown_keys or not isinstance(options, dict) or "scenario" in options:
         raise OptionError(f"--scenario {name}: expected only 'about' and an [options] table without another scenario")
     if not options:
-        _LOG.warning("--scenario %s sets no options", name)
+        _log.warning("--scenario %s sets no options", name)
+
     for option, value in options.items():
-        if option in OPTIONS and OPTIONS[option].type is PATH and isinstance(value, str):
+        is_path_option = option in OPTIONS and OPTIONS[option].type is PATH
+        if is_path_option and isinstance(value, str):
             options[option] = _resolve_path(value, path.parent, f"--scenario {name}: {option}")
     return options
 
 
+def _list_built_in_files() -> list[Path]:
+    return sorted(FOLDER.glob("*.toml"))
+
+
 def _resolve_path(value: str, scenario_directory: Path, source: str) -> str:
-    """Expand ``~``. A relative path that the working directory lacks is looked up beside the scenario."""
+    """Expand ``~``, and look up a relative path beside the scenario if the working directory lacks it.
+
+    ``source`` is the beginning of an error message.
+    """
     if not value:
         raise OptionError(f"{source}: expected a path, got an empty string")
     if value.startswith("~"):
@@ -85,5 +100,5 @@ def _resolve_path(value: str, scenario_directory: Path, source: str) -> str:
     return value
 
 
-def _read(path: Path) -> dict[str, Any]:
+def _read_toml(path: Path) -> dict[str, Any]:
     return parse_toml(read_text_file(path))

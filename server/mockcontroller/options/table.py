@@ -1,7 +1,7 @@
-"""Every option of a mock: the one place that has its name, type, help, default and scope.
+"""The table of a mock's options, with the name, type, help, default and scope of each.
 
-It defines the flags of ``mock-controller``, the keywords of `mockcontroller.running` and `running_cluster`, and the
-per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and ``docs/options.md``.
+The table defines the flags of ``mock-controller``, the keywords of `mockcontroller.running` and `running_cluster`, and
+the per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and ``docs/options.md`` from it.
 
 CONTRIBUTING.md explains how to add an option.
 """
@@ -12,6 +12,7 @@ import enum
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from itertools import chain
 from os import PathLike
 from typing import Any, Literal, NamedTuple
 
@@ -21,120 +22,136 @@ CLIENT_OPTIONS = ("command_config", "connect_to", "expect_cluster_id")
 """The options for the connection of ``--from-controller``."""
 MIB = 1024 * 1024
 MAX_REAL_BROKERS = 16
-"""In one process, however many clusters it runs."""
+"""The limit for real brokers in one process, however many clusters it runs."""
+
+_FLAG_IN_MESSAGE = r"(?<!\S)--[a-z-]+(?![a-z-]| is spelled)"
+"""Matches a flag in an error message, except in the message that explains how the flag is spelled as a keyword."""
 
 
 class Scope(enum.Enum):
-    """What an option applies to, and so where it may be given."""
+    """The part of a mock that an option applies to, which determines where the option is accepted."""
 
     PROCESS = "process"
     """The command's process: logging, exit and the control port. Not available to embedded mocks."""
     SERVER = "server"
-    """Where it listens and what it puts up with; with several nodes the same for each."""
+    """The addresses, security and limits of the server. With several nodes they are the same for each."""
     NODE = "node"
     """A node's identity. Rejected with ``--nodes``, which sets it per node."""
     CLUSTER = "cluster"
     """Shared by all nodes, unless an entry of ``--nodes`` overrides it."""
     STORAGE = "storage"
-    """The log on a disk.  The numbers among them need a ``--data-dir``."""
+    """The stored or copied log. The numeric options of this scope require ``--data-dir``."""
 
 
 class Type(NamedTuple):
-    """``annotation`` is the Python type, and ``form`` the command-line syntax.
-
-    A value must be of type ``only``, and its items of ``items``. Without these, the option's reader validates it.
-    """
+    """The type of an option's value."""
 
     annotation: str
+    """The Python type, as the generated signatures show it."""
     form: Literal["text", "number", "list", "repeated", "switch", "yes or no"] = "text"
+    """The syntax on the command line."""
     only: type | tuple[type, ...] | None = None
+    """The types that a value may have. If ``None``, the code that reads the option validates it."""
     items: tuple[type, ...] = ()
+    """The types that the items of a list or tuple may have."""
 
     def misfit(self, value: object) -> type | None:
-        """The type of the value or of an item, if that is invalid. A bool does not count as a number."""
+        """Return the type of the value or of its first invalid item, or ``None`` if the value is valid."""
         if self.items and isinstance(value, list | tuple):
             return next((type(element) for element in value if not isinstance(element, self.items)), None)
-        fits = self.only is None or (isinstance(value, self.only) and isinstance(value, bool) == (self.only is bool))
-        return None if fits else type(value)
+        if self.only is None:
+            return None
+        # A bool is an instance of int, but does not count as a number.
+        is_misplaced_bool = isinstance(value, bool) and self.only is not bool
+        if is_misplaced_bool or not isinstance(value, self.only):
+            return type(value)
+        return None
 
 
 TEXT = Type("str", only=str)
-NUMBER = Type("int", "number", int)
+NUMBER = Type("int", form="number", only=int)
 NUMBER_OR_TEXT = Type("int | str")
-IDS = Type("str | Iterable[int]", "list", Iterable, (int, str))
-TEXTS = Type("str | Iterable[str]", "list", Iterable, (str,))
-REPEATED = Type("str | Iterable[str]", "repeated", Iterable, (str,))
-FAULTS = Type("str | Mapping[str, object] | Iterable[str | Mapping[str, object]]", "repeated", Iterable, (str, Mapping))
+IDS = Type("str | Iterable[int]", form="list", only=Iterable, items=(int, str))
+TEXTS = Type("str | Iterable[str]", form="list", only=Iterable, items=(str,))
+REPEATED = Type("str | Iterable[str]", form="repeated", only=Iterable, items=(str,))
+FAULTS = Type(
+    "str | Mapping[str, object] | Iterable[str | Mapping[str, object]]",
+    form="repeated",
+    only=Iterable,
+    items=(str, Mapping),
+)
 PATH = Type("str | PathLike[str]", only=(str, PathLike))
 RELEASE = Type("str", only=(str, float))
-"""In TOML, JSON and YAML, an unquoted 4.2 is a number."""
-SWITCH = Type("bool", "switch", bool)
-YES_OR_NO = Type("bool", "yes or no", bool)
-"""With a negated flag too: ``--no-escalate``."""
+"""A release may be a float, because an unquoted 4.2 is a number in TOML, JSON and YAML."""
+SWITCH = Type("bool", form="switch", only=bool)
+YES_OR_NO = Type("bool", form="yes or no", only=bool)
+"""A switch that also has a negated flag, such as ``--no-escalate``."""
 ON_OR_OFF = Type("str | bool")
 
 
 class Option(NamedTuple):
-    """One option.
-
-    * ``name`` is the Python keyword. ``help`` begins with a summary, which ends at the first semicolon.
-    * ``default`` is the default value, or ``None`` if that varies; ``otherwise`` then describes it.
-    * ``lowest`` is the lowest number allowed, ``choices`` are the valid strings.
-    * ``in_nodes``: an entry of ``--nodes`` may set it. ``of_patched``: it applies only to patched nodes.
-    """
+    """The definition of one option."""
 
     name: str
+    """The Python keyword."""
     metavar: str
     help: str
+    """The help text. It begins with a summary, which ends at the first semicolon."""
     type: Type = TEXT
     scope: Scope = Scope.CLUSTER
     default: Any = None
+    """The default value, or ``None`` if that varies."""
     otherwise: str = ""
+    """The description of the default, which the help shows in place of its value."""
     choices: tuple[str, ...] = ()
+    """The valid strings, if they are limited."""
     lowest: int | None = None
+    """The lowest valid number."""
     in_nodes: bool = False
+    """Whether an entry of ``--nodes`` may set the option."""
     of_patched: bool = False
+    """Whether the option applies only to patched nodes."""
 
     @property
     def flag(self) -> str:
-        """The name on the command line: ``--metadata-version``."""
+        """The name on the command line, such as ``--metadata-version``."""
         return flag(self.name)
 
     @property
     def default_text(self) -> str:
         """The default, as the help shows it."""
-        return self.otherwise or ("off" if self.type is SWITCH else str(self.default))
+        if self.otherwise:
+            return self.otherwise
+        return "off" if self.type is SWITCH else str(self.default)
 
 
 def flag(name: str) -> str:
-    """The flag for a Python keyword: ``from_`` is ``--from``."""
+    """Return the flag for a Python keyword, such as ``--from`` for ``from_``."""
     return "--" + name.rstrip("_").replace("_", "-")
 
-
-S, N, D = Scope.SERVER, Scope.NODE, Scope.STORAGE
 
 GROUPS: Mapping[str, tuple[Option, ...]] = {
     "listeners": (
         Option(
             "listen", "HOST:PORT",
             "address of the controller listener; port 0 picks a free port, and an IPv6 host is written [::1]",
-            scope=S, default="127.0.0.1:9093",
+            scope=Scope.SERVER, default="127.0.0.1:9093",
         ),
         Option(
             "advertise", "HOST:PORT",
-            "address advertised to clients; port 0 stands for the bound port, and is required with --nodes",
-            scope=S, otherwise="the address listened on",
+            "address advertised to clients; port 0 means the bound port, and is required with --nodes",
+            scope=Scope.SERVER, otherwise="the address listened on",
         ),
         Option(
             "broker_listen", "HOST:PORT",
             "address of a broker listener over the same state; for clients that cannot use a controller; with "
             "--nodes each node has one",
-            scope=S, otherwise="no such listener",
+            scope=Scope.SERVER, otherwise="no such listener",
         ),
         Option(
             "broker_advertise", "HOST:PORT",
             "advertised address of the broker listener; see --advertise",
-            scope=S, otherwise="the address listened on",
+            scope=Scope.SERVER, otherwise="the address listened on",
         ),
         Option(
             "broker_rack", "RACK",
@@ -153,18 +170,18 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "start this many real Kafka brokers, for producers and consumers; they have the mock's release, security "
             f"and authorizer, are listed in bootstrap_server, and stop with the mock; at most {MAX_REAL_BROKERS}; "
             "requires Java 17, and Maven for the first download",
-            NUMBER, scope=S, default=0, lowest=0,
+            NUMBER, scope=Scope.SERVER, default=0, lowest=0,
         ),
         Option(
             "proxy_brokers", "",
             "put a listener of the mock in front of each real broker, so that faults and the request history cover "
             "all client requests; --broker-listen and --broker-advertise then set these addresses; not with TLS",
-            SWITCH, scope=S, default=False,
+            SWITCH, scope=Scope.SERVER, default=False,
         ),
         Option(
             "real_broker_property", "NAME=VALUE",
             "a server property of the real brokers; may be repeated; node.id sets their lowest id",
-            REPEATED, scope=S, otherwise="none",
+            REPEATED, scope=Scope.SERVER, otherwise="none",
         ),
     ),
     "TLS and authentication": (
@@ -174,39 +191,39 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, "
             "listener.name.*, connections.max.reauth.ms; log.dirs is never touched; --listen and --broker-listen "
             "replace the addresses of the first listeners",
-            PATH, scope=S, otherwise="none",
+            PATH, scope=Scope.SERVER, otherwise="none",
         ),
         Option(
             "override", "NAME=VALUE",
             "override a property of --config; may be repeated; besides the listener properties, "
             "auto.create.topics.enable and min.insync.replicas take effect, in both options and for --real-brokers; "
             "an override without an effect logs a warning",
-            REPEATED, scope=S, otherwise="none",
+            REPEATED, scope=Scope.SERVER, otherwise="none",
         ),
         Option(
             "tls", "auto",
             "enable TLS with a generated certificate; applies to listeners without security settings of their own; "
             "the ready line has ca_file, the certificate to trust (PEM), and client_properties, a file for Kafka's "
             "tools",
-            scope=S, otherwise="plain text", choices=("auto",),
+            scope=Scope.SERVER, otherwise="plain text", choices=("auto",),
         ),
         Option(
             "tls_dir", "DIR",
             "directory that keeps the files of --tls auto; clients then trust the next mock too",
-            PATH, scope=S, otherwise="a temporary directory",
+            PATH, scope=Scope.SERVER, otherwise="a temporary directory",
         ),
         Option(
             "sasl_user", "NAME=PASSWORD",
             "require SASL authentication and add this user; PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are enabled; may "
             "be repeated; client_properties authenticates as the first user",
-            REPEATED, scope=S, otherwise="no authentication",
+            REPEATED, scope=Scope.SERVER, otherwise="no authentication",
         ),
     ),
     "node identity": (
         Option(
             "node_id", "ID",
             "id of the simulated node",
-            NUMBER_OR_TEXT, scope=N, default=3000,
+            NUMBER_OR_TEXT, scope=Scope.NODE, default=3000,
         ),
         Option(
             "cluster_id", "TEXT",
@@ -216,7 +233,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "release", "RELEASE",
             "Kafka release to simulate; 3.9, 4.0, 4.1, 4.2, 4.3 or 4.4",
-            RELEASE, scope=N, default="4.4",
+            RELEASE, scope=Scope.NODE, default="4.4",
         ),
         Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
@@ -244,7 +261,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "scenario", "NAME|FILE",
             "start from a built-in scenario or a TOML file of options; for example stale-controllers or "
             "lost-majority; other options take precedence",
-            scope=S, otherwise="a healthy cluster",
+            scope=Scope.SERVER, otherwise="a healthy cluster",
         ),
     ),
     "the quorum": (
@@ -268,7 +285,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "killed", "ID,...",
             "nodes of --nodes that crash once all have registered; a program can restart them",
-            IDS, scope=S, otherwise="none",
+            IDS, scope=Scope.SERVER, otherwise="none",
         ),
         Option(
             "static_voters", "ID,...",
@@ -289,7 +306,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "data_dir", "DIR",
             "keep the log in this directory, in Kafka's format; a write is acknowledged once it is on disk; a "
             "restart continues the log with the ids in its meta.properties, and ignores the options for a new log",
-            PATH, scope=D, otherwise="in memory",
+            PATH, scope=Scope.STORAGE, otherwise="in memory",
         ),
         Option(
             "from_", "DIR",
@@ -299,51 +316,51 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "from the copy. --node-id defaults to the directory's node if that is a voter, else to the last leader; "
             "an id unknown to the cluster replaces all voters. --release defaults to the newest that supports the "
             "finalized features, and --static-voters to the voters of the last election",
-            PATH, scope=D, otherwise="an empty log",
+            PATH, scope=Scope.STORAGE, otherwise="an empty log",
         ),
         Option(
             "from_controller", "HOST:PORT,...",
             "start with a copy of a running cluster's metadata; it is fetched from the leader through these "
             "bootstrap controllers, which requires CLUSTER_ACTION; below metadata.version 3.7-IV0 also pass "
             "--expect-cluster-id",
-            scope=D, otherwise="an empty log",
+            scope=Scope.STORAGE, otherwise="an empty log",
         ),
         Option(
             "command_config", "FILE", "client properties for --from-controller, such as TLS and SASL settings",
-            PATH, scope=D, otherwise="PLAINTEXT",
+            PATH, scope=Scope.STORAGE, otherwise="PLAINTEXT",
         ),
         Option(
             "connect_to", "ADVERTISED=LOCAL", f"for --from-controller, {CONNECT_TO_HELP}",
-            REPEATED, scope=D, otherwise="the advertised addresses",
+            REPEATED, scope=Scope.STORAGE, otherwise="the advertised addresses",
         ),
         Option(
             "expect_cluster_id", "ID", f"for --from-controller, {EXPECT_CLUSTER_ID_HELP}",
-            scope=D, otherwise="the id of the bootstrap controller",
+            scope=Scope.STORAGE, otherwise="the id of the bootstrap controller",
         ),
         Option(
             "schemas", "DIR|JAR",
             "a vendor's record definitions, for --from or --from-controller",
-            PATH, scope=D, otherwise="unknown records are counted and skipped",
+            PATH, scope=Scope.STORAGE, otherwise="unknown records are counted and skipped",
         ),
         Option(
             "metadata_log_segment_bytes", "N",
             "maximum size of a log segment",
-            NUMBER, scope=D, default=1024 * MIB, lowest=1024,
+            NUMBER, scope=Scope.STORAGE, default=1024 * MIB, lowest=1024,
         ),
         Option(
             "metadata_log_max_record_bytes_between_snapshots", "N",
             "bytes of log after which a snapshot is written",
-            NUMBER, scope=D, default=20 * MIB, lowest=1,
+            NUMBER, scope=Scope.STORAGE, default=20 * MIB, lowest=1,
         ),
         Option(
             "metadata_log_max_snapshot_interval_ms", "N",
             "time after which a snapshot is written if the log has grown; 0 disables it",
-            NUMBER, scope=D, default=3_600_000, lowest=0,
+            NUMBER, scope=Scope.STORAGE, default=3_600_000, lowest=0,
         ),
         Option(
             "metadata_max_retention_bytes", "N",
             "maximum size of log and snapshots; above it the oldest are deleted, but never the latest snapshot",
-            NUMBER, scope=D, default=104_857_600, lowest=1,
+            NUMBER, scope=Scope.STORAGE, default=104_857_600, lowest=1,
         ),
     ),
     "brokers and their partitions": (
@@ -383,7 +400,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "behaviour", "patched|vanilla",
             "fork or stock Kafka; patched: with the decommission patch, which works from metadata.version 15 on; "
             "vanilla: as released",
-            scope=N, default="patched",
+            scope=Scope.NODE, default="patched",
         ),
         Option(
             "encoding", "A+G|A",
@@ -394,8 +411,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "guards", "static,live|none",
             "which controllers cannot be removed; static: those in this node's controller.quorum.voters, as in "
-            "the fork's published change; live: "
-            "voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live",
+            "the fork's published change; live: voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only "
+            "live",
             TEXTS, otherwise="static,live", in_nodes=True, of_patched=True,
         ),
         Option(
@@ -415,7 +432,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "super_users", "PRINCIPAL;...",
             "principals with every permission; as in super.users: User:alice;User:bob",
-            TEXTS, otherwise="nobody",
+            TEXTS, otherwise="none",
         ),
         Option(
             "allow_everyone_if_no_acl_found", "",
@@ -462,25 +479,25 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "fault", "'API PARAMETER=VALUE ...'",
             "inject a fault; for example 'UnregisterController error=NOT_CONTROLLER times=2'; may be repeated; "
             "mock-controller --help lists the parameters",
-            FAULTS, scope=S, otherwise="none",
+            FAULTS, scope=Scope.SERVER, otherwise="none",
         ),
     ),
     "limits": (
         Option(
             "max_frame_bytes", "N",
             "largest request, as socket.request.max.bytes",
-            NUMBER, scope=S, default=104_857_600,
+            NUMBER, scope=Scope.SERVER, default=104_857_600,
         ),
         Option(
             "max_connections", "N",
             "maximum open connections; at the limit the oldest one that has sent no request is closed, or else the "
             "new one",
-            NUMBER, scope=S, default=2_000,
+            NUMBER, scope=Scope.SERVER, default=2_000,
         ),
         Option(
             "idle_timeout_ms", "N",
             "as connections.max.idle.ms",
-            NUMBER, scope=S, default=600_000,
+            NUMBER, scope=Scope.SERVER, default=600_000,
         ),
     ),
     "control": (
@@ -519,28 +536,33 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "seed", "N",
             "seed for random values; the cluster id and incarnation ids are then the same at each start",
-            NUMBER, scope=S, otherwise="random",
+            NUMBER, scope=Scope.SERVER, otherwise="random",
         ),
     ),
 }  # fmt: skip
-"""By the headings of the help."""
+"""The options in the sections of the help, by heading."""
 
 CONTROLLER_SETTINGS = (
     "controller_quorum_fetch_timeout_ms",
     *(option.name for option in GROUPS["brokers and their partitions"]),
 )
-"""Options that are settings of a real controller too. There they have the same names, with dots."""
+"""The options that are also settings of a real controller, whose names have dots in place of the underscores."""
 
-OPTIONS: Mapping[str, Option] = {option.name: option for group in GROUPS.values() for option in group}
-"""By the names in a program."""
+OPTIONS: Mapping[str, Option] = {option.name: option for option in chain.from_iterable(GROUPS.values())}
+"""The options by their Python keywords."""
+
+OF_ONE_NODE = frozenset(
+    name for name, option in OPTIONS.items() if option.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
+)
+"""The options that configure a single node."""
 
 
 class OptionError(ValueError):
-    """Options that make no mock; the text is one line that names the option."""
+    """An option is invalid, or contradicts another. The message is one line that names the option."""
 
 
 class UnknownOptionError(OptionError, TypeError):
-    """There is no option of that name; a TypeError too, as for any function."""
+    """An option name is unknown. This is also a TypeError, as for an unknown keyword of any function."""
 
 
 @contextmanager
@@ -550,54 +572,31 @@ def name_keywords() -> Iterator[None]:
         yield
     except OptionError as error:
         keywords = {option.flag: name for name, option in OPTIONS.items()}
-        error.args = (
-            re.sub(
-                r"(?<!\S)--[a-z-]+(?![a-z-]| is spelled)", lambda match: keywords.get(match[0], match[0]), str(error)
-            ),
-        )
+        message = re.sub(_FLAG_IN_MESSAGE, lambda match: keywords.get(match[0], match[0]), str(error))
+        error.args = (message,)
         raise
 
 
 def default_of(name: str) -> Any:
-    """The value without the option, where that is always the same."""
+    """Return the default of an option, or ``None`` if it has no fixed default."""
     return OPTIONS[name].default
 
 
-OF_ONE_NODE = frozenset(
-    name for name, option in OPTIONS.items() if option.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
-)
-"""The options that configure a single node."""
-
-
 def node_values(said: Mapping[str, Any]) -> dict[str, Any]:
-    """All options of a single node, with defaults."""
+    """Return a node's options (``said``), with defaults for those that are missing or ``None``."""
     check_names(said, OF_ONE_NODE)
-    return {name: default_of(name) for name in OF_ONE_NODE} | {
-        name: value for name, value in said.items() if value is not None
-    }
+    defaults = {name: default_of(name) for name in OF_ONE_NODE}
+    explicit_values = {name: value for name, value in said.items() if value is not None}
+    return defaults | explicit_values
 
 
 def check(said: Mapping[str, Any]) -> None:
-    """Raise ``OptionError`` for an option that is unknown, out of scope or invalid."""
+    """Raise ``OptionError`` if one of the options (``said``) is unknown, out of scope or invalid."""
     check_names(said, OPTIONS)
     for name, value in said.items():
-        option = OPTIONS[name]
-        if option.scope is Scope.NODE and "nodes" in said:
-            raise OptionError(f"{option.flag}: with --nodes, set it for each node, as in 3000=4.2/patched")
-        if name == "schemas" and not {"from_", "from_controller"} & said.keys():
-            raise OptionError("--schemas needs --from or --from-controller")
-        if name in CLIENT_OPTIONS and "from_controller" not in said:
-            raise OptionError(f"{option.flag} requires --from-controller")
-        if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in said:
-            raise OptionError(f"{option.flag} requires --data-dir")
-        misfit = option.type.misfit(value)
-        if misfit is not None:
-            # The value itself may be a secret.
-            raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {misfit.__name__}")
-        if option.lowest is not None and value < option.lowest:
-            raise OptionError(f"{option.flag}: expected at least {option.lowest}, got {value}")
-        if option.choices and value not in option.choices:
-            raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
+        _check_prerequisites(OPTIONS[name], said)
+        _check_value(OPTIONS[name], value)
+
     if said.get("real_brokers"):
         _check_real_brokers(said)
     elif "real_broker_property" in said:
@@ -606,17 +605,40 @@ def check(said: Mapping[str, Any]) -> None:
         raise OptionError("--proxy-brokers requires --real-brokers")
 
 
-def _check_real_brokers(given: Mapping[str, Any]) -> None:
-    if given["real_brokers"] > MAX_REAL_BROKERS:
-        raise OptionError(f"--real-brokers: expected at most {MAX_REAL_BROKERS}, got {given['real_brokers']}")
-    if given.get("proxy_brokers") and "api_versions" in given:
+def _check_prerequisites(option: Option, options: Mapping[str, Any]) -> None:
+    """Raise ``OptionError`` if the option cannot be used together with ``options``, or needs one that is missing."""
+    if option.scope is Scope.NODE and "nodes" in options:
+        raise OptionError(f"{option.flag}: with --nodes, set it for each node, as in 3000=4.2/patched")
+    if option.name == "schemas" and "from_" not in options and "from_controller" not in options:
+        raise OptionError("--schemas needs --from or --from-controller")
+    if option.name in CLIENT_OPTIONS and "from_controller" not in options:
+        raise OptionError(f"{option.flag} requires --from-controller")
+    if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in options:
+        raise OptionError(f"{option.flag} requires --data-dir")
+
+
+def _check_value(option: Option, value: Any) -> None:
+    invalid_type = option.type.misfit(value)
+    if invalid_type is not None:
+        # The message names only the type, because the value may be a secret.
+        raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {invalid_type.__name__}")
+    if option.lowest is not None and value < option.lowest:
+        raise OptionError(f"{option.flag}: expected at least {option.lowest}, got {value}")
+    if option.choices and value not in option.choices:
+        raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
+
+
+def _check_real_brokers(options: Mapping[str, Any]) -> None:
+    if options["real_brokers"] > MAX_REAL_BROKERS:
+        raise OptionError(f"--real-brokers: expected at most {MAX_REAL_BROKERS}, got {options['real_brokers']}")
+    if options.get("proxy_brokers") and "api_versions" in options:
         raise OptionError(
             "--api-versions cannot be used with --proxy-brokers, since real brokers serve their own versions; edit "
             "their ApiVersions response with a fault instead"
         )
-    if given.get("static_configs"):
+    if options.get("static_configs"):
         raise OptionError("--real-brokers cannot be used with --static-configs, whose records they cannot read")
-    for name in given:
+    for name in options:
         if OPTIONS[name].scope is Scope.STORAGE:
             raise OptionError(
                 f"--real-brokers cannot be used with {flag(name)}, since they always start empty; join brokers that "
@@ -625,21 +647,35 @@ def _check_real_brokers(given: Mapping[str, Any]) -> None:
 
 
 def check_names(said: Iterable[str], known: Iterable[str]) -> None:
-    """Raise ``UnknownOptionError``, with a suggestion, for an unknown name."""
-    unknown = [name for name in said if name not in known]
-    for name in unknown:
-        meant = next((option for option in known if flag(option) == flag(name.lstrip("-").replace(".", "_"))), None)
-        if meant is not None:
-            raise UnknownOptionError(f"unknown option {name!r}; here {flag(meant)} is spelled {meant!r}")
-    if unknown:
-        raise UnknownOptionError(f"unknown option {unknown[0]!r}{suggest_name(unknown[0], known)}")
+    """Raise ``UnknownOptionError``, with a suggestion, if a name in ``said`` is not among the ``known`` ones."""
+    unknown_names = [name for name in said if name not in known]
+    if not unknown_names:
+        return
+
+    # A name may be a valid option in the spelling of the command line or of a Kafka property.
+    for name in unknown_names:
+        name_as_flag = flag(name.lstrip("-").replace(".", "_"))
+        for keyword in known:
+            if flag(keyword) == name_as_flag:
+                raise UnknownOptionError(f"unknown option {name!r}; here {name_as_flag} is spelled {keyword!r}")
+    raise UnknownOptionError(f"unknown option {unknown_names[0]!r}{suggest_name(unknown_names[0], known)}")
 
 
 def suggest_name(given: object, known: Iterable[str]) -> str:
-    """The suffix of an error about an unknown name, which suggests the closest known one."""
+    """Return a suffix for an error message that suggests the ``known`` name closest to ``given``, if any is close."""
     from difflib import get_close_matches
 
-    # Match regardless of case.
-    plain = {candidate.lower().replace("_", ""): candidate for candidate in known}
-    found = get_close_matches(str(given).lower().replace("_", ""), plain, n=1, cutoff=0.6)
-    return f" (did you mean {plain[found[0]]}?)" if found else ""
+    def normalize(name: str) -> str:
+        return name.lower().replace("_", "")
+
+    names_by_normal_form = {normalize(name): name for name in known}
+    matches = get_close_matches(normalize(str(given)), names_by_normal_form, n=1, cutoff=0.6)
+    if not matches:
+        return ""
+    return f" (did you mean {names_by_normal_form[matches[0]]}?)"
+
+
+# Released names.
+S = Scope.SERVER
+N = Scope.NODE
+D = Scope.STORAGE
