@@ -1,6 +1,6 @@
-"""The nodes outside of this process that fetch the log of a leader, and how far each of them is.
+"""Tracks the nodes outside this process that fetch the leader's log, and their progress.
 
-Only the leader knows that, and nothing of it is in the log. A new leader begins without followers, and hears of each at
+Only the leader has this state, which is not in the log. A new leader begins without followers, and learns of each at
 its next fetch.
 """
 
@@ -15,56 +15,75 @@ SESSION_MS = 300_000
 """An observer expires after this time without a fetch."""
 
 MOST_FOLLOWERS = 10_000
-"""More than a cluster can have. A client that makes ids up takes no more memory than that."""
+"""The limit for tracked followers. No cluster has that many, but a client could invent ids to use up memory."""
 
 
 class Follower:
-    """A follower's progress. ``end_offset`` is its log end offset, and times are in ms since 1970.
-
-    ``caught_up_ms`` is when it last had everything that the leader had then; -1 if it never did.
-    """
+    """The progress of one follower. Times are in ms since the Unix epoch."""
 
     __slots__ = ("caught_up_ms", "directory_id", "end_offset", "fetch_ms", "leader_end", "replica_id")
 
     def __init__(self, replica_id: int, directory_id: uuid.UUID) -> None:
-        self.replica_id, self.directory_id = replica_id, directory_id
-        self.end_offset = self.fetch_ms = self.caught_up_ms = -1
+        self.replica_id = replica_id
+        self.directory_id = directory_id
+        self.end_offset = -1
+        """The follower's log end offset."""
+        self.fetch_ms = -1
+        """The time of the follower's last fetch."""
+        self.caught_up_ms = -1
+        """The latest time at which the leader had no record that the follower lacks, or -1 if there is none."""
         self.leader_end = 0
-        """The end of the leader's log at its last fetch."""
+        """The leader's log end offset at the follower's last fetch."""
 
 
 class Followers:
-    """Those of one leader. A node that starts on another directory is another follower."""
+    """Tracks the replicas that fetch from the current leader.
+
+    A node that restarts with another directory id counts as another follower.
+    """
 
     def __init__(self) -> None:
-        self._known: dict[tuple[int, uuid.UUID], Follower] = {}
+        self._by_replica: dict[tuple[int, uuid.UUID], Follower] = {}
+        """The followers by replica id and directory id, ordered by their last fetch, oldest first."""
 
     def fetched(self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int) -> None:
-        """Take note of a fetch from ``end_offset`` on, which the log has."""
-        key = replica_id, directory_id
-        follower = self._known.pop(key, None) or Follower(replica_id, directory_id)
+        """Record a fetch from ``end_offset``, which must be an offset of the leader's log."""
+        key = (replica_id, directory_id)
+        # Removing the follower and adding it again moves it to the end.
+        follower = self._by_replica.pop(key, None)
+        if follower is None:
+            follower = Follower(replica_id, directory_id)
+        self._by_replica[key] = follower
+
         if end_offset >= leader_end:
             follower.caught_up_ms = now_ms
         elif end_offset >= follower.leader_end > 0:
+            # The follower has everything that the leader had at the previous fetch.
             follower.caught_up_ms = max(follower.caught_up_ms, follower.fetch_ms)
-        follower.end_offset, follower.fetch_ms, follower.leader_end = end_offset, now_ms, leader_end
-        # Ordered by last fetch, oldest first.
-        self._known[key] = follower
-        if len(self._known) > MOST_FOLLOWERS:
-            del self._known[next(iter(self._known))]
+        follower.end_offset = end_offset
+        follower.fetch_ms = now_ms
+        follower.leader_end = leader_end
+
+        if len(self._by_replica) > MOST_FOLLOWERS:
+            oldest_key = next(iter(self._by_replica))
+            del self._by_replica[oldest_key]
 
     def find(self, replica_id: int, directory_id: uuid.UUID) -> Follower | None:
-        """The follower that is this voter. In a static quorum no directory is known, so any counts."""
+        """Return the progress of a voter, or ``None`` if it has not fetched.
+
+        A voter of a static quorum has the directory id zero, so the latest follower with its replica id is returned.
+        """
         if directory_id != ZERO_UUID:
-            return self._known.get((replica_id, directory_id))
-        return next(
-            (follower for follower in reversed(self._known.values()) if follower.replica_id == replica_id), None
-        )
+            return self._by_replica.get((replica_id, directory_id))
+        for follower in reversed(self._by_replica.values()):
+            if follower.replica_id == replica_id:
+                return follower
+        return None
 
     def alive(self, now_ms: int) -> Iterator[Follower]:
-        """Those that fetched in the last five minutes."""
-        return (follower for follower in self._known.values() if now_ms - follower.fetch_ms < SESSION_MS)
+        """Iterate over the followers that have fetched within `SESSION_MS`."""
+        return (follower for follower in self._by_replica.values() if now_ms - follower.fetch_ms < SESSION_MS)
 
     def clear(self) -> None:
-        """Forget them, since another epoch begins."""
-        self._known.clear()
+        """Forget all followers, when a new epoch begins."""
+        self._by_replica.clear()

@@ -1,11 +1,12 @@
-"""The snapshots that nodes are sent instead of the beginning of the log.
+"""Provides the snapshots that followers fetch in place of the beginning of the log.
 
-They are the files of the log directory. A log that began with a copied image in memory has one snapshot, of that image;
-it is written to a temporary file when a node first requests it, so that it takes no memory.
+For a log on disk they are the files of its directory. A log in memory that began with a copied image has one snapshot,
+of that image. It is written to a temporary file when a node first requests it, so that it takes no memory.
 """
 
 from __future__ import annotations
 
+import os
 import threading
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
     from mockcontroller.metadata.image import Image
 
-_MOST_OPEN = 4
+_MAX_OPEN_FILES = 4
 
 
 class InitialImage(NamedTuple):
@@ -27,83 +28,97 @@ class InitialImage(NamedTuple):
 
 
 class SnapshotChunk(NamedTuple):
-    """Some bytes of a snapshot, and the size of the whole."""
+    """Some bytes of a snapshot, and the size of the whole snapshot."""
 
     data: bytes
     size: int
 
 
 class Snapshots:
-    """``newest`` is quick. ``read`` blocks, and may be called from any thread."""
+    """Finds and reads the snapshots of one log.
+
+    ``source`` is the snapshot directory, or the image to write a snapshot from.
+    """
 
     def __init__(self, source: Path | InitialImage | None = None) -> None:
-        """``source`` is the snapshot directory, or the image to write one from."""
         self._source = source
-        self._one_at_a_time = threading.Lock()
-        # They stay open, so that a node can read a snapshot to its end which is removed meanwhile.
-        self._open: dict[SnapshotId, BinaryIO] = {}
+        self._lock = threading.Lock()
+        # Files stay open, so that a node can finish reading a snapshot that is removed in the meantime.
+        self._open_files: dict[SnapshotId, BinaryIO] = {}
 
     def newest(self) -> SnapshotId | None:
-        """The id of the latest snapshot, if there is one."""
+        """Return the id of the latest snapshot, or ``None`` if there is none. This returns quickly."""
         from kafkaproto.records.snapshot import SnapshotId, snapshot_id, snapshots
 
         if isinstance(self._source, InitialImage):
             return SnapshotId(self._source.image.end_offset, self._source.epoch)
         if self._source is None:
             return None
-        # Some releases write one at offset 0 when they format a directory. Its records are in the log too.
-        found = [snapshot_id(path) for path in snapshots(self._source)]
-        return next(
-            (snapshot for snapshot in reversed(found) if snapshot is not None and snapshot.end_offset > 0), None
-        )
+        for path in reversed(snapshots(self._source)):
+            snapshot = snapshot_id(path)
+            # Some releases write a snapshot at offset 0 when they format a directory. Its records are in the log too.
+            if snapshot is not None and snapshot.end_offset > 0:
+                return snapshot
+        return None
 
     def take(self, image: Image, epoch: int, timestamp: int) -> SnapshotId:
-        """Add a snapshot of the image, whose last record has that epoch."""
+        """Make the image the latest snapshot, and return its id. ``epoch`` and ``timestamp`` are of its last record."""
         from kafkaproto.records.snapshot import SnapshotId
 
-        found = SnapshotId(image.end_offset, epoch)
-        if self.newest() != found:
+        snapshot = SnapshotId(image.end_offset, epoch)
+        if self.newest() != snapshot:
             self._source = InitialImage(image.clone(), epoch, timestamp)
-        return found
+        return snapshot
 
     def read(self, wanted: SnapshotId, position: int, most_bytes: int, codec: SchemaSet) -> SnapshotChunk | None:
-        """The bytes from ``position`` on; ``None`` if there is no such snapshot, or no such position in it."""
-        with self._one_at_a_time:
-            file = self._open.get(wanted) or self._find(wanted, codec)
+        """Read up to ``most_bytes`` of a snapshot. Returns ``None`` if the snapshot or the position does not exist.
+
+        This blocks, and may be called from any thread.
+        """
+        with self._lock:
+            file = self._open_files.get(wanted) or self._open_snapshot(wanted, codec)
             if file is None:
                 return None
-            self._open[wanted] = file
-            if len(self._open) > _MOST_OPEN:
-                self._open.pop(next(iter(self._open))).close()
-            size = file.seek(0, 2)
+            self._open_files[wanted] = file
+            if len(self._open_files) > _MAX_OPEN_FILES:
+                first_opened = next(iter(self._open_files))
+                self._open_files.pop(first_opened).close()
+
+            size = file.seek(0, os.SEEK_END)
             if not 0 <= position < size:
                 return None
             file.seek(position)
             return SnapshotChunk(file.read(most_bytes), size)
 
     def close(self) -> None:
-        """Close the files."""
-        with self._one_at_a_time:
-            while self._open:
-                self._open.popitem()[1].close()
+        """Close the open snapshot files."""
+        with self._lock:
+            while self._open_files:
+                _, file = self._open_files.popitem()
+                file.close()
 
-    def _find(self, wanted: SnapshotId, codec: SchemaSet) -> BinaryIO | None:
+    def _open_snapshot(self, snapshot: SnapshotId, codec: SchemaSet) -> BinaryIO | None:
         source = self._source
-        if wanted.end_offset <= 0 or wanted.epoch < 0 or source is None:
+        if snapshot.end_offset <= 0 or snapshot.epoch < 0 or source is None:
             return None
-        if not isinstance(source, InitialImage):
-            try:
-                return (source / wanted.file_name).open("rb")
-            except FileNotFoundError:
+        if isinstance(source, InitialImage):
+            if snapshot != self.newest():
                 return None
-        if wanted != self.newest():
+            return _write_temporary_snapshot(source, codec)
+        try:
+            return (source / snapshot.file_name).open("rb")
+        except FileNotFoundError:
             return None
-        import tempfile
 
-        from mockcontroller.metadata.snapshot import write_snapshot
 
-        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
-            path = write_snapshot(
-                Path(directory), source.image, epoch=source.epoch, timestamp=source.timestamp, codec=codec
-            )
-            return path.open("rb")
+def _write_temporary_snapshot(source: InitialImage, codec: SchemaSet) -> BinaryIO:
+    """Write an image as a snapshot, and return the open file, which stays readable after its directory is removed."""
+    import tempfile
+
+    from mockcontroller.metadata.snapshot import write_snapshot
+
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
+        path = write_snapshot(
+            Path(directory), source.image, epoch=source.epoch, timestamp=source.timestamp, codec=codec
+        )
+        return path.open("rb")

@@ -1,10 +1,10 @@
-"""Reads and writes the metadata log on a disk, in the same files as Kafka. Also reads that of a running cluster.
+"""Reads and writes the metadata log in Kafka's own file format, and reads the log of a running cluster.
 
-* ``startup`` is where a start begins. It opens a data directory, or copies another cluster's metadata.
+* ``startup`` is the entry point. It opens a data directory, or copies another cluster's metadata.
 * ``directory`` finds the files of a metadata directory.
-* ``data_directory`` checks and locks a directory before it is used; ``lock`` is that lock.
+* ``data_directory`` checks a directory before it is used, and takes the lock that ``lock`` implements.
 * ``loader`` reads the newest snapshot and the log after it from a directory, and ``remote_log`` from a cluster.
-* ``replay`` makes an image of them.
+* ``replay`` builds an image from their records.
 * ``effective_options`` combines the log with the options of the node.
 * ``recovery`` repairs what a crash left, before the log is continued.
 * ``disk_log`` is the log that is written to, and ``segments`` are its files.

@@ -42,10 +42,12 @@ def open_copy(builder: StoreBuilder) -> Store:
 
     source, loaded = _load_source(builder)
     effective = EffectiveOptions.of(source, loaded)
-    for option in effective.unheard(builder.node_options):
-        raise _build_conflict_error(option, options)
+    ignored_options = effective.unheard(builder.node_options)
+    if ignored_options:
+        raise _build_conflict_error(ignored_options[0], options)
 
     config = effective.config(builder.node_options)
+    # A node that the cluster does not know becomes its only voter, unless the options name other voters.
     if effective.lacks(config.node_id) and config.voters == effective.voters:
         logger.info("node %d takes the place of the voters %s", config.node_id, ", ".join(map(str, effective.voters)))
         effective = effective.led_by(config.node_id, random_uuid(builder.random))
@@ -169,7 +171,8 @@ def _write_copy(
 
     partition = create_partition(target)
     write_snapshot(partition, loaded.image, epoch=loaded.epoch, timestamp=loaded.timestamp, codec=builder.codec)
-    meta = builder.write_meta(target, config, _find_directory_id(config.node_id, effective.directory, loaded))
+    directory_id = _find_directory_id(config.node_id, effective.directory, loaded)
+    meta = builder.write_meta(target, config, directory_id)
     log = builder.open_disk_log(partition, config, loaded, start_offset=loaded.end_offset)
 
     marker.unlink()

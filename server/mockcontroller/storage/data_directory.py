@@ -17,45 +17,46 @@ from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.lock import LOCK_FILE, DirectoryLock
 
 UNFINISHED_COPY = "copy-unfinished"
-"""The file that is there while a copy is made."""
+"""The name of the marker file that exists while a copy is being written."""
 
-_NOT_IN_THE_WAY = frozenset(
+_ALLOWED_ENTRIES = frozenset(
     {LOCK_FILE, f"{META_PROPERTIES_FILE}{UNFINISHED}", BOOTSTRAP_SNAPSHOT, METADATA_PARTITION, "lost+found"}
 )
+"""The entries that a directory may contain and still count as empty."""
 
 
 def lock_data_directory(target: Path, *, copying: bool) -> DirectoryLock:
-    """Lock the directory, and make it first if it is missing.
+    """Lock a data directory, and create it first if it is missing. ``copying`` means that it will receive a copy.
 
-    Raises ``DirectoryError`` if it can't be used, and ``OSError`` if it can't be made.
+    Raises ``DirectoryError`` if the directory cannot be used, and ``OSError`` if it cannot be created.
     """
-    _check(target, copying=copying)
+    _check_usable(target, copying=copying)
     make_directory(target)
     lock = DirectoryLock(target)
     try:
-        # Another process may have changed it before the lock was taken.
-        _check(target, copying=copying)
+        # Another process may have changed the directory before the lock was taken.
+        _check_usable(target, copying=copying)
     except BaseException:
         lock.release()
         raise
     return lock
 
 
-def _check(target: Path, *, copying: bool) -> None:
-    """Raise ``DirectoryError`` if no log can begin or be continued here, or if a copy can't be made here."""
-    found = MetadataDirectory(target, target / METADATA_PARTITION)
+def _check_usable(target: Path, *, copying: bool) -> None:
+    """Raise ``DirectoryError`` unless the directory can receive a copy, or else can begin or continue a log."""
+    directory = MetadataDirectory(root=target, partition=target / METADATA_PARTITION)
     if (target / UNFINISHED_COPY).exists():
         if not copying:
             reason = "holds an unfinished copy: repeat the command with --from, or remove the directory"
             raise DirectoryError(target, reason)
-    elif found.meta_file.exists():
+    elif directory.meta_file.exists():
         if copying:
             raise DirectoryError(target, "already holds a log; omit --from to continue it")
-    elif found.holds_records:
+    elif directory.holds_records:
         reason = "is missing, so the log's owner is unknown: restore it, or copy the log with --from"
-        raise DirectoryError(found.meta_file, reason)
+        raise DirectoryError(directory.meta_file, reason)
     elif target.exists():
-        in_the_way = sorted(child.name for child in target.iterdir() if child.name not in _NOT_IN_THE_WAY)
-        if in_the_way:
-            reason = f"is neither empty nor a metadata directory: it holds {in_the_way[0]}, and no meta.properties"
+        foreign_names = sorted(child.name for child in target.iterdir() if child.name not in _ALLOWED_ENTRIES)
+        if foreign_names:
+            reason = f"is neither empty nor a metadata directory: it holds {foreign_names[0]}, and no meta.properties"
             raise DirectoryError(target, reason)

@@ -1,4 +1,4 @@
-"""Finds the files of a metadata directory, and reads the small ones. Nothing is changed.
+"""Finds the files of a metadata directory, and reads the small ones. Kafka's own files are never changed here.
 
 A *log directory* holds ``meta.properties`` and the *partition* directory ``__cluster_metadata-0``, which has the
 segments, snapshots and quorum state. Controllers and brokers have the same files.
@@ -34,28 +34,33 @@ if TYPE_CHECKING:
     from mockcontroller.storage.archives import Unpacked
 
 REAL_VOTERS_FILE = "real-voters"
-"""Only a mock has it. Real nodes leave it alone."""
+"""The file that lists the voters that are real nodes. Only a mock writes it, and real nodes ignore it."""
 
 logger = logging.getLogger("mockcontroller.storage")
 
 
 @dataclass(frozen=True, slots=True)
 class MetadataDirectory:
-    """``root`` is the log directory. ``meta`` and ``quorum_state`` are ``None`` if their files are missing."""
+    """The paths of a node's metadata, and the contents of its small state files."""
 
     root: Path
+    """The log directory."""
     partition: Path
+    """The directory of the segments and snapshots."""
     meta: MetaProperties | None = None
+    """The contents of ``meta.properties``, or ``None`` if the file is missing."""
     quorum_state: QuorumStateData | None = None
+    """The contents of ``quorum-state``, or ``None`` if the file is missing or empty."""
     unpacked: Unpacked | None = None
     """Set if ``root`` is an archive or a snapshot. ``partition`` is then temporary."""
 
     def describe(self, text: str) -> str:
-        """Replace temporary paths in a message by the one that the user gave."""
+        """Replace temporary paths in a message by the path that the user gave."""
         return text if self.unpacked is None else self.unpacked.describe(text)
 
     @property
     def meta_file(self) -> Path:
+        """The path of ``meta.properties``, which may not exist."""
         return self.root / META_PROPERTIES_FILE
 
     @classmethod
@@ -65,7 +70,10 @@ class MetadataDirectory:
         Raises ``DirectoryError`` if there is none, if there is more than one, or if a file can't be read.
         """
         try:
-            return cls._unpack(path) if path.is_file() else cls._read(*_locate(path))
+            if path.is_file():
+                return cls._unpack(path)
+            root, partition = _locate(path)
+            return cls._read(root, partition)
         except OSError as error:
             raise DirectoryError(path, f"can't be read: {os_reason(error)}") from None
 
@@ -82,7 +90,7 @@ class MetadataDirectory:
 
     @classmethod
     def of(cls, root: Path) -> MetadataDirectory:
-        """The metadata directory at this path. Its files may not exist yet.
+        """Open the log directory at exactly this path. Its files need not exist yet.
 
         Raises ``DirectoryError`` if a file can't be read.
         """
@@ -93,11 +101,16 @@ class MetadataDirectory:
 
     @classmethod
     def _read(cls, root: Path, partition: Path) -> MetadataDirectory:
-        meta_file, state_file = root / META_PROPERTIES_FILE, partition / QUORUM_STATE_FILE
+        meta_file = root / META_PROPERTIES_FILE
+        state_file = partition / QUORUM_STATE_FILE
+        meta = None
+        state = None
         try:
-            meta = read_meta_properties(meta_file) if meta_file.exists() else None
-            # The file is empty if there was a crash after it was made, and before it was written.
-            state = read_quorum_state(state_file)[0] if state_file.exists() and state_file.stat().st_size else None
+            if meta_file.exists():
+                meta = read_meta_properties(meta_file)
+            # The file is empty if there was a crash after it was created, and before it was written.
+            if state_file.exists() and state_file.stat().st_size > 0:
+                state, _ = read_quorum_state(state_file)
         except FileError as error:
             raise DirectoryError.of(error) from None
         return cls(root, partition, meta, state)
@@ -108,7 +121,7 @@ class MetadataDirectory:
         return self.partition.is_dir() and bool(snapshots(self.partition) or any(log_segments(self.partition)))
 
     def leader_epochs(self) -> list[EpochStart]:
-        """The start of each epoch. Raises ``DirectoryError`` if the checkpoint file cannot be read."""
+        """Read the start of each epoch from the checkpoint file. Raises ``DirectoryError`` if that is invalid."""
         path = self.partition / LEADER_EPOCHS_FILE
         try:
             return read_leader_epochs(path) if path.exists() else []
@@ -116,25 +129,27 @@ class MetadataDirectory:
             raise DirectoryError.of(error) from None
 
     def real_voters(self) -> list[int]:
-        """The ids of voters that are real nodes elsewhere, as ``keep_real_voters`` wrote them."""
+        """Read the ids of the voters that are real nodes, as `keep_real_voters` wrote them."""
         path = self.root / REAL_VOTERS_FILE
-        return [int(voter_id) for voter_id in path.read_text("ascii").split()] if path.exists() else []
+        if not path.exists():
+            return []
+        return [int(voter_id) for voter_id in path.read_text("ascii").split()]
 
     def keep_real_voters(self, voter_ids: Iterable[int]) -> None:
-        """Write down which voters are real.
+        """Persist the ids of the voters that are real nodes. A failure is only logged.
 
         The next start must query them for the leader. The log does not distinguish them from simulated voters.
         """
+        path = self.root / REAL_VOTERS_FILE
+        text = "".join(f"{voter_id}\n" for voter_id in sorted(voter_ids))
         try:
-            write_atomically(
-                self.root / REAL_VOTERS_FILE, "".join(f"{voter_id}\n" for voter_id in sorted(voter_ids)).encode()
-            )
+            write_atomically(path, text.encode())
         except OSError as error:
-            logger.error("%s can't be written: %s", self.root / REAL_VOTERS_FILE, os_reason(error))  # noqa: TRY400
+            logger.error("%s can't be written: %s", path, os_reason(error))  # noqa: TRY400
 
 
 def _locate(path: Path) -> tuple[Path, Path]:
-    """The log directory and the partition."""
+    """Return the log directory and the partition, given either of them or the log directory's parent."""
     if not path.exists():
         raise DirectoryError(path, "there is no such directory")
     if not path.is_dir():
@@ -143,11 +158,13 @@ def _locate(path: Path) -> tuple[Path, Path]:
         return path, path / METADATA_PARTITION
     if path.name == METADATA_PARTITION or snapshots(path) or log_segments(path):
         return path.resolve().parent, path
-    below = sorted(child for child in path.iterdir() if (child / METADATA_PARTITION).is_dir())
-    if len(below) == 1:
-        return below[0], below[0] / METADATA_PARTITION
-    if below:
-        names = ", ".join(str(child) for child in below)
+
+    log_directories = sorted(child for child in path.iterdir() if (child / METADATA_PARTITION).is_dir())
+    if len(log_directories) == 1:
+        root = log_directories[0]
+        return root, root / METADATA_PARTITION
+    if log_directories:
+        names = ", ".join(map(str, log_directories))
         raise DirectoryError(path, f"holds more than one metadata directory; name one of them: {names}")
     if (path / BOOTSTRAP_SNAPSHOT).exists():
         raise DirectoryError(path, f"was formatted, but no node has run on it: there is no {METADATA_PARTITION}")

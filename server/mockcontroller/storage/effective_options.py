@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from kafkaproto.messages import UnregisterControllerRecord
-from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, release_facts
+from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, ReleaseFacts, release_facts
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.node import NodeConfig, StaleRegistration
@@ -23,33 +23,44 @@ from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.replay import LoadResult
 
 FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
-"""Options that count only for a new log, except that the voters of a static quorum may be given for any."""
+"""The options that apply only to a new log, except that the voters of a static quorum may be given for any log."""
 
 
 @dataclass(frozen=True, slots=True)
 class EffectiveOptions:
-    """The settings found in the directory. ``voters`` may be empty, since not every directory has them."""
+    """The settings that a metadata directory determines, and the rules that combine them with the user's options.
+
+    In its methods, ``given`` is the node options that the user set.
+    """
 
     directory: MetadataDirectory
     image: Image
     cluster_id: str | None
     dynamic: bool
+    """Whether the quorum is dynamic."""
     voters: tuple[int, ...]
+    """The ids of the voters. This is empty if the directory does not name them."""
     listener_name: str | None
+    """The name of the controller listener, if the log has it."""
 
     @classmethod
     def of(cls, directory: MetadataDirectory, loaded: LoadResult) -> EffectiveOptions:
-        image, meta = loaded.image, directory.meta
+        """Read the settings from a directory and its loaded log."""
+        cluster_id = None
+        if directory.meta is not None:
+            # A mock cannot run with an empty cluster id, so that counts as none.
+            cluster_id = directory.meta.cluster_id or None
+
         voters = voters_of(directory, loaded)
-        # A mock cannot run with an empty cluster id, so that counts as none.
-        cluster_id = meta.cluster_id if meta is not None and meta.cluster_id else None
+        default_node_id = _choose_node_id(directory, voters)
+        preferred_ids = (default_node_id, *voters) if default_node_id else voters
         return cls(
-            directory,
-            image,
-            cluster_id,
-            image.quorum.kraft_version > 0,
-            voters,
-            _listener(image, [*filter(None, [_candidate(directory, voters)]), *voters]),
+            directory=directory,
+            image=loaded.image,
+            cluster_id=cluster_id,
+            dynamic=loaded.image.quorum.kraft_version > 0,
+            voters=voters,
+            listener_name=_find_listener_name(loaded.image, preferred_ids),
         )
 
     @property
@@ -58,74 +69,79 @@ class EffectiveOptions:
         return self.image.features.metadata_version
 
     def lacks(self, node_id: int) -> bool:
-        """Whether no node of the cluster has this id."""
+        """Return whether the cluster has no voter, registered controller or broker with this id."""
         return not any(node_id in ids for ids in (self.voters, self.image.registrations, self.image.brokers))
 
     def led_by(self, node_id: int, directory_id: uuid.UUID) -> EffectiveOptions:
-        """The same settings, with a new node replacing all voters.
+        """Replace all voters in the image by a new node, and return the settings with that voter.
 
-        Their registrations are removed too, since they would block every upgrade.
+        The registrations of the old voters are removed too, since they would block every upgrade.
         """
         self.image.quorum.replace_voters(Voter(node_id, directory_id))
-        for voter in self.voters:
-            self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter))
+        for voter_id in self.voters:
+            self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter_id))
         return replace(self, voters=(node_id,))
 
     def config(self, given: Mapping[str, Any]) -> NodeConfig:
-        """The configuration of a node that starts here. What the options leave open, the directory decides.
+        """Build the config of a node that starts on this directory, which supplies the omitted options.
 
-        ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options don't fit
+        ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options do not fit
         the directory.
         """
-        options = {**given}
+        options = dict(given)
         options.setdefault("release", self.newest_release())
-        candidate = _candidate(self.directory, self.voters)
-        if candidate is not None:
-            options.setdefault("node_id", candidate)
-        config = NodeConfig.of(**{**options, **self.shared(options), "observer": True})
+        default_node_id = _choose_node_id(self.directory, self.voters)
+        if default_node_id is not None:
+            options.setdefault("node_id", default_node_id)
+        options |= self.shared(options)
+        # Whether the node is a voter is left to `check_voter`.
+        options["observer"] = True
+        config = NodeConfig.of(**options)
+
+        # The options may name other voters than the directory does.
         if "node_id" not in given and config.node_id not in config.voters:
-            named = _candidate(self.directory, config.voters)
-            assert named is not None, "no voter set is empty"
-            config = config._replace(node_id=named)
+            voter_id = _choose_node_id(self.directory, config.voters)
+            assert voter_id is not None, "no voter set is empty"
+            config = config._replace(node_id=voter_id)
         return self.adapt(config)
 
     def shared(self, given: Mapping[str, Any]) -> dict[str, Any]:
-        """The options that are the same for every node that starts here."""
+        """Return the options that the directory determines for every node that starts on it."""
         self.check_cluster_id(given.get("cluster_id"))
-        found: dict[str, Any] = {"cluster_id": self.cluster_id or given.get("cluster_id")}
-        if self.dynamic or self.voters or self.level is not None:
-            found["quorum"] = "dynamic" if self.dynamic else "static"
-        if self.voters and (self.dynamic or not _configured(given)):
-            found["voters"] = self.voters
+        options: dict[str, Any] = {"cluster_id": self.cluster_id or given.get("cluster_id")}
+        if self.dynamic:
+            options["quorum"] = "dynamic"
+        elif self.voters or self.level is not None:
+            options["quorum"] = "static"
+        if self.voters and (self.dynamic or not _has_voter_option(given)):
+            options["voters"] = self.voters
         if self.level is not None:
-            found |= {"metadata_version": None, "register": ()}
-        return found
+            # `adapt` takes these from the log.
+            options |= {"metadata_version": None, "register": ()}
+        return options
 
     def adapt(self, config: NodeConfig) -> NodeConfig:
-        """Add to the configuration what only the log knows.
+        """Return the config with the log's metadata.version, listener name and voter addresses.
 
-        Raises ``OptionError`` if the node's release doesn't support the finalized features.
+        Raises ``OptionError`` if the node's release does not support the finalized features.
         """
         if self.level is None:
             return config
-        why = _unable(config.release, self.image.features)
-        if why:
-            raise OptionError(f"--release {config.release}: {why}, which is finalized in {self.directory.root}")
-        listener = self.listener_name or config.listener_name
-        endpoints = {
-            controller_id: registration.endpoint(listener)
-            for controller_id, registration in self.image.registrations.items()
-            if controller_id != config.node_id
-        }
+        problem = _describe_unsupported_feature(config.release, self.image.features)
+        if problem is not None:
+            raise OptionError(f"--release {config.release}: {problem}, which is finalized in {self.directory.root}")
+
+        # These registrations only supply the addresses of absent voters. Nothing is registered in an existing log.
+        listener_name = self.listener_name or config.listener_name
+        registrations = []
+        for node_id, registration in self.image.registrations.items():
+            if node_id == config.node_id or node_id not in config.voters:
+                continue
+            endpoint = registration.endpoint(listener_name)
+            if endpoint is not None:
+                registrations.append(StaleRegistration(node_id, config.release, endpoint.host, endpoint.port))
         return config._replace(
-            metadata_version=self.level,
-            listener_name=listener,
-            # They only supply the addresses of absent voters. Nothing is registered in an existing log.
-            registrations=tuple(
-                StaleRegistration(node_id, config.release, found.host, found.port)
-                for node_id, found in endpoints.items()
-                if found is not None and node_id in config.voters
-            ),
+            metadata_version=self.level, listener_name=listener_name, registrations=tuple(registrations)
         )
 
     def check_voter(self, config: NodeConfig) -> None:
@@ -143,8 +159,9 @@ class EffectiveOptions:
         )
 
     def unheard(self, given: Mapping[str, Any]) -> list[str]:
-        """The names of the given options that have no effect, because the log has begun already."""
+        """Return the names of the given options that have no effect, because the log has already begun."""
         names = [name for name in FIRST_START_OPTIONS if name in given]
+        # In a static quorum --voters takes effect, unless --static-voters overrides it.
         if not self.dynamic and "static_voters" not in given:
             names = [name for name in names if name != "voters"]
         return names
@@ -155,63 +172,78 @@ class EffectiveOptions:
             raise OptionError(f"--cluster-id {given}: the cluster id of {self.directory.root} is {self.cluster_id}")
 
     def newest_release(self) -> str:
-        """The newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""
-        why = ""
+        """Return the newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""
         for release in reversed(RELEASES):
-            found = _unable(release, self.image.features)
-            if not found:
+            if _describe_unsupported_feature(release, self.image.features) is None:
                 return release
-            why = why or f"{found}, which is finalized there, and {release} is the newest release known here"
-        raise DirectoryError(self.directory.root, why)
+
+        newest = RELEASES[-1]
+        problem = _describe_unsupported_feature(newest, self.image.features)
+        reason = f"{problem}, which is finalized there, and {newest} is the newest release known here"
+        raise DirectoryError(self.directory.root, reason)
 
 
 def voters_of(directory: MetadataDirectory, loaded: LoadResult) -> tuple[int, ...]:
-    """The voters of the quorum. Empty if nothing names them.
+    """Return the ids of the quorum's voters, or an empty tuple if nothing names them.
 
-    In a dynamic quorum the log has them. In a static one they are those that the leader named after the last election.
-    If a snapshot has replaced that part of the log, they are those of the raft state.
+    In a dynamic quorum the log records them. In a static quorum the leader names them after each election. If a
+    snapshot has replaced that part of the log, they come from the quorum state.
     """
-    quorum, raft = loaded.image.quorum, directory.quorum_state
+    quorum = loaded.image.quorum
     if quorum.kraft_version > 0:
         return tuple(voter.voter_id for voter in quorum.recorded_voters)
-    stated = () if raft is None else raft.current_voters or ()
-    return loaded.announced_voters or tuple(voter.voter_id for voter in stated)
+    if loaded.announced_voters:
+        return loaded.announced_voters
+    if directory.quorum_state is None:
+        return ()
+    return tuple(voter.voter_id for voter in directory.quorum_state.current_voters or ())
 
 
-def _candidate(directory: MetadataDirectory, voters: Sequence[int]) -> int | None:
-    """The id of a node that is given none."""
-    own = None if directory.meta is None else directory.meta.node_id
-    leader = None if directory.quorum_state is None else directory.quorum_state.leader_id
+def _choose_node_id(directory: MetadataDirectory, voters: Sequence[int]) -> int | None:
+    """Choose the default node id: the directory's owner, the last leader or the lowest voter, in this order."""
+    owner_id = None if directory.meta is None else directory.meta.node_id
     # A broker or an observer has such a directory too, and its node id is not that of a voter.
-    return next((node_id for node_id in (own, leader) if node_id in voters), min(voters, default=own))
+    if not voters or owner_id in voters:
+        return owner_id
+    quorum_state = directory.quorum_state
+    if quorum_state is not None and quorum_state.leader_id in voters:
+        return quorum_state.leader_id
+    return min(voters)
 
 
-def _configured(given: Mapping[str, Any]) -> bool:
-    """Whether the options name the voters."""
-    return any(given.get(name) is not None for name in ("static_voters", "voters"))
+def _has_voter_option(options: Mapping[str, Any]) -> bool:
+    return any(options.get(name) is not None for name in ("static_voters", "voters"))
 
 
-def _unable(release: str, features: Mapping[str, int]) -> str:
-    """Describe a finalized feature that the release does not support. Empty if it supports all."""
+def _describe_unsupported_feature(release: str, features: Mapping[str, int]) -> str | None:
+    """Describe a finalized feature that the release does not support, or return ``None`` if it supports all."""
     facts = release_facts(release)
     for name, level in features.items():
-        if name == METADATA_VERSION:
-            # This includes those that aren't for production, since a cluster may have enabled them.
-            levels = [version.level for version in facts.metadata_versions]
-            lowest, highest = min(levels), max(levels)
-        elif name in facts.features:
-            lowest, highest = facts.features[name].min, facts.features[name].max
-        else:
-            lowest = highest = 0
+        lowest, highest = _find_supported_range(facts, name)
         if not lowest <= level <= highest:
             return f"release {release} supports {name} {lowest} to {highest}, not {level}"
-    return ""
+    return None
 
 
-def _listener(image: Image, ids: Sequence[int]) -> str | None:
-    """The name of the controllers' listener in the registrations, or else in the voters' endpoints."""
-    for node_id in ids:
+def _find_supported_range(facts: ReleaseFacts, feature: str) -> tuple[int, int]:
+    """Return the lowest and highest level of a feature that a release supports. Both are 0 for an unknown feature."""
+    if feature == METADATA_VERSION:
+        # This includes the levels that are not for production, since a cluster may have enabled them.
+        levels = [version.level for version in facts.metadata_versions]
+        return min(levels), max(levels)
+    if feature in facts.features:
+        return facts.features[feature].min, facts.features[feature].max
+    return 0, 0
+
+
+def _find_listener_name(image: Image, node_ids: Sequence[int]) -> str | None:
+    """Return the name of the controller listener from these nodes' registrations, or else from a voter's endpoints."""
+    for node_id in node_ids:
         registration = image.registrations.get(node_id)
         if registration is not None and registration.endpoints:
             return registration.endpoints[0].name
-    return next((voter.endpoints[0][0] for voter in image.quorum.recorded_voters if voter.endpoints), None)
+    for voter in image.quorum.recorded_voters:
+        if voter.endpoints:
+            listener_name, _, _ = voter.endpoints[0]
+            return listener_name
+    return None

@@ -1,4 +1,4 @@
-"""The errors of a directory. Each message is one line that names the file or directory."""
+"""Errors about a metadata directory. Each message is one line that names the file or directory."""
 
 from __future__ import annotations
 
@@ -13,21 +13,24 @@ class DirectoryError(Exception):
     """The directory is unusable. ``path`` is the offending file or directory."""
 
     def __init__(self, path: Path, reason: str) -> None:
-        self.path, self.reason = path, reason
+        self.path = path
+        self.reason = reason
         super().__init__(f"{path}: {reason}")
 
     @classmethod
     def of(cls, error: FileError) -> Self:
-        """The error of a file, as one of the directory."""
-        return cls(error.file, _without_file(error))
+        """Convert the error of a single file."""
+        return cls(error.file, _strip_file_name(error))
 
 
 class LoadError(DirectoryError):
-    """The log or a snapshot can't be replayed. ``offset`` is that of the invalid record, if it is a single one."""
+    """The log or a snapshot cannot be replayed. ``offset`` locates the invalid record, if a single one is the cause."""
 
     def __init__(self, path: Path, reason: str, offset: int | None = None) -> None:
         self.offset = offset
-        super().__init__(path, reason if offset is None else f"the record at offset {offset}: {reason}")
+        if offset is not None:
+            reason = f"the record at offset {offset}: {reason}"
+        super().__init__(path, reason)
 
 
 class DamagedLogError(LoadError):
@@ -35,14 +38,16 @@ class DamagedLogError(LoadError):
 
     def __init__(self, error: LogError) -> None:
         self.position = error.position
-        super().__init__(error.file, f"{_without_file(error)}; a crash cannot cause this damage")
+        super().__init__(error.file, f"{_strip_file_name(error)}; a crash cannot cause this damage")
 
 
-def _without_file(error: FileError) -> str:
+def _strip_file_name(error: FileError) -> str:
     return str(error).removeprefix(f"{error.file}:").strip()
 
 
 def os_reason(error: OSError) -> str:
-    """The system's message, with the file if the error names one."""
-    words = os.strerror(error.errno) if error.errno else str(error)
-    return f"{words} ({error.filename})" if error.filename else words
+    """Return the system's message for an error, with the file name if the error has one."""
+    message = os.strerror(error.errno) if error.errno else str(error)
+    if error.filename:
+        return f"{message} ({error.filename})"
+    return message

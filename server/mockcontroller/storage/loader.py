@@ -1,13 +1,15 @@
 """Reads a metadata directory into an image: first the newest snapshot, then the log after it.
 
-    loaded = load(MetadataDirectory.find(path))
-    loaded.image, loaded.epoch, loaded.end_offset
-
 Only one batch is in memory at a time, so a long log needs no more memory than a short one. Nothing on the disk is
 changed or locked, so the directory of a running node can be read too.
 
-All whole batches count as committed. If a crash interrupted the last write, its broken rest is left out, and
-``dropped`` describes it.
+All complete batches count as committed. If a crash interrupted the last write, the incomplete tail is skipped, and
+`LoadResult.dropped` describes it.
+
+Example::
+
+    loaded = load(MetadataDirectory.find(path))
+    print(loaded.epoch, loaded.end_offset, loaded.image.features)
 """
 
 from __future__ import annotations
@@ -22,8 +24,9 @@ from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaproto.records.errors import FileError, LogError
 from kafkaproto.records.log import log_segments, read_log
 from kafkaproto.records.segment import BatchFile, Recovery, segment_base_offset
-from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id, snapshots
+from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, SnapshotId, snapshot_id, snapshots
 from kafkaproto.sets import SchemaSet
+from mockcontroller.metadata.log import Record
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DamagedLogError, LoadError, os_reason
@@ -32,7 +35,7 @@ from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
 from mockcontroller.storage.unknown_records import UnknownRecords
 
 TRIES = 20
-"""A running node may remove segments and snapshots while they are read. The load then starts again."""
+"""The maximum number of attempts. A load starts again if a running node removes a file that it was reading."""
 
 
 def load(
@@ -43,7 +46,7 @@ def load(
     unknown: UnknownRecords | None = None,
     copy: RecordCopy | None = None,
 ) -> LoadResult:
-    """Replay everything. Raises ``LoadError``, which says what can't be replayed, and where.
+    """Replay the directory's newest snapshot and its log. Raises ``LoadError``, with the cause and its location.
 
     ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch. With
     ``unknown``, unknown records are counted there and skipped. ``copy`` gets the undecoded records.
@@ -51,24 +54,27 @@ def load(
     partition = directory.partition
     for attempt in range(1, TRIES + 1):
         try:
-            found = _names(partition)
+            files_before = _list_files(partition)
             try:
                 with pause_gc():
-                    return _read(partition, codec or SchemaSet.bundled(), report, unknown, copy)
+                    return _load_once(
+                        partition, codec or SchemaSet.bundled(), report=report, unknown=unknown, copy=copy
+                    )
             except (FileNotFoundError, LoadError):
-                if attempt == TRIES or _names(partition) == found:
+                # If the files are unchanged, the next attempt would fail in the same way.
+                if attempt == TRIES or _list_files(partition) == files_before:
                     raise
         except OSError as error:
             raise LoadError(partition, f"can't be read: {os_reason(error)}") from None
     raise AssertionError("unreachable")
 
 
-def _names(partition: Path) -> list[Path]:
+def _list_files(partition: Path) -> list[Path]:
     return [*snapshots(partition), *log_segments(partition)]
 
 
 def formatted_level(directory: MetadataDirectory) -> int | None:
-    """The metadata.version that ``kafka-storage format`` of 4.0 to 4.2 wrote down for the first start.
+    """Return the metadata.version that ``kafka-storage format`` of 4.0 to 4.2 wrote for the first start, if any.
 
     Raises ``LoadError`` if the file can't be read.
     """
@@ -76,69 +82,95 @@ def formatted_level(directory: MetadataDirectory) -> int | None:
     if not path.exists():
         return None
     reader = BatchReader(SchemaSet.bundled())
-    level = None
+    records: list[Record] = []
     try:
         with BatchFile(path) as file:
             for _, batch in file:
-                for record in reader.read(batch, path).records:
-                    if isinstance(record.message, FeatureLevelRecord) and record.message.name == METADATA_VERSION:
-                        level = record.message.feature_level
+                records += reader.read(batch, path).records
     except FileError as error:
         raise LoadError.of(error) from None
+
+    level = None
+    for record in records:
+        if isinstance(record.message, FeatureLevelRecord) and record.message.name == METADATA_VERSION:
+            level = record.message.feature_level
     return level
 
 
-def _read(
+def _load_once(
     partition: Path,
     codec: SchemaSet,
+    *,
     report: Callable[[Progress], None] | None,
     unknown: UnknownRecords | None,
     copy: RecordCopy | None,
 ) -> LoadResult:
-    newest = next(reversed(snapshots(partition)), None)
+    snapshot_file = next(reversed(snapshots(partition)), None)
     segments = log_segments(partition)
-    begins = None if newest is None else snapshot_id(newest)
-    start = begins.end_offset if begins else 0
-    _check_reach(partition, segments, newest, start)
-    total_bytes = sum(_sizes([*filter(None, [newest]), *_from(segments, start)]))
-    replay = Replay(partition, codec, Progress(total_bytes), report, unknown, copy)
-    tail: list[Recovery] = []
+    snapshot = None if snapshot_file is None else snapshot_id(snapshot_file)
+    start_offset = 0 if snapshot is None else snapshot.end_offset
+    _check_history_is_complete(partition, segments, snapshot_file, start_offset)
+
+    files = list(_iter_segments_from(segments, start_offset))
+    if snapshot_file is not None:
+        files.append(snapshot_file)
+    progress = Progress(total_bytes=_measure_size(files))
+    replay = Replay(partition, codec, progress, report=report, unknown=unknown, copy=copy)
+
+    recoveries: list[Recovery] = []
     try:
-        if newest is not None and begins is not None:
-            replay.begin_snapshot(begins, newest)
-            with BatchFile(newest) as file:
-                for position, batch in file:
-                    replay.take_of_snapshot(batch, position)
-            replay.end_snapshot()
-        for batch in read_log(partition, start, tail=tail, gapless=True):
+        if snapshot_file is not None and snapshot is not None:
+            _replay_snapshot(replay, snapshot, snapshot_file)
+        for batch in read_log(partition, start_offset, tail=recoveries, gapless=True):
             replay.take(batch)
     except LogError as error:
         if segment_base_offset(error.file) is None:
-            # A damaged snapshot can't be used at all.
+            # Unlike a segment, a damaged snapshot cannot be used up to the damage.
             raise LoadError.of(error) from None
         raise DamagedLogError(error) from None
-    return replay.loaded(next((segment for segment in tail if segment.dropped_bytes), None))
+
+    dropped_tail = next((recovery for recovery in recoveries if recovery.dropped_bytes), None)
+    return replay.loaded(dropped_tail)
 
 
-def _check_reach(partition: Path, segments: list[Path], newest: Path | None, start: int) -> None:
-    if newest is None and not segments:
-        raise LoadError(partition, "holds neither a snapshot nor a log: no node has run on it")
-    first = segment_base_offset(segments[0]) if segments else None
-    if first is not None and first > start:
-        missing = f"the log begins at offset {first}, and "
-        if newest is None:
-            raise LoadError(partition, f"{missing}there is no snapshot of what came before")
-        raise LoadError(partition, f"{missing}the newest snapshot ends at {start}")
+def _replay_snapshot(replay: Replay, snapshot: SnapshotId, path: Path) -> None:
+    replay.begin_snapshot(snapshot, path)
+    with BatchFile(path) as file:
+        for position, batch in file:
+            replay.take_of_snapshot(batch, position)
+    replay.end_snapshot()
 
 
-def _from(segments: list[Path], start: int) -> Iterator[Path]:
-    """The segments that may hold records from ``start`` on."""
-    for path, following in zip_longest(segments, segments[1:]):
-        if following is None or (segment_base_offset(following) or 0) > start:
-            yield path
+def _check_history_is_complete(
+    partition: Path, segments: list[Path], snapshot_file: Path | None, start_offset: int
+) -> None:
+    """Raise ``LoadError`` if there are no records, or if the log begins after ``start_offset``."""
+    if not segments:
+        if snapshot_file is None:
+            raise LoadError(partition, "holds neither a snapshot nor a log: no node has run on it")
+        return
+
+    log_start_offset = segment_base_offset(segments[0])
+    if log_start_offset is None or log_start_offset <= start_offset:
+        return
+    if snapshot_file is None:
+        gap = "there is no snapshot of what came before"
+    else:
+        gap = f"the newest snapshot ends at {start_offset}"
+    raise LoadError(partition, f"the log begins at offset {log_start_offset}, and {gap}")
 
 
-def _sizes(paths: Iterable[Path]) -> Iterator[int]:
+def _iter_segments_from(segments: list[Path], start_offset: int) -> Iterator[Path]:
+    """Iterate over the segments that may hold records from ``start_offset`` on."""
+    for segment, next_segment in zip_longest(segments, segments[1:]):
+        if next_segment is None or (segment_base_offset(next_segment) or 0) > start_offset:
+            yield segment
+
+
+def _measure_size(paths: Iterable[Path]) -> int:
+    total_bytes = 0
     for path in paths:
+        # A running node may have removed the file since it was listed.
         with contextlib.suppress(FileNotFoundError):
-            yield path.stat().st_size
+            total_bytes += path.stat().st_size
+    return total_bytes

@@ -1,4 +1,4 @@
-"""The lock that keeps a directory for one process.
+"""The lock that reserves a directory for one process.
 
 Kafka locks the same file, ``.lock``, in the same way: with a POSIX record lock, which is what Java's
 ``FileChannel.tryLock`` takes. So a real node and a mock can't use one directory at the same time. The system releases
@@ -16,44 +16,48 @@ from mockcontroller.storage.errors import DirectoryError
 
 LOCK_FILE = ".lock"
 
-_held: set[Path] = set()
+_CLOSED = -1
+"""The descriptor of a released lock."""
+
+_locked_directories: set[Path] = set()
 """The directories that this process has locked. A record lock doesn't keep its own process from locking again."""
 
 
 class DirectoryLock:
     """Locks the directory until ``release`` is called.
 
-    Raises ``DirectoryError`` if the directory is locked already, and ``OSError`` if the file can't be made.
+    Raises ``DirectoryError`` if the directory is already locked, and ``OSError`` if the lock file cannot be created.
     """
 
     def __init__(self, folder: Path) -> None:
         self._directory = folder.resolve()
-        if self._directory in _held:
-            raise self._taken()
-        self._file = open_private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
+        if self._directory in _locked_directories:
+            raise self._build_in_use_error()
+        self._descriptor = open_private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
         try:
-            self._lock()
+            self._lock_file()
         except OSError:
-            os.close(self._file)
-            raise self._taken() from None
-        _held.add(self._directory)
+            os.close(self._descriptor)
+            raise self._build_in_use_error() from None
+        _locked_directories.add(self._directory)
 
     def release(self) -> None:
         """Unlock the directory. This may be called more than once."""
-        if self._file >= 0:
-            _held.discard(self._directory)
-            os.close(self._file)
-            self._file = -1
+        if self._descriptor != _CLOSED:
+            _locked_directories.discard(self._directory)
+            os.close(self._descriptor)
+            self._descriptor = _CLOSED
 
-    def _lock(self) -> None:
+    def _lock_file(self) -> None:
+        """Lock the open file without waiting. Raises ``OSError`` if another process holds the lock."""
         if sys.platform != "win32":
             import fcntl
 
-            fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.lockf(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         else:
             import msvcrt
 
-            msvcrt.locking(self._file, msvcrt.LK_NBLCK, 1)
+            msvcrt.locking(self._descriptor, msvcrt.LK_NBLCK, 1)
 
-    def _taken(self) -> DirectoryError:
+    def _build_in_use_error(self) -> DirectoryError:
         return DirectoryError(self._directory, f"another process uses it, and holds the lock on {LOCK_FILE}")

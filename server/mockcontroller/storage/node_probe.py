@@ -1,4 +1,4 @@
-"""Probes of nodes at given addresses, and the voter list among their static configs."""
+"""Probes nodes at given addresses, and parses the voter list among their static configs."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kafkaproto.protocol.addresses import Address, parse_voter
 
 
 async def probe_nodes(addresses: Mapping[int, Sequence[Address]], config: ClientConfig) -> dict[int, Probe]:
-    """Try each node's addresses in order, once each. Unreachable nodes are omitted."""
+    """Probe each node at its addresses in order, once each. Unreachable nodes are omitted from the result."""
     discovery = Discovery(chain.from_iterable(addresses.values()), BROKER, config)
     async with aclosing(discovery):
         probes, _ = await probe_members(discovery, BROKER, addresses)
@@ -23,9 +23,13 @@ async def probe_nodes(addresses: Mapping[int, Sequence[Address]], config: Client
 
 
 def parse_voters(properties: Mapping[str, str | None] | None) -> dict[int, Address]:
-    """The valid entries of ``controller.quorum.voters``. A running node has no others."""
+    """Return the addresses in ``controller.quorum.voters`` by voter id, or nothing if the setting is unknown."""
+    if properties is None:
+        return {}
+    setting = properties.get(STATIC_VOTERS) or ""
     voters = {}
-    for entry in ((properties or {}).get(STATIC_VOTERS) or "").split(","):
+    for entry in setting.split(","):
+        # A running node has no invalid entries, but an empty setting yields one empty entry.
         with suppress(ValueError):
             voter_id, address = parse_voter(entry)
             voters[voter_id] = address

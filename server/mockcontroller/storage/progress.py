@@ -1,4 +1,4 @@
-"""Shows on a terminal how far a load is. Nothing is shown if the load is short, or if there is no terminal."""
+"""Shows the progress of a load on a terminal. Nothing is shown for a short load, or without a terminal."""
 
 from __future__ import annotations
 
@@ -8,26 +8,34 @@ from typing import TextIO
 from mockcontroller.storage.replay import Progress
 
 SHOWN_AFTER_S = 1.0
+"""How long a load runs before its progress is shown."""
 EVERY_S = 0.2
+"""The minimum interval between updates of the line."""
+
+_MIN_FRACTION = 1e-9
+"""Prevents a division by zero before anything has been read."""
+_MINUTES_FROM_S = 100
+"""The duration from which times are shown in minutes."""
 
 
 class ProgressLine:
-    """Is called with each ``Progress``. ``end`` removes the line."""
+    """A line on a terminal that is rewritten when it is called with a `Progress`. ``what`` is its label."""
 
     def __init__(self, what: str, stream: TextIO | None = None) -> None:
-        self._what = what
+        self._label = what
         self._stream = sys.stderr if stream is None else stream
-        self._terminal = self._stream.isatty()
-        self._next = SHOWN_AFTER_S
+        self._is_terminal = self._stream.isatty()
+        self._next_update_s = SHOWN_AFTER_S
         self._width = 0
 
     def __call__(self, progress: Progress) -> None:
-        if not self._terminal or progress.seconds < self._next:
+        if not self._is_terminal or progress.seconds < self._next_update_s:
             return
-        self._next = progress.seconds + EVERY_S
-        self._show(progress_text(self._what, progress))
+        self._next_update_s = progress.seconds + EVERY_S
+        self._show(progress_text(self._label, progress))
 
     def end(self) -> None:
+        """Erase the line, if it was shown."""
         if self._width:
             self._show("")
             self._stream.write("\r")
@@ -35,21 +43,24 @@ class ProgressLine:
             self._width = 0
 
     def _show(self, text: str) -> None:
+        # The padding overwrites the rest of a longer previous line.
         self._stream.write(f"\r{text.ljust(self._width)}")
         self._stream.flush()
         self._width = max(self._width, len(text))
 
 
 def progress_text(what: str, progress: Progress) -> str:
-    """``loading DIR: 41 %, 1,234,567 records, 110,000 a second, 12 s left``"""
-    part = min(1.0, progress.bytes / max(progress.total_bytes, 1))
-    left = progress.seconds * (1 - part) / max(part, 1e-9)
+    """Format a progress line, such as ``loading DIR: 41%, 1,234,567 records, 110,000 a second, 12 s left``."""
+    fraction = min(1.0, progress.bytes / max(progress.total_bytes, 1))
+    remaining_s = progress.seconds * (1 - fraction) / max(fraction, _MIN_FRACTION)
     return (
-        f"{what}: {part:.0%}, {progress.records:,} records, {progress.records_per_second:,.0f} a second, "
-        f"{time_text(left)} left"
+        f"{what}: {fraction:.0%}, {progress.records:,} records, {progress.records_per_second:,.0f} a second, "
+        f"{time_text(remaining_s)} left"
     )
 
 
 def time_text(seconds: float) -> str:
-    """``59 s`` or ``3 min``"""
-    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds / 60:.0f} min"
+    """Format a duration, such as ``59 s`` or ``3 min``."""
+    if seconds < _MINUTES_FROM_S:
+        return f"{seconds:.0f} s"
+    return f"{seconds / 60:.0f} min"

@@ -1,7 +1,9 @@
 """Reads the metadata of a running cluster over the wire, as an observer does.
 
-live = read_cluster("127.0.0.1:9093")
-live.loaded.image, live.runs(9990)
+Example::
+
+    cluster = read_cluster("127.0.0.1:9093")
+    print(cluster.loaded.end_offset, cluster.runs(9990))
 """
 
 from __future__ import annotations
@@ -12,10 +14,7 @@ from pathlib import Path
 
 import trio
 
-from kafkaproto.client import (
-    AdminError,
-    ClientConfig,
-)
+from kafkaproto.client import AdminError, ClientConfig
 from kafkaproto.client.committed_batches import MAX_STALLS, StalledReadError, read_committed
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.controller_lookup import ControllerLookup
@@ -45,21 +44,19 @@ TRIES = MAX_STALLS
 
 @dataclass(frozen=True, slots=True)
 class LiveCluster:
-    """What was read.
-
-    ``directory`` says what the leader's own directory would say beside the log. Its path is the address that was given,
-    since errors name that. ``quorum`` is ``None`` if DESCRIBE permission is missing.
-    """
+    """The metadata and the quorum of a running cluster, as they were read from its leader."""
 
     directory: MetadataDirectory
+    """The state files that the leader's directory would have. Its path is the bootstrap address, which errors name."""
     loaded: LoadResult
     quorum: QuorumInfo | None
+    """The description of the quorum, or ``None`` without DESCRIBE permission."""
     leader_address: Address | None = None
     discovery: Discovery | None = field(default=None, compare=False, repr=False)
-    """For further connections to the same cluster. It has none open."""
+    """Opens further connections to the same cluster. It has no open connection."""
 
     def runs(self, controller_id: int) -> bool:
-        """Whether the process of that controller runs. It counts what the leader knew when the read began."""
+        """Return whether a controller is running, according to what the leader knew when the read began."""
         assert self.quorum is not None, "the quorum was not described"
         return controller_id == self.quorum.leader_id or self.quorum.is_fetching(controller_id)
 
@@ -74,11 +71,11 @@ def read_cluster(
     say: Callable[[str], object] = lambda _: None,
     unknown: UnknownRecords | None = None,
 ) -> LiveCluster:
-    """Read everything from the leader, which any of the ``bootstrap`` addresses reports.
+    """Read the committed metadata from the leader, which any of the ``bootstrap`` addresses reports.
 
-    These are controllers, or ``brokers``, which know the controllers. ``say`` gets the reason for each retry.
-    This blocks, and must not be called in a trio run. Raises ``ClientError`` if the cluster can't be read, and
-    ``LoadError`` if a record can't be replayed.
+    The addresses are those of controllers, or with ``brokers`` those of brokers. ``say`` is called with the reason for
+    each retry. This blocks, and must not be called in a trio run. Raises ``ClientError`` if the cluster cannot be read,
+    and ``LoadError`` if a record cannot be replayed.
     """
     config = config or ClientConfig()
     on_retry = report_retries(say, config)
@@ -91,36 +88,39 @@ def read_cluster(
         else:
             observer = MetadataObserver(bootstrap, config=config, on_retry=on_retry)
         async with observer:
-            return await _read(observer, consumer)
+            return await _read_from_observer(observer, consumer)
 
     with pause_gc():
         return trio.run(read)
 
 
-async def _read(observer: MetadataObserver, consumer: ImageConsumer) -> LiveCluster:
+async def _read_from_observer(observer: MetadataObserver, consumer: ImageConsumer) -> LiveCluster:
     # The id comes first, so that the next leader can be verified if this one fails during the read.
     cluster_id = await observer.cluster_id()
     quorum = await describe_quorum_if_permitted(observer)
     loaded = await consumer.catch_up(observer)
     leader_address = await find_leader_address(observer)
+
     state = QuorumStateData(leader_id=observer.leader_id, leader_epoch=loaded.epoch)
     if quorum is not None:
         state.current_voters = [Voter(voter_id=voter.replica_id) for voter in quorum.voters]
     meta = None if cluster_id is None else MetaProperties(cluster_id, observer.leader_id)
-    directory = MetadataDirectory(consumer.where, consumer.where, meta, state)
-    return LiveCluster(directory, loaded, quorum, leader_address, observer.discovery)
+    directory = MetadataDirectory(root=consumer.source, partition=consumer.source, meta=meta, quorum_state=state)
+    return LiveCluster(directory, loaded, quorum, leader_address=leader_address, discovery=observer.discovery)
 
 
 async def find_leader_address(observer: MetadataObserver) -> Address:
-    """The address at which the observer reaches the leader."""
+    """Return the address at which the observer reaches the leader."""
     return await observer.ask_leader(_get_address)
 
 
 async def _get_address(connection: Connection, deadline: float) -> Address:
+    """Return the connection's address. The signature is the one that ``ask_leader`` requires."""
     return connection.address
 
 
 async def describe_quorum_if_permitted(observer: MetadataObserver) -> QuorumInfo | None:
+    """Describe the metadata quorum, or return ``None`` if the principal lacks the permission."""
     try:
         return await observer.describe_metadata_quorum()
     except AdminError as error:
@@ -130,45 +130,60 @@ async def describe_quorum_if_permitted(observer: MetadataObserver) -> QuorumInfo
 
 
 class ImageConsumer:
-    """Replays committed batches into a metadata image. Errors name ``where``."""
+    """Replays the batches that `read_committed` fetches into a metadata image.
+
+    ``source`` is the path that errors name. `Replay` describes the other arguments.
+    """
 
     def __init__(
         self,
-        where: Path,
+        source: Path,
         codec: SchemaSet,
         report: Callable[[Progress], None] | None,
         unknown: UnknownRecords | None,
         copy: RecordCopy | None = None,
     ) -> None:
         self._copy = copy
-        self.where = where
+        self.source = source
         self._codec = codec
         self._report = report
         self._unknown = unknown
         self.reset()
 
     async def catch_up(self, observer: MetadataObserver) -> LoadResult:
-        """Replay what has been committed since the last call. Raises ``ClientError`` or ``LoadError``."""
+        """Replay the batches committed since the last call. Raises ``ClientError`` or ``LoadError``."""
         try:
             await read_committed(observer, self, self.replay.end_offset, self.replay.epoch)
         except (BatchError, StalledReadError) as error:
-            raise LoadError(self.where, str(error)) from None
+            raise LoadError(self.source, str(error)) from None
         return self.replay.loaded()
 
     def reset(self) -> None:
-        self.replay = Replay(self.where, self._codec, Progress(0), self._report, self._unknown, self._copy)
+        """Discard the image, and start again from an empty one."""
+        self.replay = Replay(
+            self.source,
+            self._codec,
+            Progress(total_bytes=0),
+            report=self._report,
+            unknown=self._unknown,
+            copy=self._copy,
+        )
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
-        self.replay.begin_snapshot(snapshot, self.where / snapshot.file_name)
+        """Prepare for the batches of a snapshot."""
+        self.replay.begin_snapshot(snapshot, self.source / snapshot.file_name)
 
     def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
+        """Replay the batch that begins at a byte position of the snapshot."""
         self.replay.progress.total_bytes = snapshot_size
         self.replay.take_of_snapshot(batch, position)
 
     def end_snapshot(self) -> None:
+        """Finish the snapshot, and prepare for the batches of the log."""
         self.replay.end_snapshot()
 
     def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
+        """Replay a batch of the log."""
         self.replay.take(batch)
         # The size of the log is unknown. It is estimated as if all records had the same size.
         progress = self.replay.progress

@@ -1,6 +1,6 @@
 """Replays a snapshot and the log after it into an image, batch by batch, wherever the batches come from.
 
-Only the image grows with what is replayed, so a long log needs no more memory than a short one.
+The image is the only state that grows, so a long log needs no more memory than a short one.
 """
 
 from __future__ import annotations
@@ -26,28 +26,32 @@ from mockcontroller.storage.errors import LoadError
 from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.unknown_records import UnknownRecords
 
-_FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
+_SNAPSHOT_FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
 _TRANSACTION_MARKERS = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "AbortTransactionRecord"})
 
 MAX_CONFLICTS = 10
-"""A node exits at the first conflict, and later ones often follow from it."""
+"""The number of conflicts that are kept. A node exits at the first conflict, and later ones often follow from it."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """How far a load is. ``total_bytes`` is the size of the files at its start; those of a running node may grow."""
+    """The progress of a load."""
 
     total_bytes: int
+    """The size of the files when the load started. The files of a running node may grow beyond it."""
     bytes: int = 0
     records: int = 0
     started: float = field(default_factory=time.monotonic)
 
     @property
     def seconds(self) -> float:
+        """The time since the load started."""
         return time.monotonic() - self.started
 
     @property
     def records_per_second(self) -> float:
+        """The average rate since the load started."""
+        # The clock may not have advanced yet.
         return self.records / max(self.seconds, 1e-9)
 
 
@@ -65,38 +69,40 @@ class Conflict:
 
 @dataclass(frozen=True, slots=True)
 class LoadResult:
-    """What was read.
-
-    ``epoch`` and ``timestamp`` (ms) are those of the last record. ``snapshot`` is the one that the load began with, and
-    ``log_bytes`` is the size of the log that was read after it. ``announced_voters`` are the ids that the latest leader
-    named in its LeaderChangeMessage. In a static quorum no other record has the voters. ``epochs`` are those of the log
-    that was read, and where they begin; that of the snapshot counts as beginning at its end.
-
-    ``conflicts`` are the first records on which Kafka's replay fails, although the mock loads them. ``highest_level``
-    is the highest metadata.version that was replayed, or 0.
-    """
+    """The image that a load has built, and facts about the records that it replayed."""
 
     image: Image
     epoch: int
+    """The leader epoch of the last record."""
     timestamp: int
+    """The time of the last record, in ms."""
     snapshot: SnapshotId | None
+    """The snapshot that the load began with."""
     announced_voters: tuple[int, ...]
+    """The voters in the latest LeaderChangeMessage. In a static quorum no other record names them."""
     epochs: tuple[EpochStart, ...]
+    """The start of each replayed epoch. The epoch of the snapshot counts as starting at the snapshot's end."""
     log_bytes: int
+    """The size of the log that was read after the snapshot."""
     progress: Progress
     dropped: Recovery | None = None
+    """The incomplete tail of the log that was skipped."""
     conflicts: tuple[Conflict, ...] = ()
+    """The first records on which Kafka's replay fails, although the mock loads them."""
     highest_level: int = 0
+    """The highest metadata.version that was replayed, or 0."""
 
     @property
     def end_offset(self) -> int:
+        """The offset after the last record."""
         return self.image.end_offset
 
 
 class Replay:
-    """First the snapshot, if there is one, and then the log.
+    """Builds an image from the batches of a snapshot, if there is one, and then from those of the log.
 
-    ``report`` is called after each batch, and ``copy`` gets its records. Raises ``LoadError``, which names ``where``.
+    ``report`` is called after each batch, and ``copy`` gets its records. With ``unknown``, unknown records are counted
+    there and skipped. Both collectors are cleared first. The methods raise ``LoadError``, which names ``where``.
     """
 
     def __init__(
@@ -114,13 +120,13 @@ class Replay:
             copy.clear()
         self._copy = copy
         self.progress = progress
-        self._where = where
+        self._source = where
         self._reader = BatchReader(codec, unknown)
         self._report = report
         self._image = Image()
         self._epoch = 0
         self._timestamp = -1
-        self._announced: tuple[int, ...] = ()
+        self._announced_voters: tuple[int, ...] = ()
         self._epochs: list[EpochStart] = []
         self._snapshot: SnapshotId | None = None
         self._snapshot_bytes = 0
@@ -129,49 +135,68 @@ class Replay:
 
     @property
     def end_offset(self) -> int:
+        """The offset that the next batch must begin at."""
         return self._image.end_offset
 
     @property
     def epoch(self) -> int:
-        """That of the last batch."""
+        """The leader epoch of the last batch."""
         return self._epoch
 
     def loaded(self, dropped: Recovery | None = None) -> LoadResult:
-        """What was replayed. ``dropped`` is what was left out at the end of the log."""
+        """Return the result so far. ``dropped`` is the incomplete tail of the log that was skipped."""
         return LoadResult(
-            self._image, self._epoch, self._timestamp, self._snapshot, self._announced, tuple(self._epochs),
-            self.progress.bytes - self._snapshot_bytes, self.progress, dropped, tuple(self._conflicts),
-            self._image.features.highest_level,
-        )  # fmt: skip
+            image=self._image,
+            epoch=self._epoch,
+            timestamp=self._timestamp,
+            snapshot=self._snapshot,
+            announced_voters=self._announced_voters,
+            epochs=tuple(self._epochs),
+            log_bytes=self.progress.bytes - self._snapshot_bytes,
+            progress=self.progress,
+            dropped=dropped,
+            conflicts=tuple(self._conflicts),
+            highest_level=self._image.features.highest_level,
+        )
 
     def begin_snapshot(self, snapshot: SnapshotId, path: Path) -> None:
-        """The next batches are those of a snapshot. ``path`` is what errors in them name."""
-        self._snapshot, self._snapshot_path = snapshot, path
+        """Prepare for the batches of a snapshot. Errors in them name ``path``."""
+        self._snapshot = snapshot
+        self._snapshot_path = path
 
     def take_of_snapshot(self, found: RecordBatch, position: int) -> None:
-        """Replay the next batch of the snapshot, which begins there.
+        """Replay the next batch of the snapshot (``found``), which begins at the byte ``position``.
 
-        The records of a snapshot are numbered from 0. The image's end offset is set when it ends.
+        The records of a snapshot are numbered from 0. `end_snapshot` sets the image's real end offset.
         """
-        path, image = self._snapshot_path, self._image
-        if self._snapshot_ended or found.base_offset != image.end_offset:
-            reason = "a batch after the footer" if self._snapshot_ended else f"offset {image.end_offset} is missing"
-            raise LoadError(path, f"at byte {position}: {reason}")
+        path = self._snapshot_path
+        image = self._image
+        if self._snapshot_ended:
+            raise LoadError(path, f"at byte {position}: a batch after the footer")
+        if found.base_offset != image.end_offset:
+            raise LoadError(path, f"at byte {position}: offset {image.end_offset} is missing")
+
         batch = self._reader.read(found, path)
-        kinds = [record.message.NAME for record in batch.records] if batch.control else []
-        if (found.base_offset == 0) != ("SnapshotHeaderRecord" in kinds):
-            raise LoadError(path, f"at byte {position}: a snapshot has its header at the start, and only there")
-        self._snapshot_ended = "SnapshotFooterRecord" in kinds
+        control_names = []
         if batch.control:
-            batch = batch._replace(records=tuple(one for one in batch.records if one.message.NAME not in _FRAMING))
-        self._add_conflicts(self._feed(batch, path) | _find_transaction_markers(batch), in_snapshot=True)
+            control_names = [record.message.NAME for record in batch.records]
+            records = tuple(record for record in batch.records if record.message.NAME not in _SNAPSHOT_FRAMING)
+            batch = batch._replace(records=records)
+        is_first_batch = found.base_offset == 0
+        has_header = "SnapshotHeaderRecord" in control_names
+        if is_first_batch != has_header:
+            raise LoadError(path, f"at byte {position}: a snapshot has its header at the start, and only there")
+        self._snapshot_ended = "SnapshotFooterRecord" in control_names
+
+        conflicts = self._apply(batch, path)
+        self._add_conflicts(conflicts | _find_transaction_markers(batch), in_snapshot=True)
         image.end_offset = found.last_offset + 1
         self._timestamp = max(self._timestamp, found.max_timestamp)
         self._finish_batch(found, in_snapshot=True)
 
     def end_snapshot(self) -> None:
-        """The next batches are those of the log."""
-        assert self._snapshot is not None, "it has begun"
+        """Finish the snapshot, and prepare for the batches of the log."""
+        assert self._snapshot is not None, "begin_snapshot must be called first"
         if not self._snapshot_ended:
             raise LoadError(self._snapshot_path, "the snapshot ends without its footer")
         end_offset, epoch = self._snapshot
@@ -182,17 +207,20 @@ class Replay:
         self._snapshot_bytes = self.progress.bytes
 
     def take(self, found: RecordBatch) -> None:
-        """Replay the next batch of the log."""
+        """Replay the next batch of the log (``found``)."""
         if found.base_offset != self._image.end_offset:
             reason = f"offset {found.base_offset}, where {self._image.end_offset} belongs"
-            raise LoadError(self._where, f"a gap in the log: {reason}")
-        batch = self._reader.read(found, self._where)
+            raise LoadError(self._source, f"a gap in the log: {reason}")
+
+        batch = self._reader.read(found, self._source)
         if batch.control:
             for record in batch.records:
                 if isinstance(record.message, LeaderChangeMessage):
-                    self._announced = tuple(voter.voter_id for voter in record.message.voters)
-        if conflicts := self._feed(batch, self._where):
+                    self._announced_voters = tuple(voter.voter_id for voter in record.message.voters)
+        conflicts = self._apply(batch, self._source)
+        if conflicts:
             self._add_conflicts(conflicts, in_snapshot=False)
+
         if found.leader_epoch != self._epoch:
             self._begin_epoch(found.leader_epoch, found.base_offset)
         self._timestamp = found.max_timestamp
@@ -202,17 +230,19 @@ class Replay:
         self._epoch = epoch
         self._epochs.append(EpochStart(epoch, offset))
 
-    def _feed(self, batch: Batch, where: Path) -> dict[int, str]:
+    def _apply(self, batch: Batch, path: Path) -> dict[int, str]:
+        """Apply a batch to the image, and return the reason for each conflicting record, by offset."""
         try:
             return self._image.replay(batch)
         except UnknownRecordError as error:
-            raise LoadError(where, f"a mock can't replay a {error.record.NAME}", error.offset) from None
+            raise LoadError(path, f"a mock can't replay a {error.record.NAME}", error.offset) from None
         except BatchError as error:
-            raise LoadError(where, str(error)) from None
+            raise LoadError(path, str(error)) from None
 
     def _add_conflicts(self, reasons: dict[int, str], *, in_snapshot: bool) -> None:
-        room = MAX_CONFLICTS - len(self._conflicts)
-        self._conflicts += [Conflict(offset, reasons[offset], in_snapshot) for offset in sorted(reasons)[:room]]
+        free_slots = MAX_CONFLICTS - len(self._conflicts)
+        for offset in sorted(reasons)[:free_slots]:
+            self._conflicts.append(Conflict(offset, reasons[offset], in_snapshot))
 
     def _finish_batch(self, batch: RecordBatch, *, in_snapshot: bool) -> None:
         if self._copy is not None:
@@ -224,7 +254,7 @@ class Replay:
 
 
 def _find_transaction_markers(batch: Batch) -> dict[int, str]:
-    """Kafka rejects them in a snapshot, even if they are balanced."""
+    """Return a conflict reason for each transaction marker, which Kafka rejects in a snapshot even if balanced."""
     return {
         offset: "it is a transaction marker, which a snapshot may not contain"
         for offset, record in enumerate(batch.records, batch.base_offset)
@@ -235,10 +265,10 @@ def _find_transaction_markers(batch: Batch) -> dict[int, str]:
 @contextlib.contextmanager
 def pause_gc() -> Iterator[None]:
     """Disable the garbage collector, which would take an eighth of the time although loading creates no cycles."""
-    enabled = gc.isenabled()
+    was_enabled = gc.isenabled()
     gc.disable()
     try:
         yield
     finally:
-        if enabled:
+        if was_enabled:
             gc.enable()

@@ -19,40 +19,47 @@ from kafkaproto.records.segment import remove_segment, segment_base_offset, segm
 MOST_AT_ONCE = 8 * 1024 * 1024
 """Batches are gathered up to about this many bytes, and written in one call."""
 
+_CLOSED = -1
+"""The descriptor while no segment is open."""
+
 
 class Segments:
-    """Opens the last segment, or makes the first one if there is none.
+    """Appends to the last segment in the directory ``folder``, and creates the first segment if there is none.
 
-    ``next_offset`` is where the log ends. A broken end of the log must have been removed before.
+    ``next_offset`` is the log end offset. An incomplete tail of the log must already have been removed.
     """
 
     def __init__(self, folder: Path, next_offset: int, *, segment_bytes: int) -> None:
         self.folder = folder
         self.segment_bytes = segment_bytes
         self.next_offset = next_offset
-        self._file = -1
+        self._descriptor = _CLOSED
         self._size = 0
         segments = log_segments(folder)
-        path = segments[-1] if segments else folder / segment_name(next_offset)
-        self._path = path
-        self._open(path)
+        self._path = segments[-1] if segments else folder / segment_name(next_offset)
+        self._open(self._path)
 
     def append(self, batches: Sequence[tuple[int, bytes]]) -> None:
         """Write batches, each given as its end offset and its bytes. They are safely on the disk after ``sync``."""
-        waiting: list[bytes] = []
-        length = 0
+        pending: list[bytes] = []
+        pending_size = 0
         for end_offset, data in batches:
-            if self._size + length and self._size + length + len(data) > self.segment_bytes:
-                self._write(b"".join(waiting))
-                waiting, length = [], 0
+            # An empty segment accepts a batch of any size.
+            segment_size = self._size + pending_size
+            if segment_size > 0 and segment_size + len(data) > self.segment_bytes:
+                self._write(b"".join(pending))
+                pending = []
+                pending_size = 0
                 self.roll()
-            waiting.append(data)
-            length += len(data)
+
+            pending.append(data)
+            pending_size += len(data)
             self.next_offset = end_offset
-            if length >= MOST_AT_ONCE:
-                self._write(b"".join(waiting))
-                waiting, length = [], 0
-        self._write(b"".join(waiting))
+            if pending_size >= MOST_AT_ONCE:
+                self._write(b"".join(pending))
+                pending = []
+                pending_size = 0
+        self._write(b"".join(pending))
 
     def roll(self) -> None:
         """Begin a new segment, unless the last one is empty."""
@@ -62,7 +69,7 @@ class Segments:
 
     def sync(self) -> None:
         """Wait until everything written is on the disk."""
-        os.fsync(self._file)
+        os.fsync(self._descriptor)
 
     def truncate(self, offset: int) -> None:
         """Remove everything from ``offset`` on, including incomplete batches."""
@@ -70,6 +77,7 @@ class Segments:
         try:
             self.next_offset = cut_log(self.folder, offset)
         except LogError as error:
+            # Callers handle every failure of the files as an OSError.
             raise OSError(str(error)) from None
         self._open(log_segments(self.folder)[-1])
 
@@ -79,18 +87,19 @@ class Segments:
         Returns the removed files.
         """
         segments = log_segments(self.folder)
-        gone = []
-        for path, following in pairwise(segments):
-            if (segment_base_offset(following) or 0) > offset:
+        removed_files = []
+        for segment, next_segment in pairwise(segments):
+            if (segment_base_offset(next_segment) or 0) > offset:
                 break
-            remove_segment(path)
-            gone.append(path)
-        return gone
+            remove_segment(segment)
+            removed_files.append(segment)
+        return removed_files
 
     def close(self) -> None:
-        if self._file >= 0:
-            os.close(self._file)
-            self._file = -1
+        """Close the open segment. This may be called more than once."""
+        if self._descriptor != _CLOSED:
+            os.close(self._descriptor)
+            self._descriptor = _CLOSED
 
     @property
     def path(self) -> Path:
@@ -98,16 +107,17 @@ class Segments:
         return self._path
 
     def _open(self, path: Path) -> None:
-        path.touch(0o600)
-        # This is needed for an existing file too: the process that made it may have crashed before it did this.
+        path.touch(mode=0o600)
+        # An existing file needs this too: the process that created it may have crashed before syncing the directory.
         sync_directory(self.folder)
         self.close()
-        self._file, self._path = open_private(path, os.O_WRONLY | os.O_APPEND), path
-        self._size = os.fstat(self._file).st_size
+        self._descriptor = open_private(path, os.O_WRONLY | os.O_APPEND)
+        self._path = path
+        self._size = os.fstat(self._descriptor).st_size
 
     def _write(self, data: bytes) -> None:
-        rest = memoryview(data)
-        while rest:
-            written = os.write(self._file, rest)
+        remaining = memoryview(data)
+        while remaining:
+            written = os.write(self._descriptor, remaining)
             self._size += written
-            rest = rest[written:]
+            remaining = remaining[written:]

@@ -1,7 +1,7 @@
 """Writes snapshots of the committed metadata in the background.
 
-As in real controllers, a snapshot is due when the log has grown by a byte limit, or by anything after a time limit.
-None is written inside a metadata transaction. After each snapshot, old files are removed (``DiskLog.drop_old``).
+As in real controllers, a snapshot is due when the log has grown by a byte limit, or has grown at all after a time
+limit. No snapshot is written inside a metadata transaction. After each one, `DiskLog.drop_old` removes old files.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ logger = logging.getLogger("mockcontroller.storage")
 
 @dataclass(frozen=True, slots=True)
 class SnapshotLimits:
-    """When a snapshot is written, and how much is kept. The defaults are Kafka's.
+    """The limits that trigger a snapshot and the removal of old files. The defaults are Kafka's.
 
     * ``bytes_between`` is metadata.log.max.record.bytes.between.snapshots.
     * ``interval_ms`` is metadata.log.max.snapshot.interval.ms; 0 disables it.
@@ -40,7 +40,7 @@ class SnapshotLimits:
     retention_bytes: int = default_of("metadata_max_retention_bytes")
 
 
-class _Wanted(NamedTuple):
+class _PendingSnapshot(NamedTuple):
     """An image to write, and how many bytes of log it contains that the last snapshot doesn't."""
 
     image: Image
@@ -50,7 +50,7 @@ class _Wanted(NamedTuple):
 class SnapshotGenerator:
     """Writes the snapshots of one log.
 
-    ``image`` returns the committed state, and ``clock`` the seconds since 1970.
+    ``image`` returns the committed state, and ``clock`` the seconds since the Unix epoch.
     """
 
     def __init__(
@@ -64,63 +64,76 @@ class SnapshotGenerator:
     ) -> None:
         self._log = log
         self._limits = limits
-        self._image = image
+        self._get_image = image
         self._clock = clock
         self._codec = codec
-        self._looks = trio.Event()
-        self._one_at_a_time = threading.Lock()
-        newest = next(reversed(snapshots(log.partition)), None)
-        found = None if newest is None else snapshot_id(newest)
-        self._last_end = -1 if found is None else found.end_offset
+        self._size_limit_reached = trio.Event()
+        self._write_lock = threading.Lock()
+        self._last_end_offset = _find_last_end_offset(log.partition)
 
     def look(self) -> None:
-        """Begin a snapshot if it is due. This is to be called after each flush."""
+        """Wake `run` if the log has reached the byte limit. This must be called after each flush."""
         if self._log.bytes_since_snapshot >= self._limits.bytes_between:
-            self._looks.set()
+            self._size_limit_reached.set()
 
     async def run(self) -> None:
         """Write snapshots when they are due, until cancelled.
 
-        If one can't be written, that is logged, and the next one is tried when it is due.
+        A failure is logged, and the next attempt is made when the next snapshot is due.
         """
-        interval = self._limits.interval_ms / 1000 or float("inf")
+        interval_ms = self._limits.interval_ms
+        interval_s = interval_ms / 1000 if interval_ms else float("inf")
         while True:
-            with trio.move_on_after(interval):
-                await self._looks.wait()
-            self._looks = trio.Event()
-            wanted = self._wanted()
-            if wanted is not None:
-                try:
-                    await trio.to_thread.run_sync(self._write, wanted)
-                except OSError as error:
-                    logger.error("no snapshot: %s", os_reason(error))  # noqa: TRY400 - the place tells nothing
-                    self._log.count_from(wanted.log_bytes)
+            with trio.move_on_after(interval_s):
+                await self._size_limit_reached.wait()
+            self._size_limit_reached = trio.Event()
+
+            pending = self._prepare()
+            if pending is None:
+                continue
+            try:
+                await trio.to_thread.run_sync(self._write, pending)
+            except OSError as error:
+                logger.error("no snapshot: %s", os_reason(error))  # noqa: TRY400 - a traceback would not help
+                # Otherwise every following flush would trigger another attempt.
+                self._log.count_from(pending.log_bytes)
 
     def take(self) -> Path | None:
         """Write a snapshot now. Returns ``None`` inside a transaction, or if nothing new is committed.
 
         This blocks until the snapshot is written. Raises ``OSError`` if that fails.
         """
-        wanted = self._wanted()
-        return None if wanted is None else self._write(wanted)
+        pending = self._prepare()
+        return None if pending is None else self._write(pending)
 
-    def _wanted(self) -> _Wanted | None:
-        image = self._image()
-        if image.in_transaction or image.end_offset in (0, self._last_end):
+    def _prepare(self) -> _PendingSnapshot | None:
+        """Clone the committed image for a snapshot. Returns ``None`` inside a transaction, or without new records."""
+        image = self._get_image()
+        if image.in_transaction or image.end_offset in (0, self._last_end_offset):
             return None
         # These bytes include records that are written and not yet committed. They are too few to matter.
-        return _Wanted(image.clone(), self._log.bytes_since_snapshot)
+        return _PendingSnapshot(image.clone(), self._log.bytes_since_snapshot)
 
-    def _write(self, wanted: _Wanted) -> Path:
-        image = wanted.image
-        with self._one_at_a_time:
+    def _write(self, pending: _PendingSnapshot) -> Path:
+        """Write a snapshot, remove old files, and return the snapshot's path."""
+        image = pending.image
+        with self._write_lock:
             epoch = self._log.epoch_at(image.end_offset - 1)
             path = self._log.partition / SnapshotId(image.end_offset, epoch).file_name
             if not path.exists():
-                now = int(self._clock() * 1000)
-                write_snapshot(self._log.partition, image, epoch=epoch, timestamp=now, codec=self._codec)
-            self._last_end = image.end_offset
-            gone = self._log.drop_old(self._limits.retention_bytes)
-            self._log.count_from(wanted.log_bytes)
-        logger.info("snapshot %s written%s", path.name, f"; {len(gone)} older files removed" if gone else "")
+                now_ms = int(self._clock() * 1000)
+                write_snapshot(self._log.partition, image, epoch=epoch, timestamp=now_ms, codec=self._codec)
+            self._last_end_offset = image.end_offset
+            removed_files = self._log.drop_old(self._limits.retention_bytes)
+            self._log.count_from(pending.log_bytes)
+
+        removal_note = f"; {len(removed_files)} older files removed" if removed_files else ""
+        logger.info("snapshot %s written%s", path.name, removal_note)
         return path
+
+
+def _find_last_end_offset(partition: Path) -> int:
+    """Return the end offset of the partition's newest snapshot, or -1 if it has none."""
+    paths = snapshots(partition)
+    newest = snapshot_id(paths[-1]) if paths else None
+    return -1 if newest is None else newest.end_offset

@@ -22,9 +22,9 @@ logger = logging.getLogger("mockcontroller.storage")
 
 
 class Store:
-    """The configuration and the raft state to start a node with, and the log and snapshots that it writes.
+    """Holds the config and raft state that a node starts with, and owns its log, snapshots and directory lock.
 
-    ``settled`` has the settings found in the log, or ``None`` for a new one. Only a data directory is written to.
+    ``settled`` has the settings found in the log, and is ``None`` for a new log. Only a data directory is written to.
     """
 
     def __init__(
@@ -41,7 +41,7 @@ class Store:
         self.settled = settled
         self._limits = limits
         self._lock = lock
-        self._keeper: SnapshotGenerator | None = None
+        self._snapshot_generator: SnapshotGenerator | None = None
 
     @property
     def disk_log(self) -> DiskLog | None:
@@ -49,23 +49,32 @@ class Store:
         return self.raft.log if isinstance(self.raft.log, DiskLog) else None
 
     def committer(self, following: Committer | None = None) -> Committer | None:
-        """Commits records once they are on the disk, and ``following`` has committed them too."""
+        """Return a committer that flushes records before ``following`` commits them.
+
+        A log in memory needs no flush, so ``following`` itself is returned for it.
+        """
         log = self.disk_log
-        return following if log is None else DiskCommitter(log, following, flushed=self._look)
+        if log is None:
+            return following
+        return DiskCommitter(log, following, flushed=self._on_flush)
 
     async def run(self, image: Callable[[], Image]) -> None:
         """Write snapshots until cancelled, if there is a log on the disk. ``image`` returns the committed state."""
         log = self.disk_log
         if log is not None:
-            self._keeper = SnapshotGenerator(log, self._limits, image=image, clock=time.time, codec=log.codec)
-            await self._keeper.run()
+            self._snapshot_generator = SnapshotGenerator(
+                log, self._limits, image=image, clock=time.time, codec=log.codec
+            )
+            await self._snapshot_generator.run()
 
     def snapshot(self) -> Path | None:
         """Write a snapshot now. Returns ``None`` if nothing new is committed, or if there is no data directory.
 
         This blocks until the snapshot is written. Raises ``OSError`` if that fails.
         """
-        return None if self._keeper is None else self._keeper.take()
+        if self._snapshot_generator is None:
+            return None
+        return self._snapshot_generator.take()
 
     def close(self) -> None:
         """Close the files and release the lock. This may be called more than once."""
@@ -82,6 +91,6 @@ class Store:
             self._lock.release()
             self._lock = None
 
-    def _look(self) -> None:
-        if self._keeper is not None:
-            self._keeper.look()
+    def _on_flush(self) -> None:
+        if self._snapshot_generator is not None:
+            self._snapshot_generator.look()

@@ -63,7 +63,8 @@ class StoreBuilder:
         overlays = ["static-configs"] if node_options.get("static_configs") else []
         self.codec = SchemaSet.bundled(*overlays)
         # The node draws the directory ids of other voters from the plain seed. Its own must not be one of them.
-        self.random = random.Random(None if seed is None else f"{seed}/storage")
+        storage_seed = None if seed is None else f"{seed}/storage"
+        self.random = random.Random(storage_seed)
 
     def acquire_lock(self, data_dir: Path, *, copying: bool) -> None:
         """Lock the data directory against other processes."""

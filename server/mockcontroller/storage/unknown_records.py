@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from kafkaproto.errors import DecodeError, UnknownMessageError
 from kafkaproto.messages import NoOpRecord
+from kafkaproto.messages.base import Message
 from kafkaproto.protocol.prefixes import decode_metadata_record
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.log import Record
@@ -16,36 +17,57 @@ _PLACEHOLDER = Record(NoOpRecord())
 
 
 class UnknownRecords:
-    """Counts the records that were skipped. ``schemas`` has the vendor's definitions, if they were given."""
+    """Counts skipped records by reason. ``schemas`` has the vendor's definitions, if they were given."""
 
     def __init__(self, schemas: SchemaSet | None = None) -> None:
         self._schemas = schemas
         self._counts: Counter[str] = Counter()
 
     def clear(self) -> None:
+        """Reset the counts, before a load starts again."""
         self._counts.clear()
 
     def skip(self, reason: str) -> Record:
-        """Count a record, and return a placeholder for its offset."""
+        """Count a skipped record, and return a placeholder that occupies its offset."""
         self._counts[reason] += 1
         return _PLACEHOLDER
 
     def recover(self, value: bytes, error: DecodeError) -> Record | None:
-        """What to replay for a record that failed to decode. ``None`` if skipping it would corrupt the image."""
+        """Return the record to replay in place of one that failed to decode.
+
+        Returns ``None`` if the record cannot be skipped: a known type that is unreadable would corrupt the image.
+        """
         if self._schemas is not None:
+            # The vendor's definitions may not cover the record either.
             with suppress(DecodeError):
                 decoded = decode_metadata_record(self._schemas, value)
-                message, key = decoded.message, decoded.message.schema().api_key
-                assert key is not None
-                with suppress(UnknownMessageError):
-                    known = SchemaSet.bundled().record(key)
-                    if known.NAME == message.NAME:
-                        fields = {name: getattr(message, name) for name in known.FIELDS if name in message.FIELDS}
-                        return Record(known(**fields), min(decoded.version, known.schema().valid_versions.highest))
-                return self.skip(f"{message.NAME} was decoded, but has no meaning in Apache Kafka")
-        return self.skip(f"{error.reason}; a vendor or a later release wrote it") if error.path == "type" else None
+                record = _convert_to_apache_record(decoded.message, decoded.version)
+                if record is not None:
+                    return record
+                return self.skip(f"{decoded.message.NAME} was decoded, but has no meaning in Apache Kafka")
+
+        if error.path == "type":
+            return self.skip(f"{error.reason}; a vendor or a later release wrote it")
+        return None
 
     def lines(self) -> Iterator[str]:
-        """One line for each kind of skipped record."""
+        """Yield one line of a report for each reason for which records were skipped."""
         for reason, count in self._counts.items():
-            yield f"skipped {count} record{'s' * (count != 1)}: {reason}"
+            noun = "record" if count == 1 else "records"
+            yield f"skipped {count} {noun}: {reason}"
+
+
+def _convert_to_apache_record(message: Message, version: int) -> Record | None:
+    """Drop a vendor's fields from a record. Returns ``None`` if Apache Kafka has no record with its key and name."""
+    api_key = message.schema().api_key
+    assert api_key is not None
+    try:
+        apache_class = SchemaSet.bundled().record(api_key)
+    except UnknownMessageError:
+        return None
+    if apache_class.NAME != message.NAME:
+        return None
+
+    fields = {name: getattr(message, name) for name in apache_class.FIELDS if name in message.FIELDS}
+    highest_version = apache_class.schema().valid_versions.highest
+    return Record(apache_class(**fields), min(version, highest_version))
