@@ -1,7 +1,7 @@
 """Fences brokers that have stopped sending heartbeats. Only the active controller does so.
 
-Other brokers take over its partitions. As in Kafka, an already fenced broker gets another fencing record when its
-session expires, for example after a shutdown.
+Other brokers take over the partitions of a fenced broker. As in Kafka, an already fenced broker gets another fencing
+record when its session expires, for example after a shutdown.
 """
 
 from __future__ import annotations
@@ -16,20 +16,27 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class BrokerFencing:
-    """Fences brokers while its ``watch`` runs."""
+    """Fences the brokers whose sessions expire, while its ``watch`` timer runs.
+
+    The ``pipeline`` argument is unused, and is accepted for compatibility.
+    """
 
     def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
-        self.watch = Timer(task, self._seconds_left, lambda: self._fence_expired, lambda: state.is_active)
+        self.watch = Timer(
+            task, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: state.is_active
+        )
 
-    def _seconds_left(self) -> float:
-        """The time until the next session can expire."""
+    def _get_seconds_left(self) -> float:
+        """Return the time until the next session can expire."""
         node = self._state
-        left = node.sessions.seconds_left(node.pending.brokers, node.epoch)
-        if left is None:
+        seconds_left = node.sessions.seconds_left(node.pending.brokers, node.epoch)
+        if seconds_left is None:
             return float("inf")
-        # A follower sees no heartbeats. Sessions restart when it becomes the leader.
-        return left if node.is_active else node.sessions.timeout_s
+        if not node.is_active:
+            # A follower sees no heartbeats. Sessions restart when it becomes the leader.
+            return node.sessions.timeout_s
+        return seconds_left
 
     async def _fence_expired(self) -> None:
         # Imported lazily, because most mocks have no broker.

@@ -1,6 +1,6 @@
 """Keeps the broker registrations of combined mock nodes up to date.
 
-After each commit, the active controller writes what ``broker_role.registration`` returns.
+After each commit, the active controller writes the records that ``broker_role.registration`` builds.
 """
 
 from __future__ import annotations
@@ -19,45 +19,57 @@ from mockcontroller.state.raft import NotLeaderError, Raft
 logger = logging.getLogger("mockcontroller.controller")
 
 RETRY_S = 0.1
+"""The pause before a write is retried after a leader change."""
+
 LEAVING_S = 2.0
 """How long a stopping node waits for its unregistration to commit."""
 
 
 class CombinedNodes:
-    """Each node has one; only the active controller's writes."""
+    """Reconciles the broker registrations of the local nodes after each commit.
+
+    Every node has an instance, but only the instance of the active controller writes records.
+    """
 
     def __init__(self, state: NodeState, task: EventQueue) -> None:
         self._state = state
-        self._task = task
-        self._at_work = False
+        self._queue = task
+        self._is_reconciling = False
         self._is_broker = False
         self.hang_up: Callable[[], None] = lambda: None
         """Closes client connections when the node stops being a broker, so that clients find another one."""
-        task.on_commit(self._look)
+        task.on_commit(self._on_commit)
 
     async def settle(self) -> None:
         """Return once the registrations are reconciled, or at once without a local leader."""
-        self._at_work = True
+        self._is_reconciling = True
         try:
             await reconcile(self._state.raft)
         finally:
-            self._at_work = False
+            self._is_reconciling = False
 
-    def _look(self) -> None:
-        was_broker, own = self._is_broker, self._state.committed.brokers.get(self._state.node_id)
-        self._is_broker = own is not None and self._state.is_own(own)
+    def _on_commit(self) -> None:
+        node = self._state
+        was_broker = self._is_broker
+        registration = node.committed.brokers.get(node.node_id)
+        self._is_broker = registration is not None and node.is_own(registration)
         if was_broker and not self._is_broker:
             self.hang_up()
-            groups = self._state.raft.broker_state.group_offsets
-            if groups and list_real_brokers(self._state):
-                logger.warning(
-                    "a real broker has joined, so the offsets of %d group(s) are discarded; commit them again",
-                    len(groups),
-                )
-                groups.clear()
-        if not self._at_work and self._state.is_active and build_next_batch(self._state):
-            self._at_work = True
-            self._task.start_soon(self.settle)
+            self._discard_offsets_if_replaced()
+
+        if not self._is_reconciling and node.is_active and build_next_batch(node):
+            self._is_reconciling = True
+            self._queue.start_soon(self.settle)
+
+    def _discard_offsets_if_replaced(self) -> None:
+        """Discard the committed group offsets if a real broker has taken over from the mock's brokers."""
+        group_offsets = self._state.raft.broker_state.group_offsets
+        if group_offsets and list_real_brokers(self._state):
+            logger.warning(
+                "a real broker has joined, so the offsets of %d group(s) are discarded; commit them again",
+                len(group_offsets),
+            )
+            group_offsets.clear()
 
 
 async def unregister_brokers(raft: Raft) -> None:
@@ -68,15 +80,19 @@ async def unregister_brokers(raft: Raft) -> None:
 
 
 def unregister_brokers_now(node: NodeState) -> None:
-    """The same for cancelled nodes: only the log is written, for the next start."""
+    """Unregister all local brokers of a cancelled node, without waiting for a commit.
+
+    The records are only appended to the log, where the next start finds them.
+    """
     node.raft.broker_state.endpoints.clear()
     while drafts := build_next_batch(node):
         for draft in drafts:
-            node.pending.replay(node.raft.log.append(draft, epoch=node.raft.epoch, timestamp=node.now_ms))
+            batch = node.raft.log.append(draft, epoch=node.raft.epoch, timestamp=node.now_ms)
+            node.pending.replay(batch)
 
 
 async def reconcile(raft: Raft) -> None:
-    """Write what is needed, batch after batch."""
+    """Write batches until the broker registrations are up to date, or no local node leads."""
     while raft.leader is not None:
         written: Sequence[PendingBatch] = ()
 

@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 logger = logging.getLogger("mockcontroller.controller")
 
 
-class _Waiting(NamedTuple):
-    """Callbacks for when ``end_offset`` is committed, or lost."""
+class _Waiter(NamedTuple):
+    """The callbacks for when the log is committed up to ``end_offset``, and for when leadership is lost first."""
 
     end_offset: int
-    committed: Callable[[], None]
-    lost: Callable[[], None]
+    on_committed: Callable[[], None]
+    on_lost: Callable[[], None]
 
 
 class CommitPipeline:
@@ -43,50 +43,53 @@ class CommitPipeline:
     def __init__(self, state: NodeState, task: EventQueue) -> None:
         self.log = state.raft.log
         self._state = state
-        self._task = task
+        self._queue = task
         self._committer: Committer | None = None
-        self._waiting: deque[_Waiting] = deque()
+        self._waiters: deque[_Waiter] = deque()
         # Incremented when leadership is lost. Commit results of an earlier term are ignored.
         self._term = 0
-        self._to_commit = trio.Event()
+        self._commit_requested = trio.Event()
         self._commit_scope = trio.CancelScope()
 
     def commit_by(self, committer: Committer, commit_failed: Callable[[], None]) -> None:
         """Use this committer from now on.
 
-        If it fails, ``commit_failed`` is called in the controller's task and must call ``roll_back``.
+        If a commit fails, ``commit_failed`` is called in the controller's task and must call ``roll_back``.
         """
         if self._committer is None:
-            self._task.start_soon(partial(self._run, commit_failed))
+            self._queue.start_soon(partial(self._run_committer, commit_failed))
         self._committer = committer
 
-    async def _run(self, commit_failed: Callable[[], None]) -> None:
-        """Ask the committer to commit what is written, once for each new end of the log."""
+    async def _run_committer(self, commit_failed: Callable[[], None]) -> None:
+        """Ask the committer to commit the written records, once for each new log end offset."""
         # Imported only here, because most nodes have no committer.
         from mockcontroller.state.committer import CommitFailedError
 
         while True:
             assert self._committer is not None
-            await self._to_commit.wait()
-            self._to_commit = trio.Event()
-            term, end_offset = self._term, self.log.end_offset
+            await self._commit_requested.wait()
+            self._commit_requested = trio.Event()
+            term = self._term
+            end_offset = self.log.end_offset
             # Without waiters this node has lost leadership, and the log's tail is another leader's to commit.
-            if not self._waiting or end_offset == self._state.committed.end_offset:
+            if not self._waiters or end_offset == self._state.committed.end_offset:
                 continue
+
             with trio.CancelScope() as self._commit_scope:
+                apply_result: Callable[[], None]
                 try:
                     await self._committer.commit(end_offset)
-                    result = partial(self._acknowledge, end_offset)
+                    apply_result = partial(self._acknowledge, end_offset)
                 except CommitFailedError as error:
                     logger.warning("resigning leadership: %s", error)
-                    result = partial(commit_failed)
-                # The next round looks at what is committed, so this result has to take effect first.
-                await self._task.do(partial(self._settle, term, result))
+                    apply_result = commit_failed
+                # The next iteration reads the committed offset, so this result has to take effect first.
+                await self._queue.do(partial(self._apply_if_current, term, apply_result))
 
     def append(self, drafts: Iterable[PendingBatch]) -> int:
-        """Append batches to the log and replay them into the pending image. Returns the base offset of the first.
+        """Append batches to the log, replay them into the pending image, and return the base offset of the first.
 
-        If one of them can't be replayed, none is kept.
+        If any batch cannot be replayed, none is kept.
         """
         base_offset = self.log.end_offset
         try:
@@ -94,6 +97,7 @@ class CommitPipeline:
                 batch = self.log.append(draft, epoch=self._state.epoch, timestamp=self._state.now_ms)
                 self._state.pending.replay(batch)
         except Exception:
+            # The pending image may hold part of a batch, so it is rebuilt from the committed image.
             self.log.truncate(base_offset)
             self._state.pending = self._state.committed.clone()
             for batch in self.log.between(self._state.committed.end_offset, base_offset):
@@ -104,13 +108,13 @@ class CommitPipeline:
     def commit(self, committed: Callable[[], None] = lambda: None, lost: Callable[[], None] = lambda: None) -> None:
         """Commit the whole log, then call ``committed``, possibly at once.
 
-        If leadership is lost before, ``lost`` is called instead.
+        If leadership is lost before the commit, ``lost`` is called instead.
         """
-        self._waiting.append(_Waiting(self.log.end_offset, committed, lost))
+        self._waiters.append(_Waiter(self.log.end_offset, committed, lost))
         if self._committer is None or self._state.committed.end_offset == self.log.end_offset:
             self._acknowledge(self.log.end_offset)
         else:
-            self._to_commit.set()
+            self._commit_requested.set()
 
     def roll_back(self) -> None:
         """Drop the uncommitted records and notify their waiters."""
@@ -119,43 +123,50 @@ class CommitPipeline:
         self._state.raft.acknowledged_end = self._state.committed.end_offset
         self.log.truncate(self._state.committed.end_offset)
         self._state.pending = self._state.committed.clone()
-        waiting, self._waiting = self._waiting, deque()
-        for waiter in waiting:
-            waiter.lost()
+
+        waiters = self._waiters
+        self._waiters = deque()
+        for waiter in waiters:
+            waiter.on_lost()
 
     def follow(self, high_watermark: int) -> None:
-        """Replay what another node committed as the leader. On a follower both images are equal."""
+        """Replay the records that another leader has committed. On a follower both images are equal."""
         for batch in self.log.between(self._state.committed.end_offset, high_watermark):
             self._state.committed.replay(batch)
             self._state.pending.replay(batch)
-        self._task.committed()
+        self._queue.committed()
 
     def count_acknowledged(self) -> None:
-        """Commit what a majority of the voters has by now, if this node leads."""
+        """Commit the records that a majority of the voters has acknowledged, if this node leads."""
         if self._state.leads:
-            self._advance(self._state.raft.acknowledged_by_majority(self._state.live_voters()))
+            high_watermark = self._state.raft.acknowledged_by_majority(self._state.live_voters())
+            self._advance_high_watermark(high_watermark)
 
     def _acknowledge(self, end_offset: int) -> None:
-        """The leader itself has the log up to there."""
+        """Record that the leader has the log up to ``end_offset``, and commit as far as the majority allows."""
         raft = self._state.raft
         raft.acknowledged_end = end_offset
         if not raft.real:
-            self._advance(end_offset)
+            self._advance_high_watermark(end_offset)
         else:
             self.count_acknowledged()
             # Wake the real voters, whose fetches the majority needs.
             raft.wake_fetchers()
 
-    def _advance(self, high_watermark: int) -> None:
-        before = self._state.committed.end_offset
-        for batch in self.log.between(before, high_watermark):
+    def _advance_high_watermark(self, high_watermark: int) -> None:
+        previous_end_offset = self._state.committed.end_offset
+        for batch in self.log.between(previous_end_offset, high_watermark):
             self._state.committed.replay(batch)
-        if self._state.committed.end_offset > before:
-            self._state.raft.record_commit(self._state.committed.end_offset)
-            self._task.committed()
-        while self._waiting and self._waiting[0].end_offset <= self._state.committed.end_offset:
-            self._waiting.popleft().committed()
 
-    def _settle(self, term: int, result: Callable[[], None]) -> None:
+        if self._state.committed.end_offset > previous_end_offset:
+            self._state.raft.record_commit(self._state.committed.end_offset)
+            self._queue.committed()
+
+        while self._waiters and self._waiters[0].end_offset <= self._state.committed.end_offset:
+            waiter = self._waiters.popleft()
+            waiter.on_committed()
+
+    def _apply_if_current(self, term: int, apply_result: Callable[[], None]) -> None:
+        """Apply the result of a commit, unless leadership was lost since the commit began in ``term``."""
         if term == self._term:
-            result()
+            apply_result()

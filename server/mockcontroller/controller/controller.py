@@ -23,7 +23,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from functools import partial
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import trio
 
@@ -53,7 +53,10 @@ if TYPE_CHECKING:
 
 
 class _PendingReply:
-    """Unlike a coroutine, it causes no warning if its connection is closed before it is awaited."""
+    """An awaitable for a response that is not ready yet.
+
+    Unlike a coroutine, it causes no warning if its connection is closed before it is awaited.
+    """
 
     __slots__ = ("_wait",)
 
@@ -65,15 +68,17 @@ class _PendingReply:
 
 
 class Controller:
-    """Call `run` once; any number of tasks may then submit requests to `answer`.
+    """Owns a node's metadata log and images, and handles its requests.
 
-    * ``clock`` gives seconds since 1970.
-    * ``random`` makes the cluster id (if the config has none), the incarnation id and directory ids, in this order.
-    * ``committer`` decides when records are committed. Without one they are committed at once.
+    Call `run` once; any number of tasks may then submit requests to `answer`.
+
+    * ``clock`` returns the seconds since 1970.
+    * ``random`` generates the cluster id (if the config has none), the incarnation id and directory ids, in this order.
+    * ``committer`` decides when records are committed. By default they are committed at once.
     * ``authorizer`` overrides the authorizer of the config.
     * ``is_connected`` reports whether a node appears to be alive.
     * ``dial`` probes prospective voters, and ``ask`` sends requests to remote voters.
-    * ``raft`` is the quorum. Without one the node gets a quorum of its own.
+    * ``raft`` is the quorum to join. By default the node gets a quorum of its own.
     """
 
     def __init__(
@@ -89,39 +94,43 @@ class Controller:
         ask: RequestSender | None = None,
         raft: Raft | None = None,
     ) -> None:
+        cluster_id = config.cluster_id or uuids.uuid_to_text(uuids.random_uuid(random))
+        incarnation_id = uuids.random_uuid(random)
+        if authorizer is None:
+            authorizer = _create_authorizer(config)
         self._state = NodeState(
             config=config,
-            cluster_id=config.cluster_id or uuids.uuid_to_text(uuids.random_uuid(random)),
-            incarnation_id=uuids.random_uuid(random),
+            cluster_id=cluster_id,
+            incarnation_id=incarnation_id,
             clock=clock,
             random=random,
-            authorizer=_authorizer_of(config) if authorizer is None else authorizer,
+            authorizer=authorizer,
             is_connected=is_connected,
             dial=dial,
             ask=ask,
             raft=raft or Raft(),
         )
         if raft is not None and raft.image is not None:
-            self._state.committed, self._state.pending = raft.image.clone(), raft.image.clone()
-        self._task = EventQueue()
-        self._pipeline = CommitPipeline(self._state, self._task)
-        self._first_committer = committer
-        # These act after a commit, in the order in which they are made.
-        self._leadership = Leadership(self._state, self._task, self._pipeline, self.answer)
-        self._registration = SelfRegistration(self._state, self._task, self._leadership)
-        self._watches = [
-            BrokerFencing(self._state, self._task, self._pipeline).watch,
-            *(election.watch for election in create_periodic_elections(self._state, self._task, self._pipeline)),
-        ]
-        self._own_brokers: CombinedNodes | None = None
+            self._state.committed = raft.image.clone()
+            self._state.pending = raft.image.clone()
+
+        self._queue = EventQueue()
+        self._pipeline = CommitPipeline(self._state, self._queue)
+        self._initial_committer = committer
+
+        # These components register commit callbacks, which run in the order of creation.
+        self._leadership = Leadership(self._state, self._queue, self._pipeline, self.answer)
+        self._registration = SelfRegistration(self._state, self._queue, self._leadership)
+        fencing = BrokerFencing(self._state, self._queue, self._pipeline)
+        elections = create_periodic_elections(self._state, self._queue, self._pipeline)
+        self._timers = [fencing.watch, *(election.watch for election in elections)]
+        self._combined_nodes: CombinedNodes | None = None
         if self._state.raft.broker_state.endpoints:
-            # Imported only here, because most mocks are controllers alone.
+            # Imported only here, because most mocks have no broker role.
             from mockcontroller.controller.combined_nodes import CombinedNodes
 
-            self._own_brokers = CombinedNodes(self._state, self._task)
+            self._combined_nodes = CombinedNodes(self._state, self._queue)
         self._dispatcher: RequestDispatcher | None = None
-
-    # -- Properties
 
     @property
     def config(self) -> NodeConfig:
@@ -134,22 +143,24 @@ class Controller:
 
     @property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
-        """Lowest and highest version by API key, for each kind of listener."""
+        """The lowest and highest supported version by API key, for each kind of listener."""
         return self._state.gates
 
     def check_of(self, api_key: int, listener: ListenerKind = "controller") -> RequestCheck | None:
-        """The handler's check that can reject a request before it is dispatched, if it has one."""
+        """Return the handler's check that can reject a request before it is dispatched, or ``None``."""
         from mockcontroller.handlers.registry import handler_of
 
         handler = handler_of(api_key, listener)
         return None if handler is None else handler.refuses_at_once
 
     def scram_keys(self, user: str, mechanism: int) -> ScramKeys | None:
-        """The user's stored SCRAM credential."""
+        """Return the user's committed SCRAM credential for the mechanism, or ``None``."""
         from kafkaproto.protocol.scram import ScramKeys
 
-        found: Any = self._state.committed.credentials.get((user, mechanism))
-        return None if found is None else ScramKeys(*(getattr(found, name) for name in ScramKeys._fields))
+        record = self._state.committed.credentials.get((user, mechanism))
+        if record is None:
+            return None
+        return ScramKeys(*(getattr(record, name) for name in ScramKeys._fields))
 
     @property
     def cluster_id(self) -> str:
@@ -170,10 +181,8 @@ class Controller:
         return self._pipeline.log
 
     def committed_batches(self) -> Sequence[Batch]:
-        """The log from its start to the high watermark."""
+        """Return the batches from the start of the log to the high watermark."""
         return self.log.between(0, self._state.committed.end_offset)
-
-    # -- Operations
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Handle requests until cancelled. ``nursery.start(run)`` returns once requests are accepted.
@@ -182,15 +191,15 @@ class Controller:
         """
 
         def begin() -> None:
-            if self._first_committer is not None:
-                self.commit_by(self._first_committer)
-            for watch in self._watches:
-                self._task.start_soon(watch.run)
+            if self._initial_committer is not None:
+                self.commit_by(self._initial_committer)
+            for timer in self._timers:
+                self._queue.start_soon(timer.run)
             self._state.raft.join(self._leadership)
             task_status.started()
 
         try:
-            await self._task.run(begin)
+            await self._queue.run(begin)
         finally:
             self._state.raft.leave(self._leadership)
 
@@ -200,40 +209,44 @@ class Controller:
         Returns the response, or an awaitable for it, which must be awaited at once and raises
         ``trio.ClosedResourceError`` if ``run`` ends first. A caller with many requests must yield between them.
         """
-        dispatcher = self._dispatcher or self._begin_dispatcher()
-        if not self._task.idle:
-            return _PendingReply(partial(self._task.ask, partial(dispatcher.answer_to, context)))
+        dispatcher = self._dispatcher or self._create_dispatcher()
+        if not self._queue.idle:
+            handle_request = partial(dispatcher.answer_to, context)
+            return _PendingReply(partial(self._queue.ask, handle_request))
+
         # The controller's task is idle, so its work may run here: see ``event_queue``.
         response = dispatcher.answer(context)
         if not isinstance(response, Promise):
             return response
-        return response.result if response.settled else _PendingReply(partial(self._task.wait, response))
+        if response.settled:
+            return response.result
+        return _PendingReply(partial(self._queue.wait, response))
 
     async def register_self(self, *endpoints: Endpoint) -> None:
         """Commit the node's own registration, with its advertised controller endpoints.
 
-        Other nodes of the quorum use the first of them.
+        Other nodes of the quorum use the first endpoint.
 
         The first node of a quorum starts the log. Below metadata.version 15 there is no registration. Without a leader
-        this returns at once, and the node registers when there is one.
+        this returns at once, and the node registers when a leader is elected.
         """
         await self._registration.register(endpoints)
 
     def commit_by(self, committer: Committer) -> None:
-        """Use this committer from now on. Without one, records are committed at once."""
+        """Use this committer from now on. Until a committer is set, records are committed at once."""
         self._pipeline.commit_by(committer, self._leadership.commit_failed)
 
     async def register_brokers(self, hang_up: Callable[[], None] = lambda: None) -> None:
-        """Return once the nodes of ``BrokerState.endpoints`` are registered as brokers, unless a real one serves.
+        """Return once the nodes of ``BrokerState.endpoints`` are registered as brokers, unless a real broker serves.
 
         Without a leader this returns at once. ``hang_up`` is called whenever this node stops being a broker.
         """
-        if self._own_brokers is not None:
-            self._own_brokers.hang_up = hang_up
-            await self._own_brokers.settle()
+        if self._combined_nodes is not None:
+            self._combined_nodes.hang_up = hang_up
+            await self._combined_nodes.settle()
 
     async def append(self, *drafts: PendingBatch) -> int:
-        """Write batches outside any request. Returns the first one's base offset after the commit.
+        """Write batches outside any request, and return the base offset of the first after the commit.
 
         Raises ``NotLeaderError`` if the node is not active, or stops being active before the commit.
         """
@@ -242,29 +255,30 @@ class Controller:
     async def lead(self) -> None:
         """Lead in a new epoch. May be called only after ``register_self``.
 
-        Also returns if another node was elected first, or this one cannot lead, so check the leader afterwards.
+        This also returns if another node was elected first or this node cannot lead, so check the leader afterwards.
         """
-        await self._task.ask(self._leadership.want)
+        await self._queue.ask(self._leadership.want)
 
     def resign(self, leader_id: int = NO_LEADER) -> None:
         """Begin a new epoch with another leader or none, and stay a follower until ``lead``.
 
-        ``leader_id`` is the node that leads instead. Requests that come afterwards see it.
+        ``leader_id`` is the node that leads instead. Requests that are submitted after this call see the new leader.
         """
-        self._task.put(partial(self._state.raft.begin_epoch, leader_id))
+        self._queue.put(partial(self._state.raft.begin_epoch, leader_id))
 
     def hand_over(self) -> None:
-        """Resign, so that the next voter leads; without effect where the node doesn't lead."""
+        """Resign, so that the next voter leads. Does nothing if this node does not lead."""
         self._leadership.hand_over()
 
-    def _begin_dispatcher(self) -> RequestDispatcher:
+    def _create_dispatcher(self) -> RequestDispatcher:
+        # Imported at the first request, to keep handlers and error codes out of start-up.
         from mockcontroller.controller.dispatcher import RequestDispatcher
 
-        self._dispatcher = RequestDispatcher(self._state, self._task, self._pipeline)
+        self._dispatcher = RequestDispatcher(self._state, self._queue, self._pipeline)
         return self._dispatcher
 
 
-def _authorizer_of(config: NodeConfig) -> Authorizer | None:
+def _create_authorizer(config: NodeConfig) -> Authorizer | None:
     if config.authorizer is None:
         return None
     from mockcontroller.security import authorizer_of

@@ -1,6 +1,6 @@
 """Dispatches a request: authorizes it, calls its handler and writes the resulting records.
 
-It runs in the controller's task, or in another one while that is idle (see ``event_queue``).
+It runs in the controller's task, or in another task while the controller's is idle (see ``event_queue``).
 
 The module is imported at the first request, to keep handlers and error codes out of start-up.
 """
@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable
 from copy import copy
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.forwarding import is_not_leader_response, send_to_leader
@@ -38,194 +38,230 @@ if TYPE_CHECKING:
 logger = logging.getLogger("mockcontroller.controller")
 
 
-class _Inner(Promise[Reply]):
-    """Resolves the outer promise with the wrapped response."""
+_NO_VOTER_CHANGE = -1
+"""The value of ``NodeState.voter_change_epoch`` while no voter change is in progress."""
 
-    __slots__ = ("_outer", "outer_of")
 
-    def __init__(self, outer: Promise[Reply], outer_of: Callable[[Reply], Reply]) -> None:
+class _WrappingPromise(Promise[Reply]):
+    """The promise of a forwarded request's response. It wraps that response and resolves the outer promise."""
+
+    __slots__ = ("_outer", "_wrap")
+
+    def __init__(self, outer: Promise[Reply], wrap: Callable[[Reply], Reply]) -> None:
         super().__init__()
         self._outer = outer
-        self.outer_of = outer_of
+        self._wrap = wrap
 
     def set_result(self, value: Reply) -> None:
-        self._outer.set_result(self.outer_of(value))
+        self._outer.set_result(self._wrap(value))
 
 
 class RequestDispatcher:
+    """Routes each request to its handler, and turns the handler's result into a response."""
+
     def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
-        self._task = task
+        self._queue = task
         self._pipeline = pipeline
 
     def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:
-        """Resolve the promise with the response once it may be sent."""
+        """Handle a request, and resolve the promise with the response once it may be sent."""
         response = self.answer(context, promise)
         if isinstance(response, Reply):
             promise.set_result(response)
 
     def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
-        """The response, or a promise of it if it must wait. Never raises.
+        """Handle a request, and return its response, or a promise if the response must wait.
 
-        If the caller already has a ``promise``, that one is used.
+        If the caller passes a ``promise``, no new promise is created. This never raises: an exception in a handler is
+        logged and becomes UNKNOWN_SERVER_ERROR.
         """
+        # The common case avoids the call, because this runs for every request.
         state = self._state if context.stale_image is None else self._build_state(context)
         try:
-            key, kind = context.request.header.request_api_key, context.client.kind
-            handler = HANDLERS[kind].get(key) or handler_of(key, kind) or unserved(key)
+            api_key = context.request.header.request_api_key
+            listener_kind = context.client.kind
+            handler = HANDLERS[listener_kind].get(api_key)
+            if handler is None:
+                handler = handler_of(api_key, listener_kind) or unserved(api_key)
+
             if (
                 state.authorizer is not None
                 and handler.operation is not None
                 and not state.permits(context, handler.operation)
             ):
-                return self._error(
+                return self._build_error_reply(
                     context,
                     ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
                     "the principal lacks permission for this cluster operation",
                 )
+
             needs_leader = isinstance(handler, WriteHandler)
             if needs_leader and not state.is_active:
-                return self._not_controller(context)
+                return self._build_not_controller_reply(context)
+
             result = handler.function(state, context)
             if isinstance(result, ControllerResult):
                 return self._write(result, context, promise)
-            return self._complete(result, context, promise, needs_leader)
+            return self._apply_result(result, context, promise, needs_leader)
         except Exception as error:
-            return self._crashed(context, error)
+            return self._report_crash(context, error)
 
     def _build_state(self, context: RequestContext) -> NodeState:
-        """The node as this request sees it."""
+        """Return the node's state as this request sees it, with the request's stale image if it has one."""
         if context.stale_image is None:
             return self._state
         state = copy(self._state)
         state.committed = context.stale_image
         return state
 
-    def _complete(
+    def _apply_result(
         self, result: HandlerResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
     ) -> Reply | Promise[Reply]:
+        """Carry out a handler's result, and return the response or a promise of it."""
         if isinstance(result, ReadResult):
             if result.beside is not None:
-                self._task.start_soon(partial(self._ask_beside, result.beside))
-            return Reply(result.body, context.request.api_version if result.version is None else result.version)
+                self._queue.start_soon(partial(self._send_in_background, result.beside))
+            version = context.request.api_version if result.version is None else result.version
+            return Reply(result.body, version)
         if isinstance(result, DeferredResult):
-            return self._wait(result, context, promise, needs_leader)
+            return self._defer(result, context, promise, needs_leader)
         if isinstance(result, ForwardedRequest):
             return self._forward(result, context, promise or Promise())
         return self._write(result, context, promise)
 
-    def _crashed(self, context: RequestContext, error: Exception) -> Reply:
+    def _report_crash(self, context: RequestContext, error: Exception) -> Reply:
+        """Log an unexpected exception, and return the error response for its request."""
         logger.error("API key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
-        return self._error(context, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error in the mock; see its log")
+        return self._build_error_reply(
+            context, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error in the mock; see its log"
+        )
 
     def _forward(
-        self, found: ForwardedRequest, context: RequestContext, promise: Promise[Reply]
+        self, forwarded: ForwardedRequest, context: RequestContext, promise: Promise[Reply]
     ) -> Reply | Promise[Reply]:
-        version = context.request.api_version
-        if found.to_leader:
-            return self._ask_leader(found, promise)
-        inner = _Inner(
-            promise,
-            lambda inner_reply: Reply(
-                found.wrap(inner_reply.body, inner_reply.version), version, forwarded=(found.context, inner_reply)
-            ),
-        )
-        response = self.answer(found.context, inner)
+        """Handle the inner request, here or on the active controller, and wrap its response."""
+        if forwarded.to_leader:
+            return self._forward_to_leader(forwarded, promise)
+
+        outer_version = context.request.api_version
+
+        def wrap(inner_reply: Reply) -> Reply:
+            body = forwarded.wrap(inner_reply.body, inner_reply.version)
+            return Reply(body, outer_version, forwarded=(forwarded.context, inner_reply))
+
+        response = self.answer(forwarded.context, _WrappingPromise(promise, wrap))
         if isinstance(response, Reply):
-            return inner.outer_of(response)
+            return wrap(response)
         return promise
 
-    async def _ask_beside(self, context: RequestContext) -> None:
+    async def _send_in_background(self, context: RequestContext) -> None:
+        """Send a request to the active controller. No client waits for the response, so an error is only logged."""
         reply = await send_to_leader(self._state, context)
         if reply.outcome != "NONE":
             logger.info("%s for %s: %s", context.api_name, context.client.peer, reply.outcome)
 
-    def _ask_leader(self, found: ForwardedRequest, promise: Promise[Reply]) -> Reply | Promise[Reply]:
-        def finished(reply: Reply) -> Reply:
-            return Reply(found.wrap(reply.body, reply.version), reply.version, reply.records)
+    def _forward_to_leader(self, forwarded: ForwardedRequest, promise: Promise[Reply]) -> Reply | Promise[Reply]:
+        """Handle the request here if this node is active, and otherwise send it to the active controller."""
 
-        response = self.answer(found.context) if self._state.is_active else None
-        if isinstance(response, Promise) and response.settled:
-            response = response.result
-        if isinstance(response, Reply) and not is_not_leader_response(response):
-            return finished(response)
+        def wrap(reply: Reply) -> Reply:
+            return Reply(forwarded.wrap(reply.body, reply.version), reply.version, reply.records)
 
-        async def wait() -> None:
+        local_response = self.answer(forwarded.context) if self._state.is_active else None
+        if isinstance(local_response, Promise) and local_response.settled:
+            local_response = local_response.result
+        if isinstance(local_response, Reply) and not is_not_leader_response(local_response):
+            return wrap(local_response)
+
+        async def wait_for_response() -> None:
             try:
-                if isinstance(response, Promise):
-                    reply = await self._task.wait(response)
+                if isinstance(local_response, Promise):
+                    reply = await self._queue.wait(local_response)
                     if not is_not_leader_response(reply):
-                        promise.set_result(finished(reply))
+                        promise.set_result(wrap(reply))
                         return
-                promise.set_result(finished(await send_to_leader(self._state, found.context)))
+                reply = await send_to_leader(self._state, forwarded.context)
+                promise.set_result(wrap(reply))
             except Exception as error:
-                promise.set_result(self._crashed(found.context, error))
+                promise.set_result(self._report_crash(forwarded.context, error))
 
-        self._task.start_soon(wait)
+        self._queue.start_soon(wait_for_response)
         return promise
 
-    def _wait(
-        self, later: DeferredResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
+    def _defer(
+        self, deferred: DeferredResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
     ) -> Promise[Reply]:
+        """Run the deferred step in the background, and then finish the request in the controller's task."""
         epoch = self._state.epoch
-        if later.changes_voters:
+        if deferred.changes_voters:
             self._state.voter_change_epoch = epoch
-        kept = promise or Promise[Reply]()
-        found = Promise[Any]()
+        reply_promise = promise or Promise[Reply]()
+        step_promise = Promise[object]()
 
-        async def step() -> None:
+        async def run_step() -> None:
             try:
-                found.set_result(await later.step())
+                step_promise.set_result(await deferred.step())
             except Exception as error:
-                found.fail(error)
-            self._task.put(decide)
+                step_promise.fail(error)
+            self._queue.put(finish_request)
 
-        def decide() -> None:
-            if later.changes_voters and self._state.voter_change_epoch == epoch:
-                self._state.voter_change_epoch = -1
+        def finish_request() -> None:
+            if deferred.changes_voters and self._state.voter_change_epoch == epoch:
+                self._state.voter_change_epoch = _NO_VOTER_CHANGE
+
             response: Reply | Promise[Reply]
             try:
                 if needs_leader and not self._state.is_active:
-                    response = self._not_controller(context)
+                    response = self._build_not_controller_reply(context)
                 else:
-                    response = self._complete(
-                        later.then(self._build_state(context), found.result), context, kept, needs_leader
-                    )
+                    result = deferred.then(self._build_state(context), step_promise.result)
+                    response = self._apply_result(result, context, reply_promise, needs_leader)
             except NotLeaderError:
-                response = self._not_controller(context)
+                response = self._build_not_controller_reply(context)
             except Exception as error:
-                response = self._crashed(context, error)
-            if isinstance(response, Reply):
-                kept.set_result(response)
+                response = self._report_crash(context, error)
 
-        self._task.start_soon(step)
-        return kept
+            if isinstance(response, Reply):
+                reply_promise.set_result(response)
+
+        self._queue.start_soon(run_step)
+        return reply_promise
 
     def _write(
-        self, outcome: ControllerResult, context: RequestContext, promise: Promise[Reply] | None
+        self, result: ControllerResult, context: RequestContext, promise: Promise[Reply] | None
     ) -> Reply | Promise[Reply]:
-        body, batches = outcome.body, outcome.batches
-        reply = Reply(body, context.request.header.request_api_version)
+        """Append the result's batches, and return the response, or a promise of it if it waits for the commit."""
+        batches = result.batches
+        reply = Reply(result.body, context.request.header.request_api_version)
         if batches:
             self._pipeline.append(batches)
             reply.records = tuple(record.message for draft in batches for record in draft.records)
+
         # Only the active node has commits to wait for.
-        if outcome.waits and self._state.is_active:
+        if result.waits and self._state.is_active:
             promise = promise or Promise()
-            self._pipeline.commit(
-                partial(promise.set_result, reply), partial(self._lost, outcome.lost, context, promise)
-            )
+            on_committed = partial(promise.set_result, reply)
+            on_lost = partial(self._respond_after_lost_leadership, result.lost, context, promise)
+            self._pipeline.commit(on_committed, on_lost)
             return promise
+
         if batches:
             self._pipeline.commit()
         return reply
 
-    def _lost(self, body: Message | None, context: RequestContext, promise: Promise[Reply]) -> None:
-        promise.set_result(self._not_controller(context) if body is None else Reply(body, context.request.api_version))
+    def _respond_after_lost_leadership(
+        self, body: Message | None, context: RequestContext, promise: Promise[Reply]
+    ) -> None:
+        """Resolve the promise with the body that the handler chose for this case, or with NOT_CONTROLLER."""
+        if body is None:
+            promise.set_result(self._build_not_controller_reply(context))
+        else:
+            promise.set_result(Reply(body, context.request.api_version))
 
-    def _not_controller(self, context: RequestContext) -> Reply:
-        return self._error(context, *self._state.not_controller())
+    def _build_not_controller_reply(self, context: RequestContext) -> Reply:
+        code, message = self._state.not_controller()
+        return self._build_error_reply(context, code, message)
 
-    def _error(self, context: RequestContext, code: ErrorCode, text: str) -> Reply:
-        body = error_response(self._state.schema_set, context.request, code, text)
+    def _build_error_reply(self, context: RequestContext, code: ErrorCode, message: str) -> Reply:
+        body = error_response(self._state.schema_set, context.request, code, message)
         return Reply(body, context.request.api_version)

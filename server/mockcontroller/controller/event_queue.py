@@ -1,6 +1,6 @@
 """The controller's event queue: one task calls the queued functions in order.
 
-No event blocks, so each sees the state exactly as the previous one left it.
+No event blocks, so each event sees the state exactly as the previous event left it.
 
 Trio switches tasks only at checkpoints, so a task that finds the queue ``idle`` may run an event itself, with the same
 effect and order.
@@ -20,28 +20,36 @@ from mockcontroller.controller.promise import Promise
 from mockcontroller.state.raft import NotLeaderError
 
 ENDED = "the controller has stopped"
+"""The message of the ``trio.ClosedResourceError`` that callers get after the queue has stopped."""
+
+_DEADLINE_TOLERANCE_S = 0.001
+"""How much earlier a recomputed deadline must be to count as changed, since the clock advances between readings."""
 
 V = TypeVar("V")
 Work = Callable[[], Awaitable[None]]
 
 
 class EventQueue:
-    """Call `run` once. The queue needs no bound, because each producer waits for its event's result."""
+    """Runs events, which are plain functions, one at a time in the order of their submission.
+
+    Call `run` once. The queue needs no bound, because each producer waits for its event's result.
+    """
 
     def __init__(self) -> None:
         self.idle = False
-        """Whether the task waits for something to do."""
+        """Whether the queue's task is waiting for an event."""
         self._events: deque[Callable[[], None]] = deque()
-        self._attendant = trio.lowlevel.ParkingLot()
+        self._parking_lot = trio.lowlevel.ParkingLot()
         self._nursery: trio.Nursery | None = None
-        self._ended = False
+        self._stopped = False
         self._unresolved: set[Promise[Any]] = set()
-        self._on_commit: list[Callable[[], None]] = []
+        self._commit_callbacks: list[Callable[[], None]] = []
 
     async def run(self, begin: Callable[[], None]) -> None:
-        """Call ``begin``, and then the functions in the queue, until cancelled. Other tasks have a turn before each.
+        """Call ``begin``, and then the queued events, until cancelled.
 
-        Events still queued at the end never run, and their waiters get ``trio.ClosedResourceError``.
+        Other tasks get a turn before each event. Events that are still queued at the end never run, and their waiters
+        get ``trio.ClosedResourceError``.
         """
         try:
             async with trio.open_nursery() as self._nursery:
@@ -49,32 +57,33 @@ class EventQueue:
                 while True:
                     if self._events:
                         await trio.lowlevel.checkpoint()
-                        self._events.popleft()()
+                        event = self._events.popleft()
+                        event()
                     else:
                         self.idle = True
-                        await self._attendant.park()
+                        await self._parking_lot.park()
         finally:
-            self.idle, self._ended, self._nursery = False, True, None
+            self.idle = False
+            self._stopped = True
+            self._nursery = None
             self._events.clear()
             for promise in self._unresolved:
                 promise.fail(trio.ClosedResourceError(ENDED))
 
-    # -- Events
-
     def put(self, event: Callable[[], None]) -> None:
         """Append an event. Raises ``trio.ClosedResourceError`` after the queue has stopped."""
-        if self._ended:
+        if self._stopped:
             raise trio.ClosedResourceError(ENDED)
         self.idle = False
         self._events.append(event)
-        self._attendant.unpark()
+        self._parking_lot.unpark()
 
     async def do(self, event: Callable[[], None]) -> None:
-        """Put a function into the queue, and return once it was called."""
-        done = trio.Event()
+        """Append an event, and return once it has run."""
+        has_run = trio.Event()
         self.put(event)
-        self.put(done.set)
-        await done.wait()
+        self.put(has_run.set)
+        await has_run.wait()
 
     async def ask(self, event: Callable[[Promise[V]], None]) -> V:
         """Append an event that receives a new promise, and return that promise's result."""
@@ -83,7 +92,10 @@ class EventQueue:
         return await self.wait(promise)
 
     async def wait(self, promise: Promise[V]) -> V:
-        """Wait for a promise that the task has given. Raises ``trio.ClosedResourceError`` if the task ends before."""
+        """Return the result of a promise that an event will resolve.
+
+        Raises ``trio.ClosedResourceError`` if the queue stops first.
+        """
         self._unresolved.add(promise)
         try:
             return await promise.wait()
@@ -91,39 +103,36 @@ class EventQueue:
             self._unresolved.discard(promise)
 
     def later(self, seconds: float, event: Callable[[], None]) -> None:
-        """Put a function into the queue after a delay."""
+        """Append an event after a delay."""
 
-        async def wait() -> None:
+        async def put_after_delay() -> None:
             await trio.sleep(seconds)
             self.put(event)
 
-        self.start_soon(wait)
-
-    # -- Background tasks
+        self.start_soon(put_after_delay)
 
     def start_soon(self, function: Callable[[], Awaitable[None]]) -> None:
         """Run a background task until the queue stops. Does nothing after that."""
         if self._nursery is not None:
             self._nursery.start_soon(function)
 
-    # -- Commit callbacks
-
     def on_commit(self, callback: Callable[[], None]) -> None:
         """Register a callback for each commit. Callbacks run in registration order."""
-        self._on_commit.append(callback)
+        self._commit_callbacks.append(callback)
 
     def committed(self) -> None:
-        """Call the functions that wait for a commit. The images must have what was committed already."""
-        for callback in self._on_commit:
+        """Call the commit callbacks. The images must already include the committed records."""
+        for callback in self._commit_callbacks:
             callback()
 
 
 class Timer:
-    """Queues ``act`` whenever its deadline has passed.
+    """Queues ``act`` as an event whenever a deadline has passed.
 
-    ``seconds_left`` returns the time until the deadline: 0 is now, and infinity never.
-
-    It is evaluated again after each commit, so an idle mock without a deadline never wakes up.
+    * ``seconds_left`` returns the time until the deadline: 0 is now, and infinity is never. It is called again after
+      each commit, so an idle mock without a deadline never wakes up.
+    * ``act`` may return an async function for longer work, which is awaited outside the queue.
+    * While ``is_steady`` returns true, a commit wakes the timer only if it brings the deadline forward.
     """
 
     def __init__(
@@ -133,35 +142,39 @@ class Timer:
         act: Callable[[], Work | None],
         is_steady: Callable[[], bool] = lambda: False,
     ) -> None:
-        """``act`` may return longer work, which is awaited outside the queue. While ``is_steady``, a commit wakes the
-        timer only if it brings the deadline forward.
-        """
-        self._task = task
-        self._seconds_left = seconds_left
+        self._queue = task
+        self._get_seconds_left = seconds_left
         self._act = act
         self._is_steady = is_steady
         self._deadline = float("inf")
-        self._changed = trio.Event()
+        self._deadline_changed = trio.Event()
         task.on_commit(self.look)
 
     async def run(self) -> None:
         """Run until cancelled."""
         while True:
-            self._changed = trio.Event()
-            self._deadline = trio.current_time() + self._seconds_left()
+            self._deadline_changed = trio.Event()
+            self._deadline = trio.current_time() + self._get_seconds_left()
             with trio.move_on_at(self._deadline):
-                await self._changed.wait()
-            if self._seconds_left() == 0:
+                await self._deadline_changed.wait()
+            if self._get_seconds_left() == 0:
                 await self._fire()
 
     async def _fire(self) -> None:
-        work: list[Work | None] = []
-        await self._task.do(lambda: work.append(self._act()))
-        if work[0] is not None:
+        # The queue discards an event's return value, so the event stores it here.
+        results: list[Work | None] = []
+        await self._queue.do(lambda: results.append(self._act()))
+
+        work = results[0]
+        if work is not None:
+            # Leadership may be lost during the work, which is then the next leader's to do.
             with suppress(NotLeaderError):
-                await work[0]()
+                await work()
 
     def look(self) -> None:
-        """Recompute the deadline."""
-        if not self._is_steady() or self._seconds_left() + trio.current_time() + 0.001 < self._deadline:
-            self._changed.set()
+        """Wake the timer so that it recomputes its deadline, unless it is steady and the deadline is no earlier."""
+        if self._is_steady():
+            new_deadline = self._get_seconds_left() + trio.current_time()
+            if new_deadline + _DEADLINE_TOLERANCE_S >= self._deadline:
+                return
+        self._deadline_changed.set()

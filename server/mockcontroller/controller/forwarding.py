@@ -22,60 +22,78 @@ if TYPE_CHECKING:
 TIMEOUT_S = 60.0
 """How long a broker retries, whatever the request's own timeout."""
 RETRY_S = 0.05
+"""The pause between two attempts."""
 ANSWER_TIMEOUT_S = 30.0
+"""How long one attempt waits for the response of a remote leader."""
 
 
 def is_not_leader_response(reply: Reply) -> bool:
-    """Whether the responding node is not the active controller, or lost leadership before the commit."""
+    """Return whether the responding node is not the active controller, or lost leadership before the commit."""
     return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
 async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
-    """The response of the active controller, or REQUEST_TIMED_OUT (7) if there is none for a minute."""
+    """Send the request to the active controller, retrying across leader changes, and return the response.
+
+    The response is REQUEST_TIMED_OUT (7) if there is no active controller for a minute.
+    """
     with trio.move_on_after(TIMEOUT_S):
         while True:
-            reply = await _requested_once(node, context)
+            reply = await _send_once(node, context)
             if reply is not None and not is_not_leader_response(reply):
                 return reply
             await trio.sleep(RETRY_S)
-    text = "there was no active controller for a minute"
-    body = error_response(node.schema_set, context.request, ErrorCode.REQUEST_TIMED_OUT, text)
+
+    message = "there was no active controller for a minute"
+    body = error_response(node.schema_set, context.request, ErrorCode.REQUEST_TIMED_OUT, message)
     return Reply(body, context.request.api_version)
 
 
-async def _requested_once(node: NodeState, context: RequestContext) -> Reply | None:
+async def _send_once(node: NodeState, context: RequestContext) -> Reply | None:
+    """Return the response of the current leader, or ``None`` if no leader responded."""
     leader = node.raft.leader
     if leader is None:
-        return await _requested_elsewhere(node, context)
+        return await _send_to_remote_leader(node, context)
+
     # The leader may stop meanwhile.
     with suppress(trio.ClosedResourceError):
-        found = leader.answer(context)
-        return found if isinstance(found, Reply) else await found
+        response = leader.answer(context)
+        if isinstance(response, Reply):
+            return response
+        return await response
     return None
 
 
-async def _requested_elsewhere(node: NodeState, context: RequestContext) -> Reply | None:
-    """Forward the request to a real leader in an Envelope (58)."""
-    address, codec = node.leader_address, node.schema_set
+async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Reply | None:
+    """Forward the request to a real leader in an Envelope (58). Returns ``None`` if no leader responded."""
+    address = node.leader_address
     if address is None or node.ask is None:
         return None
-    request, client = context.request, context.client
-    kind, _, name = client.principal.partition(":")
-    frame = codec.encode_request(
-        request.body, request.api_version, correlation_id=request.correlation_id, client_id=request.client_id
-    )
-    envelope = EnvelopeRequest(
-        request_data=frame[LENGTH_BYTES:],
-        request_principal=encode_versioned(codec, DefaultPrincipalData(type=kind, name=name), 0),
-        client_host_address=ipaddress.ip_address(client.host or "127.0.0.1").packed,
-    )
-    response = await node.ask(*address, ANSWER_TIMEOUT_S, envelope, EnvelopeResponse)
+
+    host, port = address
+    response = await node.ask(host, port, ANSWER_TIMEOUT_S, _build_envelope(node, context), EnvelopeResponse)
     if response is None:
         return None
+
+    request = context.request
     if response.response_data is None:
-        body = error_response(
-            codec, request, ErrorCode(response.error_code), "the active controller rejected the request"
-        )
+        code = ErrorCode(response.error_code)
+        body = error_response(node.schema_set, request, code, "the active controller rejected the request")
     else:
-        body = codec.decode_response(with_length(response.response_data), request.api_key, request.api_version).body
+        frame = with_length(response.response_data)
+        body = node.schema_set.decode_response(frame, request.api_key, request.api_version).body
     return Reply(body, request.api_version)
+
+
+def _build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest:
+    request = context.request
+    frame = node.schema_set.encode_request(
+        request.body, request.api_version, correlation_id=request.correlation_id, client_id=request.client_id
+    )
+    principal_type, _, principal_name = context.client.principal.partition(":")
+    principal = DefaultPrincipalData(type=principal_type, name=principal_name)
+    return EnvelopeRequest(
+        request_data=frame[LENGTH_BYTES:],
+        request_principal=encode_versioned(node.schema_set, principal, version=0),
+        client_host_address=ipaddress.ip_address(context.client.host or "127.0.0.1").packed,
+    )

@@ -1,4 +1,4 @@
-"""The topics that ``--topic`` names. They can have configs before there is a broker."""
+"""Creates the topics that ``--topic`` names, so that they can have configs before there is a broker."""
 
 from __future__ import annotations
 
@@ -25,10 +25,19 @@ NO_LEADER = -1
 
 
 def topic_batch(node: NodeState, topics: Iterable[InitialTopic]) -> PendingBatch:
-    """The records of these topics. Partitions have no replica and no leader until a mock broker is unfenced."""
-    brokers = [broker for broker in node.pending.brokers.values() if node.is_own(broker) and not broker.fenced][:1]
-    replicas = [broker.broker_id for broker in brokers]
-    has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
+    """Build the batch that creates these topics.
+
+    The first unfenced mock broker is the only replica of every partition. Without such a broker, the partitions have no
+    replica and no leader until a mock broker is unfenced.
+    """
+    usable_brokers = [broker for broker in node.pending.brokers.values() if node.is_own(broker) and not broker.fenced]
+    replica_brokers = usable_brokers[:1]
+    replicas = [broker.broker_id for broker in replica_brokers]
+    leader = replicas[0] if replicas else NO_LEADER
+    directories = []
+    if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
+        directories = [broker.incarnation_id for broker in replica_brokers]
+
     records: list[Message] = []
     for topic in topics:
         topic_id = random_uuid(node.random)
@@ -39,10 +48,10 @@ def topic_batch(node: NodeState, topics: Iterable[InitialTopic]) -> PendingBatch
                 partition_id=index,
                 replicas=replicas,
                 isr=replicas,
-                leader=replicas[0] if replicas else NO_LEADER,
+                leader=leader,
                 leader_epoch=0,
                 partition_epoch=0,
-                directories=[broker.incarnation_id for broker in brokers if has_directories],
+                directories=list(directories),
             )
             for index in range(topic.partitions)
         ]
@@ -68,10 +77,13 @@ async def _write_replicated_topic(raft: Raft, topic: InitialTopic) -> None:
 
 
 def _build_replicated_topic(topic: InitialTopic, node: NodeState) -> list[PendingBatch]:
+    """Return the batch that creates the topic, or no batch if the topic exists."""
     if node.pending.topics.id_of(topic.name) is not None:
         return []
+
     placer = ReplicaPlacer(node)
-    placed = placer.place(0, topic.partitions, topic.replicas or 1)
+    assignments = placer.place(first=0, partitions=topic.partitions, replicas=topic.replicas or 1)
     topic_id = random_uuid(node.random)
-    record = messages.TopicRecord(name=topic.name, topic_id=topic_id)
-    return [data_batch(node, record, *placer.records(topic_id, 0, placed))]
+    topic_record = messages.TopicRecord(name=topic.name, topic_id=topic_id)
+    partition_records = placer.records(topic_id, first=0, placed=assignments)
+    return [data_batch(node, topic_record, *partition_records)]

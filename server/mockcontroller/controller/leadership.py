@@ -1,11 +1,11 @@
 """One node's part in its quorum: elections, the first records of a log, and resignation.
 
 An election needs a majority of the voters. The elected node is *active* only once the first batch of its epoch is
-committed. A leader whose commit failed leads again at once, in a new epoch. If it never gets to commit, it waits before
-each election, longer each time.
+committed. A leader whose commit failed leads again at once, in a new epoch. A leader that never manages to commit waits
+before each election, with exponential backoff.
 
-A leader that was removed from the voters resigns a moment after that is committed. Tools that remove a controller and
-then unregister it still find it active (kafka-behaviour, §6).
+A leader that was removed from the voters resigns a moment after the removal is committed. Tools that remove a
+controller and then unregister it still find it active (kafka-behaviour, §6).
 """
 
 from __future__ import annotations
@@ -39,22 +39,31 @@ ELECTION_BACKOFF_S = 0.05
 ELECTION_BACKOFF_MAX_S = 1.0
 """The default of controller.quorum.election.backoff.max.ms."""
 
+_MAX_BACKOFF_EXPONENT = 16
+"""Limits the doubling of the backoff, so that the power cannot overflow."""
+
 ELECTION_S = 0.2
 """How long an election takes after a leader died. Real nodes took 0.1 to 0.9 s (kafka-behaviour, §8)."""
 
 RESIGNATION_DELAY_S = 0.5
-"""How long a leader stays active after the commit that removed it from the voters. Real leaders resign after some
-milliseconds, and the next request mostly still finds them active. Here it always does.
+"""How long a leader stays active after the commit that removed it from the voters.
+
+Real leaders resign after some milliseconds, and the next request usually still finds them active. In the mock it always
+does.
 """
+
+_PARTITIONS_PER_BATCH = 1000
+"""The number of partitions at which a batch of ``--topic`` topics is closed, so that other events can run."""
 
 logger = logging.getLogger("mockcontroller.controller")
 
 
-_PARTITIONS_PER_BATCH = 1000
-
-
 class Leadership:
-    """This node as its quorum sees it, a ``raft.Member``. Only ``write`` waits; everything else is done at once."""
+    """Takes part in the quorum's elections on behalf of one node, and activates the node when it wins.
+
+    This class implements ``raft.Member``, which documents the methods that the quorum calls. Only ``write`` waits; all
+    other methods return at once.
+    """
 
     def __init__(
         self,
@@ -65,12 +74,12 @@ class Leadership:
     ) -> None:
         self.answer = answer
         self._state = state
-        self._task = task
+        self._queue = task
         self._pipeline = pipeline
-        self._waiting: list[Promise[None]] = []
+        self._election_waiters: list[Promise[None]] = []
         self._failed_elections = 0
         self._resigning = False
-        self._campaign: QuorumElection | None = None
+        self._election: QuorumElection | None = None
         self._quorum_check: QuorumCheck | None = None
         task.on_commit(self._resign_if_removed)
 
@@ -90,93 +99,73 @@ class Leadership:
 
     def lost_broker(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
-        self._task.put(self._task.committed)
+        self._queue.put(self._queue.committed)
 
     def step_down(self) -> None:
-        self._lose()
-        self._keep_promises()
+        self._deactivate()
+        self._notify_election_waiters()
 
     def follow(self, leader_id: int, epoch: int) -> None:
-        self._state.leader_id, self._state.epoch = leader_id, epoch
+        self._state.leader_id = leader_id
+        self._state.epoch = epoch
         if leader_id != self.node_id:
             # Callers waiting for this node to lead must check the leader themselves.
-            self._keep_promises()
+            self._notify_election_waiters()
 
     def miss_leader(self) -> None:
-        node, raft = self._state, self._state.raft
-        former, epoch = node.leader_id, raft.epoch
+        raft = self._state.raft
+        former_leader_id = self._state.leader_id
+        epoch = raft.epoch
 
-        def nobody_leads() -> bool:
-            return (raft.leader_id, raft.epoch) == (NO_LEADER, epoch)
+        def is_still_leaderless() -> bool:
+            return raft.leader_id == NO_LEADER and raft.epoch == epoch
 
-        def notice() -> None:
-            if nobody_leads():
+        def on_fetch_timeout() -> None:
+            if is_still_leaderless():
                 self.follow(NO_LEADER, epoch)
-                self._task.later(ELECTION_S, elect)
+                self._queue.later(ELECTION_S, elect)
 
         def elect() -> None:
-            if nobody_leads():
-                raft.elect_next(self, former)
+            if is_still_leaderless():
+                raft.elect_next(self, former_leader_id)
 
-        self._task.later(node.config.fetch_timeout_s, notice)
+        self._queue.later(self._state.config.fetch_timeout_s, on_fetch_timeout)
 
     def heard_of(self, voter_id: int) -> None:
         self._ensure_quorum_check().heard_of(voter_id)
-        self._task.put(self._pipeline.count_acknowledged)
+        self._queue.put(self._pipeline.count_acknowledged)
 
     def advance(self, high_watermark: int) -> None:
         self._pipeline.follow(high_watermark)
 
     def start_election(self) -> None:
         node = self._state
-        if node.raft.real and self._ensure_campaign().needed:
+        if node.raft.real and self._ensure_election().needed:
             if node.leads:
                 node.raft.vacate()
-            self._ensure_campaign().begin()
+            self._ensure_election().begin()
         elif not node.may_lead:
             if node.raft.leader_id == NO_LEADER and node.raft.has_majority(node.voter_ids):
                 # One of the voters that were never started can lead.
                 self.miss_leader()
-            self._keep_promises()
+            self._notify_election_waiters()
         else:
             self._begin_epoch(node.raft.epoch + 1)
 
-    def _begin_epoch(self, epoch: int) -> None:
-        node = self._state
-        node.raft.begin_epoch(node.node_id, epoch)
-        if node.raft.real:
-            self._ensure_quorum_check().begin()
-        if node.raft.log.end_offset == 0:
-            voters = self._first_voters()
-            draft = bootstrap.first_control_batch(node.node_id, voters, dynamic=node.config.dynamic)
-        else:
-            records: list[Message] = [bootstrap.leader_change(node.node_id, node.live_voters())]
-            voters = self._voters_where_they_are()
-            if voters != node.pending.quorum.recorded_voters:
-                records.append(bootstrap.voters_record(voters))
-            draft = PendingBatch.control_batch(*records)
-        self._pipeline.append([draft])
-        self._pipeline.commit(self._activate)
-
-    def _elected(self, epoch: int) -> None:
-        """Remote voters elected this node. The result is stale if that epoch or a later one already has a leader."""
-        if self._state.raft.leader is None and self._state.raft.epoch < epoch:
-            self._begin_epoch(epoch)
-
     def look_for_leader(self) -> None:
-        self._ensure_campaign().let_candidates_win_first()
+        self._ensure_election().let_candidates_win_first()
 
     async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
-        return await self._task.ask(partial(self._write, decide))
+        return await self._queue.ask(partial(self._write, decide))
 
     # -- Called by the controller
 
     def find_leader(self, promise: Promise[None]) -> None:
-        """Lead if this node can and no local node does. The promise resolves once the leader is known."""
+        """Lead if this node can and no other local node leads. The promise resolves once the leader is known."""
         node = self._state
         # The voters of a static quorum are known without the log.
         if not node.config.dynamic and not node.configured_voters:
-            node.configured_voters = self._first_voters()
+            node.configured_voters = self._build_initial_voters()
         if node.raft.leader is None or node.leads:
             self.want(promise)
         else:
@@ -187,55 +176,85 @@ class Leadership:
         if self._state.is_active:
             promise.set_result(None)
             return
-        self._waiting.append(promise)
+        self._election_waiters.append(promise)
         if not self._state.leads:
             self.start_election()
 
     def hand_over(self) -> None:
-        """Give up leadership, where the node has it; the next voter leads."""
+        """Resign, so that the next voter leads. Does nothing if this node does not lead."""
         if self._state.leads:
             self._state.raft.elect_next(self, self.node_id)
 
     def commit_failed(self) -> None:
         """Give up leadership, and start a new election.
 
-        A leader that was active does so at once. One that could not even commit the start of its epoch waits first, so
-        that it doesn't hold elections without a pause.
+        A leader that was active does so at once. A leader that could not even commit the start of its epoch waits
+        first, so that it does not hold elections in a tight loop.
         """
-        was_active, raft = self._state.is_active, self._state.raft
-        self._lose()
+        was_active = self._state.is_active
+        self._deactivate()
         if not self._state.may_lead:
-            # It was removed from the voters, and about to resign.
+            # This node was removed from the voters, and was about to resign.
             self.hand_over()
             return
         if was_active:
             self.start_election()
             return
+
         self._failed_elections += 1
+        raft = self._state.raft
         epoch = raft.epoch
 
-        def again() -> None:
+        def retry_election() -> None:
             if raft.epoch == epoch:
                 self.start_election()
 
-        delay = min(ELECTION_BACKOFF_MAX_S, ELECTION_BACKOFF_S * 2.0 ** min(self._failed_elections, 16))
-        self._task.later(delay, again)
+        exponent = min(self._failed_elections, _MAX_BACKOFF_EXPONENT)
+        backoff_s = min(ELECTION_BACKOFF_MAX_S, ELECTION_BACKOFF_S * 2.0**exponent)
+        self._queue.later(backoff_s, retry_election)
 
     # -- Internals
 
-    def _ensure_campaign(self) -> QuorumElection:
-        if self._campaign is None:
-            # Imported only here, because few mocks have voters that really run elsewhere.
+    def _begin_epoch(self, epoch: int) -> None:
+        """Lead in ``epoch``, and write its first control batch. The node becomes active when that is committed."""
+        node = self._state
+        node.raft.begin_epoch(node.node_id, epoch)
+        if node.raft.real:
+            self._ensure_quorum_check().begin()
+
+        if node.raft.log.end_offset == 0:
+            voters = self._build_initial_voters()
+            draft = bootstrap.first_control_batch(node.node_id, voters, dynamic=node.config.dynamic)
+        else:
+            records: list[Message] = [bootstrap.leader_change(node.node_id, node.live_voters())]
+            voters = self._build_voters_with_current_addresses()
+            if voters != node.pending.quorum.recorded_voters:
+                records.append(bootstrap.voters_record(voters))
+            draft = PendingBatch.control_batch(*records)
+
+        self._pipeline.append([draft])
+        self._pipeline.commit(self._activate)
+
+    def _on_elected(self, epoch: int) -> None:
+        """Begin the epoch in which remote voters elected this node, unless the result is stale."""
+        if self._state.raft.leader is None and self._state.raft.epoch < epoch:
+            self._begin_epoch(epoch)
+
+    def _ensure_election(self) -> QuorumElection:
+        if self._election is None:
+            # Imported only here, because few mocks have real voters.
             from mockcontroller.controller.quorum_election import QuorumElection
 
-            self._campaign = QuorumElection(self._state, self._task, lead=self._elected, told=self._keep_promises)
-        return self._campaign
+            self._election = QuorumElection(
+                self._state, self._queue, lead=self._on_elected, told=self._notify_election_waiters
+            )
+        return self._election
 
     def _ensure_quorum_check(self) -> QuorumCheck:
         if self._quorum_check is None:
             from mockcontroller.controller.quorum_check import QuorumCheck
 
-            self._quorum_check = QuorumCheck(self._state, self._task, resign=self.start_election)
+            self._quorum_check = QuorumCheck(self._state, self._queue, resign=self.start_election)
         return self._quorum_check
 
     def _write(self, decide: Callable[[NodeState], Sequence[PendingBatch]], promise: Promise[int]) -> None:
@@ -247,7 +266,10 @@ class Leadership:
         except Exception as error:
             promise.fail(error)
             return
-        self._pipeline.commit(lambda: promise.set_result(base_offset), lambda: promise.fail(NotLeaderError()))
+        self._pipeline.commit(
+            committed=lambda: promise.set_result(base_offset),
+            lost=lambda: promise.fail(NotLeaderError()),
+        )
 
     def _resign_if_removed(self) -> None:
         if self._resigning or not self._state.is_active or self._is_voter():
@@ -261,87 +283,112 @@ class Leadership:
             if self._state.epoch == epoch:
                 self.hand_over()
 
-        self._task.later(RESIGNATION_DELAY_S, resign)
+        self._queue.later(RESIGNATION_DELAY_S, resign)
 
     def _is_voter(self) -> bool:
         node = self._state
         if node.committed.quorum.kraft_version == 0:
+            # A static quorum cannot remove a voter.
             return True
-        own = (node.node_id, node.raft.directory_id(node.node_id, node.random))
-        return any((voter.voter_id, voter.directory_id) == own for voter in node.committed.quorum.recorded_voters)
+        directory_id = node.raft.directory_id(node.node_id, node.random)
+        return any(
+            voter.voter_id == node.node_id and voter.directory_id == directory_id
+            for voter in node.committed.quorum.recorded_voters
+        )
 
-    def _first_voters(self) -> tuple[Voter, ...]:
-        config, raft = self._state.config, self._state.raft
+    def _build_initial_voters(self) -> tuple[Voter, ...]:
+        """Return the configured voters. The address of a running node takes precedence over a configured address."""
+        config = self._state.config
+        raft = self._state.raft
         addresses = {
             registration.node_id: (registration.host, registration.port) for registration in config.registrations
-        } | raft.addresses
+        }
+        addresses.update(raft.addresses)
 
-        def voter(voter_id: int) -> Voter:
-            endpoint = (config.listener_name, *addresses.get(voter_id, UNKNOWN_ADDRESS))
+        def build_voter(voter_id: int) -> Voter:
+            host, port = addresses.get(voter_id, UNKNOWN_ADDRESS)
+            endpoint = (config.listener_name, host, port)
             if not config.dynamic:
                 return Voter(voter_id, endpoints=(endpoint,))
             return Voter(voter_id, raft.directory_id(voter_id, self._state.random), endpoints=(endpoint,))
 
-        return tuple(voter(voter_id) for voter_id in config.voters)
+        return tuple(build_voter(voter_id) for voter_id in config.voters)
 
     def _activate(self) -> None:
+        """Become the active controller, and write the records that the log still lacks."""
         node = self._state
         node.is_active = True
         self._failed_elections = 0
+
         if node.pending.in_transaction:
             # The leader that began the transaction is gone, so it must be aborted.
             self._pipeline.append([PendingBatch.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
         if node.pending.features.metadata_version is None:
-            self._pipeline.append(self._first_boot())
-        if node.node_id in node.pending.brokers and node.node_id not in node.raft.broker_state.endpoints:
-            # It may be the stale registration of a killed mock.
+            self._pipeline.append(self._build_bootstrap_batches())
+
+        has_broker_role = node.node_id in node.raft.broker_state.endpoints
+        if node.node_id in node.pending.brokers and not has_broker_role:
+            # The broker registration with this node's id may be a stale one, left by a killed mock.
             from mockcontroller.broker_role.registration import build_next_batch
 
             while drafts := build_next_batch(node):
                 self._pipeline.append(drafts)
+
         # Topics with replicas wait for the brokers; see `create_replicated_topics`.
-        self._create_topics((topic for topic in node.config.configs.topics if topic.replicas is None), node.epoch)
+        unreplicated_topics = (topic for topic in node.config.configs.topics if topic.replicas is None)
+        self._create_topics(unreplicated_topics, node.epoch)
 
     def _create_topics(self, remaining: Iterator[InitialTopic], epoch: int) -> None:
         """Write the missing ``--topic`` topics, a limited batch at a time, and then report this node as active."""
-        node, topics, partitions = self._state, [], 0
+        node = self._state
         if node.epoch != epoch or not node.is_active:
             return
-        while partitions < _PARTITIONS_PER_BATCH and (topic := next(remaining, None)):
+
+        topics = []
+        partition_count = 0
+        for topic in remaining:
             if node.pending.topics.id_of(topic.name) is None:
                 topics.append(topic)
-                partitions += topic.partitions
+                partition_count += topic.partitions
+            if partition_count >= _PARTITIONS_PER_BATCH:
+                break
+
         if topics:
             from mockcontroller.controller.initial_topics import topic_batch
 
             self._pipeline.append([topic_batch(node, topics)])
-        if partitions < _PARTITIONS_PER_BATCH:
-            self._pipeline.commit(self._keep_promises)
+
+        if partition_count < _PARTITIONS_PER_BATCH:
+            self._pipeline.commit(self._notify_election_waiters)
         else:
-            self._pipeline.commit(lambda: self._task.put(partial(self._create_topics, remaining, epoch)))
+            create_next_batch = partial(self._create_topics, remaining, epoch)
+            self._pipeline.commit(lambda: self._queue.put(create_next_batch))
 
-    def _voters_where_they_are(self) -> tuple[Voter, ...]:
-        """The voters of the log, with the addresses of those that run here now.
+    def _build_voters_with_current_addresses(self) -> tuple[Voter, ...]:
+        """Return the voters of the log, with the current addresses of the voters that run in this process.
 
-        A restart may have moved them, and a copied log has none. Brokers find the leader by the addresses in the log.
+        A restart may have changed the addresses, and a copied log has none. Brokers find the leader by the addresses in
+        the log.
+        """
+        raft = self._state.raft
+        listener_name = self._state.config.listener_name
+
+        def update_address(voter: Voter) -> Voter:
+            if voter.voter_id not in raft.members or voter.voter_id not in raft.addresses:
+                return voter
+            current_endpoint = (listener_name, *raft.addresses[voter.voter_id])
+            other_endpoints = [(name, host, port) for name, host, port in voter.endpoints if name != listener_name]
+            return voter._replace(endpoints=(current_endpoint, *other_endpoints))
+
+        return tuple(update_address(voter) for voter in self._state.pending.quorum.recorded_voters)
+
+    def _build_bootstrap_batches(self) -> list[PendingBatch]:
+        """Return the bootstrap transaction, and the registrations of the controllers that the config lists.
+
+        Both are written in the same epoch, so that the offsets match those of a fresh log.
         """
         node = self._state
-        name = node.config.listener_name
-
-        def there(voter: Voter) -> Voter:
-            if voter.voter_id not in node.raft.members or voter.voter_id not in node.raft.addresses:
-                return voter
-            own = (name, *node.raft.addresses[voter.voter_id])
-            return voter._replace(endpoints=(own, *(endpoint for endpoint in voter.endpoints if endpoint[0] != name)))
-
-        return tuple(map(there, node.pending.quorum.recorded_voters))
-
-    def _first_boot(self) -> list[PendingBatch]:
-        """The bootstrap transaction, and the registrations of controllers that were there before this node started.
-
-        Both are written in the same epoch, so that offsets are those of a fresh log.
-        """
-        node, config = self._state, self._state.config
+        config = node.config
         drafts = [bootstrap.bootstrap_batch(node.facts, config.metadata_version, config.configs.min_insync_replicas)]
         records = [
             bootstrap.registration_record(
@@ -352,13 +399,16 @@ class Leadership:
             )
             for registration in config.registrations
         ]
-        return [*drafts, PendingBatch.data(*records)] if records else drafts
+        if records:
+            drafts.append(PendingBatch.data(*records))
+        return drafts
 
-    def _keep_promises(self) -> None:
-        waiting, self._waiting = self._waiting, []
-        for promise in waiting:
+    def _notify_election_waiters(self) -> None:
+        waiters = self._election_waiters
+        self._election_waiters = []
+        for promise in waiters:
             promise.set_result(None)
 
-    def _lose(self) -> None:
+    def _deactivate(self) -> None:
         self._state.is_active = False
         self._pipeline.roll_back()

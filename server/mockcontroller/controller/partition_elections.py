@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 
 class PeriodicElection:
-    """Applies the event of ``elect`` every ``interval_s``, while its ``watch`` runs."""
+    """Applies the partition event that ``elect`` builds every ``interval_s`` seconds, while its ``watch`` timer runs.
+
+    The ``pipeline`` argument is unused, and is accepted for compatibility.
+    """
 
     def __init__(
         self,
@@ -33,45 +36,56 @@ class PeriodicElection:
         self._state = state
         self._interval_s = interval_s
         self._elect = elect
-        self._next: tuple[int, float] = (-1, 0.0)
-        self.watch = Timer(task, self._seconds_left, lambda: self._hold, lambda: state.is_active)
+        self._scheduled_epoch: int | None = None
+        self._deadline = 0.0
+        self.watch = Timer(
+            task, self._get_seconds_left, act=lambda: self._hold_election, is_steady=lambda: state.is_active
+        )
 
-    def _seconds_left(self) -> float:
-        node, now = self._state, trio.current_time()
+    def _get_seconds_left(self) -> float:
+        node = self._state
+        now = trio.current_time()
         if not node.is_active or not node.pending.brokers or not node.pending.topics:
             return float("inf")
-        if self._next[0] != node.epoch:
-            self._next = node.epoch, now + self._interval_s
-        return max(self._next[1] - now, 0.0)
 
-    async def _hold(self) -> None:
+        # The interval restarts in each leader epoch.
+        if self._scheduled_epoch != node.epoch:
+            self._schedule_next(now)
+        return max(self._deadline - now, 0.0)
+
+    def _schedule_next(self, now: float) -> None:
+        self._scheduled_epoch = self._state.epoch
+        self._deadline = now + self._interval_s
+
+    async def _hold_election(self) -> None:
         from mockcontroller.decisions.partitions.bulk_changes import apply_in_batches
 
+        self._schedule_next(trio.current_time())
         node = self._state
-        self._next = node.epoch, trio.current_time() + self._interval_s
         # A copied cluster stays as it was copied until a broker joins it.
         if node.raft.background_changes and not node.sessions.list_absent(node.pending.brokers, node.epoch):
             await apply_in_batches(node, lambda: self._elect(node))
 
 
 def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> list[PeriodicElection]:
-    """The elections that the node's options enable."""
-    values = state.config.values
-    unclean_s = values["unclean_leader_election_interval_ms"] / 1000
-    found = [PeriodicElection(state, task, pipeline, unclean_s, _unclean)]
-    if values["auto_leader_rebalance_enable"]:
-        interval_s = values["leader_imbalance_check_interval_seconds"]
-        found.append(PeriodicElection(state, task, pipeline, interval_s, _preferred))
-    return found
+    """Create the periodic elections that the node's options enable."""
+    options = state.config.values
+    unclean_interval_s = options["unclean_leader_election_interval_ms"] / 1000
+    elections = [PeriodicElection(state, task, pipeline, unclean_interval_s, elect=_build_unclean_election)]
+
+    if options["auto_leader_rebalance_enable"]:
+        preferred_interval_s = options["leader_imbalance_check_interval_seconds"]
+        elections.append(PeriodicElection(state, task, pipeline, preferred_interval_s, elect=_build_preferred_election))
+    return elections
 
 
-def _unclean(node: NodeState) -> PartitionEvent:
+def _build_unclean_election(node: NodeState) -> PartitionEvent:
     from mockcontroller.decisions.partitions.events import PartitionEvent
 
     return PartitionEvent.unclean_election(node)
 
 
-def _preferred(node: NodeState) -> PartitionEvent:
+def _build_preferred_election(node: NodeState) -> PartitionEvent:
     from mockcontroller.decisions.partitions.events import PartitionEvent
 
     return PartitionEvent.preferred_election(node)

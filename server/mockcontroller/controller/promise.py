@@ -1,4 +1,4 @@
-"""A value that one trio task will have and another waits for."""
+"""A result that one trio task produces and another task waits for."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ V = TypeVar("V")
 
 
 class Promise(Generic[V]):
-    """Resolves or fails once; later attempts are ignored."""
+    """A future result. It resolves or fails once; later attempts are ignored."""
 
     __slots__ = ("_done", "_error", "_value", "settled")
 
     def __init__(self) -> None:
         self.settled = False
-        """Whether it has resolved or failed."""
+        """Whether the promise has resolved or failed."""
         # Most promises resolve before they are awaited, and never need an event.
         self._done: trio.Event | None = None
         self._value: V | None = None
@@ -34,7 +34,8 @@ class Promise(Generic[V]):
         if self.settled:
             await trio.lowlevel.checkpoint()
         else:
-            self._done = self._done or trio.Event()
+            if self._done is None:
+                self._done = trio.Event()
             await self._done.wait()
         return self.result
 
@@ -45,6 +46,7 @@ class Promise(Generic[V]):
             self._settle()
 
     def fail(self, error: Exception) -> None:
+        """Make the promise fail with ``error``, unless it is settled."""
         if not self.settled:
             self._error = error
             self._settle()
@@ -54,5 +56,5 @@ class Promise(Generic[V]):
         if self._done is not None:
             self._done.set()
 
-    # Released names.
+    # The released name of ``set_result``, kept for compatibility.
     keep = set_result

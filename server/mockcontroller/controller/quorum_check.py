@@ -1,7 +1,7 @@
 """CheckQuorum: a leader resigns when it loses the real voters that its majority needs.
 
-It could no longer commit. Clients then get NOT_CONTROLLER instead of waiting forever, and a better-connected voter can
-lead (kafka-behaviour, §8).
+Such a leader can no longer commit. After it resigns, clients get NOT_CONTROLLER instead of waiting forever, and a
+better-connected voter can lead (kafka-behaviour, §8).
 """
 
 from __future__ import annotations
@@ -21,42 +21,49 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class QuorumCheck:
-    """``resign`` is called in the controller's task."""
+    """Tracks when the leader last had contact with each voter, and resigns when a majority is out of contact.
+
+    ``resign`` is called in the controller's task.
+    """
 
     def __init__(self, state: NodeState, task: EventQueue, *, resign: Callable[[], None]) -> None:
         self._state = state
         self._timeout_s = PATIENCE * state.config.fetch_timeout_s
         self._resign = resign
-        self._began = trio.current_time()
-        self._heard: dict[int, float] = {}
-        self._watch = Timer(task, self._seconds_left, self._give_up)
-        task.start_soon(self._watch.run)
+        self._start_time = trio.current_time()
+        self._contact_times: dict[int, float] = {}
+        self._timer = Timer(task, self._get_seconds_left, self._resign_if_expired)
+        task.start_soon(self._timer.run)
 
     def begin(self) -> None:
-        """The node leads from now on, and each voter has the whole time for its first request."""
-        self._began = trio.current_time()
-        self._heard.clear()
-        self._watch.look()
+        """Restart the check for a new leadership, so that each voter has the full timeout for its first request."""
+        self._start_time = trio.current_time()
+        self._contact_times.clear()
+        self._timer.look()
 
     def heard_of(self, voter_id: int) -> None:
-        """That voter is alive."""
-        self._heard[voter_id] = trio.current_time()
+        """Record that the voter has just been in contact."""
+        self._contact_times[voter_id] = trio.current_time()
 
-    def _seconds_left(self) -> float:
+    def _get_seconds_left(self) -> float:
         node = self._state
         if not node.leads:
             return float("inf")
-        heard = sorted(map(self._last_heard_of, node.voter_ids))
-        return max(0.0, heard[(len(heard) - 1) // 2] + self._timeout_s - trio.current_time())
 
-    def _last_heard_of(self, voter_id: int) -> float:
+        contact_times = sorted(map(self._get_last_contact_time, node.voter_ids))
+        # The lower median is the latest time since which a majority has been in contact.
+        majority_contact_time = contact_times[(len(contact_times) - 1) // 2]
+        return max(0.0, majority_contact_time + self._timeout_s - trio.current_time())
+
+    def _get_last_contact_time(self, voter_id: int) -> float:
         raft = self._state.raft
         if voter_id not in raft.real | raft.dead:
+            # Live local and simulated voters are always in contact.
             return float("inf")
-        return self._heard.get(voter_id, self._began)
+        return self._contact_times.get(voter_id, self._start_time)
 
-    def _give_up(self) -> None:
-        if self._seconds_left() == 0:
+    def _resign_if_expired(self) -> None:
+        if self._get_seconds_left() == 0:
             logger.warning("this node resigns: no fetch from a majority of the voters for %g s", self._timeout_s)
             # Without voters to request votes from, the node keeps leading until the next check.
             self.begin()

@@ -1,8 +1,8 @@
 """Leader discovery and elections in a quorum with real voters.
 
-The node leads only with a majority of votes, so never beside a real leader. It polls for the current leader, since
-non-voters are not notified and brokers may still connect here. It never fetches a real leader's log, so after one has
-led, this node wins no more votes.
+The node leads only with a majority of votes, so never at the same time as a real leader. It polls for the current
+leader, since non-voters are not notified and brokers may still connect here. It never fetches a real leader's log, so
+after a real node has led, this node wins no more votes.
 """
 
 from __future__ import annotations
@@ -18,83 +18,114 @@ from mockcontroller.controller.remote_voters import RemoteVoters
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
-ROUND_S, FOLLOWING_ROUND_S = 0.5, 2.0
-"""The polling intervals without a leader, and with a remote one."""
+ROUND_S = 0.5
+"""The polling interval while there is no leader."""
+
+FOLLOWING_ROUND_S = 2.0
+"""The polling interval while a remote node leads."""
 
 CANDIDATE_TIMEOUT_S = 1.0
-"""How long a remote candidate that got this node's vote has to win before this node may stand."""
+"""How long a remote candidate that got this node's vote has to win before this node may become a candidate."""
+
+_MAX_BACKOFF_ROUNDS = 15
+"""The maximum number of polling rounds between two attempts to win an election."""
 
 logger = logging.getLogger("mockcontroller.controller")
 
 
 class QuorumElection:
-    """``lead`` is called in the controller's task with the epoch that the node won, ``told`` after each round."""
+    """Polls the real voters for their leader, and requests their votes while they have none.
+
+    Both callbacks run in the controller's task: ``lead`` with the epoch that the node won, and ``told`` after each
+    polling round that the node did not win.
+    """
 
     def __init__(
         self, state: NodeState, task: EventQueue, *, lead: Callable[[int], None], told: Callable[[], None]
     ) -> None:
         self._state = state
-        self._task = task
+        self._queue = task
         self._lead = lead
-        self._reported = told
-        self._elsewhere = RemoteVoters(state)
+        self._on_round_end = told
+        self._remote_voters = RemoteVoters(state)
         self._running = False
 
     @property
     def needed(self) -> bool:
         """Whether there are real voters to ask."""
-        return self._state.ask is not None and bool(self._elsewhere.found())
+        return self._state.ask is not None and bool(self._remote_voters.found())
 
     def begin(self, after: float = 0.0) -> None:
-        """Poll until a local node leads. Does nothing if already polling."""
+        """Start polling in ``after`` seconds, until a local node leads. Does nothing if already polling."""
         if not self._running:
             self._running = True
-            self._task.start_soon(partial(self._run, after))
+            self._queue.start_soon(partial(self._poll, after))
 
     def let_candidates_win_first(self) -> None:
-        """`begin`, but after the time that an election elsewhere takes."""
+        """Start polling after the time that a remote candidate needs to win its election."""
         self.begin(CANDIDATE_TIMEOUT_S)
 
-    async def _run(self, after: float) -> None:
+    async def _poll(self, delay_s: float) -> None:
         raft = self._state.raft
-        rounds_to_wait, waited = 0, 0
-        await trio.sleep(after)
+        backoff_rounds = 0
+        rounds_waited = 0
+        await trio.sleep(delay_s)
+
         while raft.leader is None:
-            reached = self._elsewhere.reached
-            heard = await self._elsewhere.who_leads() if self.needed else LeaderAndEpoch(0)
-            if self._elsewhere.reached > reached:
-                # One of them is back, and its vote may be what was missing.
-                rounds_to_wait = waited = 0
-            if heard.leader_id not in (NO_LEADER, *raft.members):
-                await self._task.do(partial(raft.adopt_leader, heard))
-                rounds_to_wait = waited = 0
-            elif waited < rounds_to_wait:
-                waited += 1
-            elif await self._elected(max(heard.epoch, raft.epoch) + 1):
-                break
+            previously_reached = self._remote_voters.reached
+            reported = await self._query_leader()
+            if self._remote_voters.reached > previously_reached:
+                # A voter is reachable again, and its vote may complete the majority.
+                backoff_rounds = rounds_waited = 0
+
+            if reported.leader_id not in (NO_LEADER, *raft.members):
+                await self._queue.do(partial(raft.adopt_leader, reported))
+                backoff_rounds = rounds_waited = 0
+            elif rounds_waited < backoff_rounds:
+                rounds_waited += 1
             else:
-                # A vote request disrupts the others, which may be about to elect a leader.
-                rounds_to_wait, waited = min(2 * rounds_to_wait + 1, 15), 0
-            await self._task.do(self._reported)
-            await trio.sleep(ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S)
+                next_epoch = max(reported.epoch, raft.epoch) + 1
+                if await self._try_to_win(next_epoch):
+                    break
+                # Back off, because a vote request disrupts the other voters, which may be about to elect a leader.
+                backoff_rounds = min(2 * backoff_rounds + 1, _MAX_BACKOFF_ROUNDS)
+                rounds_waited = 0
+
+            await self._queue.do(self._on_round_end)
+            interval_s = ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S
+            await trio.sleep(interval_s)
+
         self._running = False
 
-    async def _elected(self, epoch: int) -> bool:
-        node, raft = self._state, self._state.raft
-        # Of several nodes here one is enough.
-        first = min((member for member in raft.members if member in node.voter_ids), default=NO_LEADER)
-        if not node.may_lead or raft.leader is not None or node.node_id != first:
+    async def _query_leader(self) -> LeaderAndEpoch:
+        if not self.needed:
+            return LeaderAndEpoch(epoch=0)
+        return await self._remote_voters.who_leads()
+
+    async def _try_to_win(self, epoch: int) -> bool:
+        """Run as a candidate in ``epoch``, and return whether a local node leads as a result."""
+        node = self._state
+        raft = node.raft
+        # One candidate is enough for all local nodes, so only the voter with the lowest id runs.
+        local_voter_ids = [member_id for member_id in raft.members if member_id in node.voter_ids]
+        candidate_id = min(local_voter_ids, default=NO_LEADER)
+        if not node.may_lead or raft.leader is not None or node.node_id != candidate_id:
             return False
-        # The epoch begins only with a majority, so that other nodes never see it without a leader.
+
+        # Live local and simulated voters always grant their votes.
         votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
         if self.needed:
-            votes |= await self._elsewhere.votes(epoch)
+            votes |= await self._remote_voters.votes(epoch)
         if raft.epoch >= epoch:
             # Another candidate got this node's vote for that epoch meanwhile.
             return False
-        if 2 * len(votes) <= len(node.voter_ids):
-            missing = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
-            logger.warning("this node cannot lead: it needs votes from the remote voters %s", missing)
+
+        # The epoch begins only with a majority, so that other nodes never see it without a leader.
+        majority = len(node.voter_ids) // 2 + 1
+        if len(votes) < majority:
+            missing_ids = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
+            logger.warning("this node cannot lead: it needs votes from the remote voters %s", missing_ids)
             return False
-        await self._task.do(partial(self._lead, epoch))
+
+        await self._queue.do(partial(self._lead, epoch))
         return raft.leader is not None

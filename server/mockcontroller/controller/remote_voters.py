@@ -1,6 +1,6 @@
 """Requests to real voters: leader discovery and votes.
 
-Their addresses come from the log. Those of a copied cluster are redacted, so its nodes are never contacted.
+The voters' addresses come from the log. A copied cluster has redacted addresses, so its nodes are never contacted.
 """
 
 from __future__ import annotations
@@ -22,46 +22,50 @@ if TYPE_CHECKING:
 M = TypeVar("M", bound="Message")
 
 ANSWER_TIMEOUT_S = 1.0
-"""The default of controller.quorum.election.timeout.ms."""
+"""How long to wait for a voter's response: the default of controller.quorum.election.timeout.ms."""
 
 
 class RemoteVoters:
-    """Sends to all of them concurrently, and ignores those that time out."""
+    """Sends a request to all real voters concurrently, and ignores the voters that time out."""
 
     def __init__(self, state: NodeState) -> None:
         self._state = state
         self.reached = 0
-        """How many of them responded to the last leader query."""
+        """How many voters responded to the last leader query."""
 
     def found(self) -> Sequence[tuple[Voter, str, int]]:
-        """Each with its address."""
+        """Return ``(voter, host, port)`` for each real voter that has a usable address."""
         node = self._state
-        return [
-            (voter, host, port)
-            for voter in node.live_voters()
-            if voter.voter_id in node.raft.real
-            for name, host, port in voter.endpoints
-            if name == node.config.listener_name and host != LEFT_OUT_HOST
-        ]
+        addressed_voters = []
+        for voter in node.live_voters():
+            if voter.voter_id not in node.raft.real:
+                continue
+            for listener_name, host, port in voter.endpoints:
+                if listener_name == node.config.listener_name and host != LEFT_OUT_HOST:
+                    addressed_voters.append((voter, host, port))
+        return addressed_voters
 
     async def who_leads(self) -> LeaderAndEpoch:
-        """The latest epoch that one of them knows, with the leader if any of them knows it."""
+        """Return the latest epoch that any voter reports, with its leader if any voter knows the leader."""
         from kafkaproto.constants import METADATA_TOPIC_ID
         from kafkaproto.messages import FetchRequest, FetchResponse
         from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 
-        # No node has epoch 0, so each responds with its current epoch.
+        # No node has epoch 0, so each voter responds with its current epoch.
         partition = FetchPartition(current_leader_epoch=0, last_fetched_epoch=0)
-        request = FetchRequest(
-            cluster_id=self._state.cluster_id, topics=[FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])]
-        )
-        responses = await self._ask_all(lambda _: request, FetchResponse)
-        heard = [leader for response in responses.values() for leader in _leaders(response)]
-        self.reached = len(heard)
-        return max(heard, default=LeaderAndEpoch(0), key=lambda leader: leader[:2])
+        topic = FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])
+        request = FetchRequest(cluster_id=self._state.cluster_id, topics=[topic])
+        responses = await self._send_to_all(lambda _: request, FetchResponse)
+
+        leaders: list[LeaderAndEpoch] = []
+        for response in responses.values():
+            leaders.extend(_list_reported_leaders(response))
+        self.reached = len(leaders)
+        # Within an epoch, a known leader sorts after NO_LEADER (-1).
+        return max(leaders, default=LeaderAndEpoch(epoch=0), key=lambda leader: (leader.epoch, leader.leader_id))
 
     async def votes(self, epoch: int) -> set[int]:
-        """The ids of those that vote for this node in that epoch."""
+        """Request votes for this node in ``epoch``, and return the ids of the voters that grant them."""
         from kafkaproto.constants import METADATA_TOPIC
         from kafkaproto.messages import VoteRequest, VoteResponse
         from kafkaproto.messages.vote_request import PartitionData, TopicData
@@ -69,7 +73,7 @@ class RemoteVoters:
         node = self._state
         log = node.raft.log
 
-        def request(voter: Voter) -> VoteRequest:
+        def build_request(voter: Voter) -> VoteRequest:
             candidate = PartitionData(
                 replica_epoch=epoch,
                 replica_id=node.node_id,
@@ -84,32 +88,37 @@ class RemoteVoters:
                 topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[candidate])],
             )
 
-        responses = await self._ask_all(request, VoteResponse)
-        return {voter_id for voter_id, response in responses.items() if _granted(response)}
+        responses = await self._send_to_all(build_request, VoteResponse)
+        return {voter_id for voter_id, response in responses.items() if _is_vote_granted(response)}
 
-    async def _ask_all(self, request: Callable[[Voter], Message], response: type[M]) -> dict[int, M]:
-        """The responses by voter id."""
-        found: dict[int, M] = {}
+    async def _send_to_all(self, build_request: Callable[[Voter], Message], response_class: type[M]) -> dict[int, M]:
+        """Send a request to each voter, and return the responses by voter id."""
+        responses: dict[int, M] = {}
 
-        async def ask(voter: Voter, host: str, port: int) -> None:
+        async def send(voter: Voter, host: str, port: int) -> None:
             assert self._state.ask is not None
-            answered = await self._state.ask(host, port, ANSWER_TIMEOUT_S, request(voter), response)
-            if answered is not None:
-                found[voter.voter_id] = answered
+            response = await self._state.ask(host, port, ANSWER_TIMEOUT_S, build_request(voter), response_class)
+            if response is not None:
+                responses[voter.voter_id] = response
 
         async with trio.open_nursery() as nursery:
             for voter, host, port in self.found():
-                nursery.start_soon(ask, voter, host, port)
-        return found
+                nursery.start_soon(send, voter, host, port)
+        return responses
 
 
-def _leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
+def _list_reported_leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
     addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in response.node_endpoints}
-    leaders = [partition.current_leader for topic in response.responses for partition in topic.partitions]
-    return [
-        LeaderAndEpoch(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)) for leader in leaders
-    ]
+    leaders = []
+    for topic in response.responses:
+        for partition in topic.partitions:
+            leader = partition.current_leader
+            leaders.append(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)))
+    return leaders
 
 
-def _granted(response: VoteResponse) -> bool:
-    return any(partition.vote_granted for topic in response.topics for partition in topic.partitions)
+def _is_vote_granted(response: VoteResponse) -> bool:
+    for topic in response.topics:
+        if any(partition.vote_granted for partition in topic.partitions):
+            return True
+    return False

@@ -24,71 +24,85 @@ from mockcontroller.state.raft import NotLeaderError
 REGISTRATION_DELAY_S = 0.035
 """How long a real node takes to register again after it has read that its registration is gone."""
 REGISTRATION_RETRY_S = 0.1
+"""The pause before a registration is retried after a leader change."""
 
 
 class SelfRegistration:
-    """Runs beside the controller's task, because the node may have to wait until another one leads."""
+    """Keeps the node's own controller registration in the log.
+
+    The work runs outside the controller's task, because the node may have to wait until another node leads.
+    """
 
     def __init__(self, state: NodeState, task: EventQueue, leadership: Leadership) -> None:
         self._state = state
-        self._task = task
+        self._queue = task
         self._leadership = leadership
         self._endpoints: tuple[Endpoint, ...] = ()
-        self._at_work = False
-        task.on_commit(self._look)
+        self._is_registering = False
+        task.on_commit(self._register_if_missing)
 
     async def register(self, endpoints: tuple[Endpoint, ...]) -> None:
-        """Commit a registration with these endpoints; below metadata.version 15 there is none to write.
+        """Commit a registration with these endpoints. Below metadata.version 15 there is no registration.
 
-        Where none of the nodes here leads it returns at once, and the node registers as soon as one does.
+        If no local node leads, this returns at once, and the node registers as soon as a local node does.
         """
         self._endpoints = endpoints
         self._state.raft.addresses[self._state.node_id] = (endpoints[0].host, endpoints[0].port)
-        self._at_work = True
+        self._is_registering = True
         try:
             await self._register()
         finally:
-            self._at_work = False
+            self._is_registering = False
 
-    def _look(self) -> None:
-        """Register again after a commit, if that is needed."""
+    def _register_if_missing(self) -> None:
+        """Register again in the background if the committed image lacks this incarnation's registration."""
         node = self._state
-        if self._at_work or not self._endpoints or not self._possible:
+        if self._is_registering or not self._endpoints or not self._is_registration_supported:
             return
-        own = node.committed.registrations.get(node.node_id)
-        if own is not None and own.incarnation_id == node.incarnation_id:
+        registration = node.committed.registrations.get(node.node_id)
+        if registration is not None and registration.incarnation_id == node.incarnation_id:
             return
-        self._at_work = True
 
-        async def again() -> None:
+        self._is_registering = True
+
+        async def register_after_delay() -> None:
             await trio.sleep(REGISTRATION_DELAY_S)
             await self._register()
-            self._at_work = False
+            self._is_registering = False
 
-        self._task.start_soon(again)
+        self._queue.start_soon(register_after_delay)
 
     @property
-    def _possible(self) -> bool:
+    def _is_registration_supported(self) -> bool:
         return self._state.committed.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
 
     async def _register(self) -> None:
         node = self._state
         while True:
-            await self._task.ask(self._leadership.find_leader)
-            if node.committed.features.metadata_version is not None and not self._possible:
+            await self._queue.ask(self._leadership.find_leader)
+            is_bootstrapped = node.committed.features.metadata_version is not None
+            if is_bootstrapped and not self._is_registration_supported:
                 return
             leader = node.raft.leader
             if leader is None:
                 # The next leader's first commit triggers another check.
                 return
-            features = node.facts.feature_ranges()
-            record = bootstrap.registration_record(node.node_id, node.incarnation_id, features, self._endpoints)
+
+            # The leader may resign or stop before the commit. The write is then retried with the next leader.
+            batch = self._build_batch()
             with contextlib.suppress(NotLeaderError, trio.ClosedResourceError):
-                await leader.write(partial(_just, PendingBatch.data(record)))
+                await leader.write(partial(_decide_on_batch, batch))
                 return
             if not node.leads:
                 await trio.sleep(REGISTRATION_RETRY_S)
 
+    def _build_batch(self) -> PendingBatch:
+        node = self._state
+        features = node.facts.feature_ranges()
+        record = bootstrap.registration_record(node.node_id, node.incarnation_id, features, self._endpoints)
+        return PendingBatch.data(record)
 
-def _just(draft: PendingBatch, _: NodeState) -> Sequence[PendingBatch]:
-    return [draft]
+
+def _decide_on_batch(batch: PendingBatch, _leader_state: NodeState) -> Sequence[PendingBatch]:
+    """Return ``batch`` as the decision for ``Member.write``, whatever the leader's state is."""
+    return [batch]

@@ -3,14 +3,14 @@
 The caller passes what it receives to `Connection.receive`, gets the requests from `Connection.next_request`, and gets
 the bytes of each response from `Connection.send_response`. A connection is in one of three states:
 
-* ``READING``: no request awaits a response. ``next_request()`` returns the next one and mutes the connection.
+* ``READING``: no request awaits a response. ``next_request()`` returns the next request and mutes the connection.
 * ``MUTED``: a request awaits its response, and incoming bytes are buffered. ``send_response()`` unmutes.
-* ``CLOSED``: this is final. ``next_request()`` returns the reason, and bytes that still come are dropped.
+* ``CLOSED``: this is final. ``next_request()`` returns the reason, and further bytes are dropped.
 
-So, as in Kafka, a connection's requests are handled in order. Those before invalid bytes still get responses.
+So, as in Kafka, a connection's requests are handled in order. Requests that precede invalid bytes still get responses.
 
 Fragmentation makes no difference. A connection uses at most about twice the memory of the bytes received, and copies
-each byte only a few times, whether a frame arrives in many pieces or many frames in one.
+each byte only a few times, whether a frame arrives in many chunks or many frames arrive in one chunk.
 
 This is how Kafka 4.0 to 4.4 behaves on its controller listener (``SocketServer``, ``NetworkReceive``).
 """
@@ -41,9 +41,9 @@ NEED_DATA: Final = None
 _LENGTH = Struct(">i")
 _LENGTH_BYTES = 4
 _HEAD = Struct(">i4s")
-"""The start of every request: its length, API key and version."""
+"""The start of every request: its length, and the four bytes of its API key and version."""
 _HEAD_BYTES = 8
-_KIND = Struct(">hh")
+_KEY_AND_VERSION = Struct(">hh")
 
 _LOCATED_FRAME_BYTES = 4096
 """Up to this frame size, a decode error names the invalid field, which takes a slow second pass."""
@@ -59,34 +59,37 @@ _PROTOCOLS: tuple[tuple[bytes, str], ...] = (
     (b"AMQP", "AMQP"),
     (b"*1\r\n", "Redis"),
     *((verb, "HTTP") for verb in (b"GET ", b"HEAD", b"POST", b"PUT ", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC")),
-    *((word, "a ZooKeeper command") for word in (b"ruok", b"stat", b"srvr", b"mntr", b"conf", b"envi", b"isro")),
+    *((command, "a ZooKeeper command") for command in (b"ruok", b"stat", b"srvr", b"mntr", b"conf", b"envi", b"isro")),
 )
+"""The first bytes and the names of other protocols, for the error message of an invalid frame length."""
 
 
 class ConnectionState(enum.Enum):
-    """The module's docstring explains the states."""
+    """The state of a `Connection`. The module's docstring explains the states."""
 
     READING = "reading"
     MUTED = "muted"
     CLOSED = "closed"
 
 
-# A member costs more to look up in its class than to compare.
-_READING, _MUTED, _CLOSED = ConnectionState
+# Looking up an enum member in its class costs more than comparing it, so the hot path uses these aliases.
+_READING = ConnectionState.READING
+_MUTED = ConnectionState.MUTED
+_CLOSED = ConnectionState.CLOSED
 
 
 class LocalProtocolError(Exception):
-    """The caller called a method in the wrong state. This is an error of the program, not of the peer."""
+    """A method was called in a state that does not allow it. This is a bug in the caller, not in the peer."""
 
 
 class _RejectedError(Exception):
-    """The connection has to be closed because of a request. The text is the reason."""
+    """A request is rejected, and the connection must be closed. The message is the reason."""
 
 
 class Closed(NamedTuple):
-    """The socket must be closed.
+    """The event that the socket must be closed.
 
-    ``reason`` is one line for the log. ``by_peer`` means that the peer closed the connection, and not within a frame.
+    ``reason`` is one line for the log. ``by_peer`` means that the peer closed the connection between two frames.
     """
 
     reason: str
@@ -94,12 +97,29 @@ class Closed(NamedTuple):
 
 
 class Connection:
-    """One connection. The module's docstring explains how it is used."""
+    """The protocol state of one client connection. The module's docstring explains how it is used.
+
+    * ``gate`` maps each API key that this listener serves to its lowest and highest version.
+    * ``check_of`` returns an API key's request check, if any. A request that fails the check closes the connection.
+    * ``max_frame`` is the largest frame in bytes, without its length prefix. It may be changed at any time.
+
+    ``gate`` and ``check_of`` are consulted once per API key and version.
+    """
 
     __slots__ = (
-        "_buffer", "_check_of", "_closed", "_correlation_id", "_ended", "_gate", "_position", "_readers", "_schema_set",
-        "_state", "max_frame", "unsupported_version",
-    )  # fmt: skip
+        "_buffer",
+        "_closed",
+        "_correlation_id",
+        "_decoders",
+        "_get_check",
+        "_position",
+        "_received_eof",
+        "_schema_set",
+        "_state",
+        "_supported_versions",
+        "max_frame",
+        "unsupported_version",
+    )
 
     def __init__(
         self,
@@ -109,25 +129,19 @@ class Connection:
         check_of: Callable[[int], RequestCheck | None] = lambda _: None,
         max_frame: int = default_of("max_frame_bytes"),
     ) -> None:
-        """``gate`` has the lowest and the highest version of each API key that this listener takes.
-
-        ``check_of`` returns an API key's check, if any; a request that fails it closes the connection. Both are
-        consulted once per key and version. ``max_frame`` is the largest frame in bytes, without its length, and may
-        change at any time.
-        """
         self._schema_set = schema_set
-        self._gate = gate
-        self._check_of = check_of
+        self._supported_versions = gate
+        self._get_check = check_of
         self.max_frame = max_frame
-        # If the frames in one received piece are complete, they are cut out of that piece. Otherwise the next pieces
-        # are appended to a bytearray.
+        # A received chunk of complete frames is sliced directly. If a frame is incomplete, the buffer becomes a
+        # bytearray, and the next chunks are appended to it.
         self._buffer: bytes | bytearray = b""
         self._position = 0
-        self._ended = False
+        self._received_eof = False
         self._state = ConnectionState.READING
         self._closed: Closed | None = None
         self._correlation_id = 0
-        self._readers: dict[bytes, Callable[[bytes], Request]] = {}
+        self._decoders: dict[bytes, Callable[[bytes], Request]] = {}
         self.unsupported_version = False
         """Whether the current request is ApiVersions in an unsupported version. Its body then has defaults."""
 
@@ -137,7 +151,7 @@ class Connection:
 
     @property
     def buffered(self) -> int:
-        """How many bytes have come that no returned request contains."""
+        """The number of received bytes that are not yet part of a returned request."""
         return len(self._buffer) - self._position
 
     @property
@@ -145,41 +159,48 @@ class Connection:
         """The API key of the next, possibly incomplete, frame, or ``None`` if it has not arrived yet."""
         if self.buffered < _HEAD_BYTES:
             return None
-        length, kind = _HEAD.unpack_from(self._buffer, self._position)
-        key: int = _KIND.unpack(kind)[0]
-        return key if 0 < length <= self.max_frame else None
+        length, key_and_version = _HEAD.unpack_from(self._buffer, self._position)
+        if not 0 < length <= self.max_frame:
+            return None
+        api_key: int
+        api_key, _ = _KEY_AND_VERSION.unpack(key_and_version)
+        return api_key
 
     def receive(self, data: bytes) -> None:
         """Buffer received bytes. May be called in any state.
 
-        ``b""`` means that the peer will send no more. The requests before that are still returned, because the peer may
-        have closed only its sending side, and wait for the responses.
+        ``b""`` means that the peer will send no more. Earlier requests are still returned, because the peer may have
+        closed only its sending side and be waiting for the responses.
         """
         if self._state is _CLOSED:
             return
-        if self._ended:
+        if self._received_eof:
             raise LocalProtocolError("bytes were received after the end of the stream")
         if not data:
-            self._ended = True
+            self._received_eof = True
             return
-        buffer, position = self._buffer, self._position
+
+        buffer = self._buffer
+        position = self._position
         if position == len(buffer):
-            self._buffer, self._position = data, 0
+            self._buffer = data
+            self._position = 0
         elif isinstance(buffer, bytes):
-            with memoryview(buffer) as whole, whole[position:] as rest:
-                grown = bytearray(rest)
-            grown += data
-            self._buffer, self._position = grown, 0
+            with memoryview(buffer) as view, view[position:] as unread:
+                new_buffer = bytearray(unread)
+            new_buffer += data
+            self._buffer = new_buffer
+            self._position = 0
         else:
-            # This moves the rest of the buffer to its start. It waits until half of the buffer is used up, so that it
-            # never moves more bytes than were used since the last time.
+            # Deleting the consumed bytes moves the unread ones. That is delayed until half of the buffer is consumed,
+            # so that it never moves more bytes than were consumed since the last move.
             if position * 2 >= len(buffer):
                 del buffer[:position]
                 self._position = 0
             buffer += data
 
     def next_request(self) -> Request | Closed | None:
-        """The next request, or `Closed` if the connection has to be closed, or `NEED_DATA`.
+        """Return the next request, `Closed` if the connection must be closed, or `NEED_DATA`.
 
         Raises LocalProtocolError unless `send_response` was called for the previous request.
         """
@@ -187,38 +208,55 @@ class Connection:
             if self._closed is not None:
                 return self._closed
             raise LocalProtocolError("the current request needs a response before the next is read")
-        buffer, position = self._buffer, self._position
-        arrived = len(buffer) - position
-        if arrived < _HEAD_BYTES:
-            return self._start_of_frame(arrived) if arrived or self._ended else NEED_DATA
-        length, kind = _HEAD.unpack_from(buffer, position)
-        size = _LENGTH_BYTES + length
-        if not _HEAD_BYTES <= size <= arrived or length > self.max_frame:
-            return self._start_of_frame(arrived)
-        end = position + size
+
+        buffer = self._buffer
+        position = self._position
+        available = len(buffer) - position
+        if available < _HEAD_BYTES:
+            if available or self._received_eof:
+                return self._handle_unusable_frame(available)
+            return NEED_DATA
+
+        length, key_and_version = _HEAD.unpack_from(buffer, position)
+        frame_size = _LENGTH_BYTES + length
+        if not _HEAD_BYTES <= frame_size <= available or length > self.max_frame:
+            return self._handle_unusable_frame(available)
+
+        end = position + frame_size
         if isinstance(buffer, bytes):
-            frame, self._position = buffer[position:end], end
+            frame = buffer[position:end]
+            self._position = end
         else:
-            frame = self._cut(buffer, position, end)
+            frame = self._take_frame(buffer, position, end)
+
         try:
-            read = self._readers.get(kind) or self._look_up(kind, frame)
-            request = read(frame)
-        except _RejectedError as refusal:
-            return self._close(str(refusal))
+            decode = self._decoders.get(key_and_version) or self._find_decoder(key_and_version, frame)
+            request = decode(frame)
+        except _RejectedError as error:
+            return self._close(str(error))
         except KafkaProtoError as error:
-            return self._close(f"{_request(kind)}: {_explain(error, frame)}")
+            return self._close(f"{_format_key_and_version(key_and_version)}: {_format_decode_error(error, frame)}")
+
         self._state = _MUTED
         self._correlation_id = request.header.correlation_id
         return request
 
     def next_token(self) -> bytes | Closed | None:
-        """Like `next_request`, for a raw frame that needs no response. It is returned without its length."""
-        arrived, start = self.buffered, self._position + _LENGTH_BYTES
-        length = _LENGTH.unpack_from(self._buffer, self._position)[0] if arrived >= _LENGTH_BYTES else 0
-        if not 0 < length <= min(self.max_frame, arrived - _LENGTH_BYTES):
-            return self._start_of_frame(arrived) if arrived or self._ended else NEED_DATA
-        self._position = start + length
-        return bytes(self._buffer[start : start + length])
+        """Return the next raw SASL token without its length prefix, or `Closed`, or `NEED_DATA`.
+
+        Unlike `next_request`, this does not mute the connection.
+        """
+        available = self.buffered
+        if available >= _LENGTH_BYTES:
+            (length,) = _LENGTH.unpack_from(self._buffer, self._position)
+            if 0 < length <= min(self.max_frame, available - _LENGTH_BYTES):
+                start = self._position + _LENGTH_BYTES
+                self._position = start + length
+                return bytes(self._buffer[start : start + length])
+
+        if available or self._received_eof:
+            return self._handle_unusable_frame(available)
+        return NEED_DATA
 
     def send_response(self, body: Message, version: int) -> bytes:
         """Encode the response to the current request.
@@ -233,47 +271,53 @@ class Connection:
         self.unsupported_version = False
         return data
 
-    def _start_of_frame(self, arrived: int) -> Closed | None:
+    def _handle_unusable_frame(self, available: int) -> Closed | None:
         """Handle a frame that is incomplete, or whose length is invalid."""
-        buffer, position = self._buffer, self._position
-        if arrived < _LENGTH_BYTES:
-            return self._missing(arrived, _LENGTH_BYTES) if self._ended else NEED_DATA
-        (length,) = _LENGTH.unpack_from(buffer, position)
+        if available < _LENGTH_BYTES:
+            return self._close_at_eof(available, _LENGTH_BYTES) if self._received_eof else NEED_DATA
+
+        (length,) = _LENGTH.unpack_from(self._buffer, self._position)
         if not 0 < length <= self.max_frame:
-            prefix = bytes(buffer[position : position + _LENGTH_BYTES])
+            prefix = bytes(self._buffer[self._position : self._position + _LENGTH_BYTES])
             return self._close(describe_invalid_length(prefix, self.max_frame))
-        if arrived < _LENGTH_BYTES + length:
-            return self._missing(arrived, _LENGTH_BYTES + length) if self._ended else NEED_DATA
+
+        frame_size = _LENGTH_BYTES + length
+        if available < frame_size:
+            return self._close_at_eof(available, frame_size) if self._received_eof else NEED_DATA
         return self._close(f"a frame of {length} bytes is too short for a request header")
 
-    def _look_up(self, kind: bytes, frame: bytes) -> Callable[[bytes], Request]:
-        """The decoder for this API key and version. Raises `_RejectedError` if they are unsupported."""
-        key, version = _KIND.unpack(kind)
-        versions = self._gate.get(key)
+    def _find_decoder(self, key_and_version: bytes, frame: bytes) -> Callable[[bytes], Request]:
+        """Return the decoder for this API key and version. Raises `_RejectedError` if they are unsupported."""
+        api_key, version = _KEY_AND_VERSION.unpack(key_and_version)
+        versions = self._supported_versions.get(api_key)
         if versions is None:
-            raise _RejectedError(f"{format_api(key)} is not served on this listener")
+            raise _RejectedError(f"{format_api(api_key)} is not served on this listener")
+
         lowest, highest = versions
         if not lowest <= version <= highest:
-            if key != ApiKey.API_VERSIONS:
+            if api_key != ApiKey.API_VERSIONS:
                 raise _RejectedError(
-                    f"{format_api(key)} version {version} is not supported ({lowest} to {highest} are)"
+                    f"{format_api(api_key)} version {version} is not supported ({lowest} to {highest} are)"
                 )
-            # This isn't kept in `_readers`, since a client could fill the memory with versions that don't exist.
+            # This decoder is not cached, since a client could fill the memory with versions that don't exist.
             return self._read_unknown_api_versions
-        read, check = self._schema_set.request_decoder(frame), self._check_of(key)
-        if check is not None:
-            read = partial(_read_and_check, read, check)
-        self._readers[kind] = read
-        return read
 
-    def _cut(self, buffer: bytearray, start: int, end: int) -> bytes:
+        decode = self._schema_set.request_decoder(frame)
+        check = self._get_check(api_key)
+        if check is not None:
+            decode = partial(_decode_and_check, decode, check)
+        self._decoders[key_and_version] = decode
+        return decode
+
+    def _take_frame(self, buffer: bytearray, start: int, end: int) -> bytes:
         self._position = end
         # A slice of the bytearray itself would be one more copy. The views have to be released, because a bytearray
         # can't grow while there is a view of it.
-        with memoryview(buffer) as whole, whole[start:end] as part:
-            frame = bytes(part)
+        with memoryview(buffer) as view, view[start:end] as frame_view:
+            frame = bytes(frame_view)
         if end == len(buffer):
-            self._buffer, self._position = b"", 0
+            self._buffer = b""
+            self._position = 0
         return frame
 
     def _read_unknown_api_versions(self, frame: bytes) -> Request:
@@ -283,20 +327,23 @@ class Connection:
 
     def _close(self, reason: str, *, by_peer: bool = False) -> Closed:
         self._state = _CLOSED
-        self._buffer, self._position = b"", 0
+        self._buffer = b""
+        self._position = 0
         self._closed = Closed(reason, by_peer)
         return self._closed
 
-    def _missing(self, arrived: int, wanted: int) -> Closed:
-        if arrived == 0:
+    def _close_at_eof(self, available: int, needed: int) -> Closed:
+        """Close the connection because the stream ended after ``available`` of the ``needed`` bytes."""
+        if available == 0:
             return self._close("the peer closed the connection", by_peer=True)
-        of = f"{arrived} of {wanted} bytes" if wanted > _LENGTH_BYTES else f"{arrived} bytes"
-        return self._close(f"the peer disconnected in the middle of a frame, after {of}")
+        # The size of the frame is known only once its length prefix is complete.
+        progress = f"{available} of {needed} bytes" if needed > _LENGTH_BYTES else f"{available} bytes"
+        return self._close(f"the peer disconnected in the middle of a frame, after {progress}")
 
 
 def read_unknown_api_versions(schema_set: SchemaSet, frame: bytes) -> Request:
-    """An ApiVersions request of an unsupported version. Its body cannot be read, so it has defaults."""
-    _, version = _KIND.unpack_from(frame, _LENGTH_BYTES)
+    """Decode an ApiVersions request of an unsupported version. The body cannot be read, so it has defaults."""
+    _, version = _KEY_AND_VERSION.unpack_from(frame, _LENGTH_BYTES)
     # The header is taken to be flexible if the version is too new, but not if it is negative.
     header_version = 2 if version >= _FIRST_FLEXIBLE_API_VERSIONS else 1
     header, offset = schema_set.decode_request_header(frame, header_version)
@@ -304,7 +351,7 @@ def read_unknown_api_versions(schema_set: SchemaSet, frame: bytes) -> Request:
 
 
 def describe_invalid_length(prefix: bytes, max_frame: int) -> str:
-    """Why a frame that begins with these four bytes is rejected."""
+    """Return the reason why a frame with this four-byte length prefix is rejected."""
     (length,) = _LENGTH.unpack(prefix)
     if length > max_frame:
         reason = f"frame length {length} is over the limit of {max_frame} bytes"
@@ -315,24 +362,28 @@ def describe_invalid_length(prefix: bytes, max_frame: int) -> str:
 
 
 def detect_protocol(start: bytes) -> str | None:
-    """The name of the other protocol that these first four bytes of a connection seem to belong to."""
-    return next((name for prefix, name in _PROTOCOLS if start.startswith(prefix)), None)
+    """Return the name of the other protocol that a connection's first four bytes suggest, or ``None``."""
+    for prefix, name in _PROTOCOLS:
+        if start.startswith(prefix):
+            return name
+    return None
 
 
-def _request(kind: bytes) -> str:
-    key, version = _KIND.unpack(kind)
-    return f"{format_api(key)} version {version}"
+def _format_key_and_version(key_and_version: bytes) -> str:
+    api_key, version = _KEY_AND_VERSION.unpack(key_and_version)
+    return f"{format_api(api_key)} version {version}"
 
 
-def _read_and_check(read: Callable[[bytes], Request], check: RequestCheck, frame: bytes) -> Request:
-    request = read(frame)
+def _decode_and_check(decode: Callable[[bytes], Request], check: RequestCheck, frame: bytes) -> Request:
+    request = decode(frame)
     reason = check(request.body)
     if reason is not None:
-        raise _RejectedError(f"{_request(frame[_LENGTH_BYTES:_HEAD_BYTES])}: {reason}")
+        key_and_version = frame[_LENGTH_BYTES:_HEAD_BYTES]
+        raise _RejectedError(f"{_format_key_and_version(key_and_version)}: {reason}")
     return request
 
 
-def _explain(error: KafkaProtoError, frame: bytes) -> str:
+def _format_decode_error(error: KafkaProtoError, frame: bytes) -> str:
     if isinstance(error, DecodeError) and len(frame) > _LOCATED_FRAME_BYTES:
         return error.brief
     return str(error)

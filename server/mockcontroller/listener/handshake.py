@@ -30,12 +30,15 @@ if TYPE_CHECKING:
     from mockcontroller.security.listener_security import ListenerSecurity
 
 _RECEIVE_BYTES = 65_536
-_LOGINS_APART_S = 1.0
+_REAUTHENTICATION_INTERVAL_S = 1.0
 """The minimum time between two re-authentications."""
 
 
 class HandshakeRejectedError(Exception):
-    """The client is rejected. ``last_answer`` must be sent before the connection is closed."""
+    """The client failed the TLS handshake or authentication.
+
+    ``closed`` holds the reason. ``last_answer`` is a final response to send before the connection is closed.
+    """
 
     def __init__(self, reason: str, last_answer: bytes = b"", *, by_peer: bool = False) -> None:
         super().__init__(reason)
@@ -44,14 +47,17 @@ class HandshakeRejectedError(Exception):
 
 
 async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tuple[trio.abc.Stream, str]:
-    """The stream with TLS, and the principal that the client's certificate names. Raises `HandshakeRejectedError`.
+    """Perform the TLS handshake, and return the TLS stream and the principal of the client's certificate.
 
-    On a SASL listener the principal comes from SASL, not from the certificate.
+    On a SASL listener the principal is ANONYMOUS until SASL sets it. Raises `HandshakeRejectedError`.
     """
     assert access.tls is not None
     try:
-        secured = await with_tls(stream, access.tls)
-        return secured, ANONYMOUS if access.wants_login else access.principal_of(secured.getpeercert(binary_form=True))
+        tls_stream = await with_tls(stream, access.tls)
+        if access.wants_login:
+            return tls_stream, ANONYMOUS
+        certificate = tls_stream.getpeercert(binary_form=True)
+        return tls_stream, access.principal_of(certificate)
     except HandshakeError as error:
         raise HandshakeRejectedError(str(error), by_peer=error.by_peer) from None
     except NoRuleError as error:
@@ -61,60 +67,75 @@ async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tu
 async def authenticate(
     access: ListenerSecurity, stream: trio.abc.Stream, connection: Connection, client: Client, handler: RequestHandler
 ) -> Session:
-    """Authenticate the client. ``connection`` buffers any request that it sends early.
+    """Authenticate the client with SASL. ``connection`` buffers any request that the client sends early.
 
-    Raises `HandshakeRejectedError`, and what the stream raises if it breaks.
+    Raises `HandshakeRejectedError`, or the stream's exception if the stream breaks.
     """
-    most_bytes, connection.max_frame = connection.max_frame, access.most_bytes
-    login = SaslServer(access.mechanisms(handler.scram_keys), handler.schema_set, time.time)
-    while login.session is None:
-        found = await _next(login, stream, connection)
+    # A separate frame size limit applies until the client is authenticated.
+    regular_max_frame = connection.max_frame
+    connection.max_frame = access.most_bytes
+
+    sasl_server = SaslServer(access.mechanisms(handler.scram_keys), handler.schema_set, time.time)
+    while sasl_server.session is None:
+        received = await _read_request_or_token(sasl_server, stream, connection)
         try:
-            if isinstance(found, bytes):
-                response = with_length(login.answer_token(found))
+            if isinstance(received, bytes):
+                response = with_length(sasl_server.answer_token(received))
             else:
-                context = RequestContext(found, client, connection.unsupported_version)
-                reply = await _reply_to(context, login, handler)
+                context = RequestContext(received, client, connection.unsupported_version)
+                reply = await _handle_request(context, sasl_server, handler)
                 response = connection.send_response(reply.body, reply.version)
         except AuthenticationFailedError as error:
             await trio.sleep(access.delay)
-            last = _reply_of(error, found)
-            raise HandshakeRejectedError(
-                str(error), b"" if last is None else connection.send_response(last.body, last.version)
-            ) from None
+            failure_reply = _build_failure_reply(error, received)
+            last_response = b""
+            if failure_reply is not None:
+                last_response = connection.send_response(failure_reply.body, failure_reply.version)
+            raise HandshakeRejectedError(str(error), last_response) from None
         await stream.send_all(response)
-    connection.max_frame = most_bytes
-    return login.session
+
+    connection.max_frame = regular_max_frame
+    return sasl_server.session
 
 
-async def _next(login: SaslServer, stream: trio.abc.Stream, connection: Connection) -> Request | bytes:
-    """The next request, or raw SASL token."""
+async def _read_request_or_token(
+    sasl_server: SaslServer, stream: trio.abc.Stream, connection: Connection
+) -> Request | bytes:
+    """Return the next request, or the next raw token if the SASL exchange expects a token."""
     while True:
-        if connection.next_key is not None and not login.takes_token:
+        # The API key is checked first, so that a forbidden request is rejected without being decoded.
+        if connection.next_key is not None and not sasl_server.takes_token:
             try:
-                login.check(connection.next_key)
+                sasl_server.check(connection.next_key)
             except NotAuthenticatedError as error:
                 raise HandshakeRejectedError(str(error)) from None
-        found = connection.next_token() if login.takes_token else connection.next_request()
-        if isinstance(found, Closed):
-            raise HandshakeRejectedError(found.reason, by_peer=found.by_peer)
-        if found is not NEED_DATA:
-            return found
-        connection.receive(bytes(await stream.receive_some(_RECEIVE_BYTES)))
+
+        received = connection.next_token() if sasl_server.takes_token else connection.next_request()
+        if isinstance(received, Closed):
+            raise HandshakeRejectedError(received.reason, by_peer=received.by_peer)
+        if received is not NEED_DATA:
+            return received
+
+        data = await stream.receive_some(_RECEIVE_BYTES)
+        connection.receive(bytes(data))
 
 
-async def _reply_to(context: RequestContext, login: SaslServer, handler: RequestHandler) -> Reply:
+async def _handle_request(context: RequestContext, sasl_server: SaslServer, handler: RequestHandler) -> Reply:
+    """Pass ApiVersions to the controller until the SASL exchange begins, and every other request to the SASL server."""
     request = context.request
-    if login.has_begun or request.api_key != ApiKey.API_VERSIONS:
-        return Reply(login.answer(request), request.api_version)
-    found = handler.answer(context)
-    reply = found if isinstance(found, Reply) else await found
+    if sasl_server.has_begun or request.api_key != ApiKey.API_VERSIONS:
+        return Reply(sasl_server.answer(request), request.api_version)
+
+    reply = handler.answer(context)
+    if not isinstance(reply, Reply):
+        reply = await reply
     if reply.outcome == "NONE":
-        login.versions_told()
+        sasl_server.versions_told()
     return reply
 
 
-def _reply_of(error: AuthenticationFailedError, request: Request | bytes) -> Reply | None:
+def _build_failure_reply(error: AuthenticationFailedError, request: Request | bytes) -> Reply | None:
+    """Return the response that reports the failure, or ``None`` if the connection closes without a response."""
     if error.answer is None or isinstance(request, bytes):
         return None
     return Reply(error.answer, request.api_version)
@@ -124,44 +145,54 @@ class LimitedSession:
     """Handles the requests of a client that must re-authenticate (KIP-368)."""
 
     def __init__(self, access: ListenerSecurity, handler: RequestHandler, session: Session) -> None:
-        self._access = access
+        self._security = access
         self._handler = handler
         self._session = session
-        self._expires = _end_of(session)
-        self._login: SaslServer | None = None
-        self._latest_login = -math.inf
+        self._expiry_time = _compute_expiry_time(session)
+        self._sasl_server: SaslServer | None = None
+        self._last_reauthentication_time = -math.inf
 
     def answer(self, otherwise: AnswerFunction, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Handle a SASL request, and pass any other to ``otherwise`` until the session expires."""
-        request, now = context.request, trio.current_time()
-        if self._login is None:
-            if request.api_key == ApiKey.SASL_HANDSHAKE and now >= self._latest_login + _LOGINS_APART_S:
-                mechanisms, self._latest_login = self._access.mechanisms(self._handler.scram_keys), now
-                self._login = SaslServer(mechanisms, self._handler.schema_set, time.time, before=self._session)
-            elif now < self._expires:
+        """Handle re-authentication, and pass all other requests to ``otherwise`` until the session expires."""
+        request = context.request
+        now = trio.current_time()
+        if self._sasl_server is None:
+            may_reauthenticate = now >= self._last_reauthentication_time + _REAUTHENTICATION_INTERVAL_S
+            if request.api_key == ApiKey.SASL_HANDSHAKE and may_reauthenticate:
+                mechanisms = self._security.mechanisms(self._handler.scram_keys)
+                self._last_reauthentication_time = now
+                self._sasl_server = SaslServer(mechanisms, self._handler.schema_set, time.time, before=self._session)
+            elif now < self._expiry_time:
                 return otherwise(context)
             else:
                 reason = f"the session of {self._session.principal} expired without re-authentication"
-                return self._reject(AuthenticationFailedError(reason), request, 0)
+                return self._reject(AuthenticationFailedError(reason), request, delay_s=0)
+
         try:
-            reply = Reply(self._login.answer(request), request.api_version)
+            reply = Reply(self._sasl_server.answer(request), request.api_version)
         except AuthenticationFailedError as error:
-            return self._reject(error, request, self._access.delay)
-        if self._login.session is not None:
-            self._session, self._login = self._login.session, None
-            self._expires = _end_of(self._session)
+            return self._reject(error, request, delay_s=self._security.delay)
+
+        if self._sasl_server.session is not None:
+            self._session = self._sasl_server.session
+            self._sasl_server = None
+            self._expiry_time = _compute_expiry_time(self._session)
         return reply
 
-    async def _reject(self, error: AuthenticationFailedError, request: Request, delay: float) -> Reply:
-        await trio.sleep(delay)
-        last = _reply_of(error, request)
-        if last is not None:
-            return FaultyResponse(last.body, last.version, reason=str(error))
-        # This is only for the log.
+    async def _reject(self, error: AuthenticationFailedError, request: Request, delay_s: float) -> Reply:
+        """Return, after the delay, a response that closes the connection."""
+        await trio.sleep(delay_s)
+        failure_reply = _build_failure_reply(error, request)
+        if failure_reply is not None:
+            return FaultyResponse(failure_reply.body, failure_reply.version, reason=str(error))
+
+        # The body is only for the request log: ``spoil`` replaces it, so the client receives nothing.
         body = error_response(self._handler.schema_set, request, ErrorCode.SASL_AUTHENTICATION_FAILED)
         return FaultyResponse(body, request.api_version, spoil=lambda _: b"", reason=str(error))
 
 
-def _end_of(session: Session) -> float:
-    """In trio's time."""
-    return math.inf if session.seconds is None else trio.current_time() + session.seconds
+def _compute_expiry_time(session: Session) -> float:
+    """Return the time on trio's clock at which a session that begins now expires."""
+    if session.seconds is None:
+        return math.inf
+    return trio.current_time() + session.seconds

@@ -1,4 +1,4 @@
-"""The controller and its observers, as the listener sees them."""
+"""The interfaces between the server, its client sessions and the controller."""
 
 from __future__ import annotations
 
@@ -14,19 +14,23 @@ if TYPE_CHECKING:
 
 
 class RequestHandler(Protocol):
-    """A controller, as the server sees it."""
+    """The part of `Controller` that the server needs. That class documents the members."""
 
     @property
     def schema_set(self) -> SchemaSet: ...
+
     @property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]: ...
+
     def check_of(self, api_key: int, listener: ListenerKind, /) -> RequestCheck | None: ...
+
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
+
     def scram_keys(self, user: str, mechanism: int, /) -> ScramKeys | None: ...
 
 
 class Session(Protocol):
-    """One client's connection, as the server sees it. ``peer`` is the client's name in logs."""
+    """A client connection that the server manages. ``peer`` is the client's name in logs."""
 
     peer: str
 
@@ -35,21 +39,25 @@ class Session(Protocol):
         """Whether the client has neither authenticated nor sent a request."""
 
     async def run(self) -> None:
-        """Serve until the peer or the server ends it, then close the stream. Raises nothing but trio.Cancelled."""
+        """Serve until either side ends the session, then close the stream. Raises nothing but trio.Cancelled."""
 
     def stop(self) -> None:
         """Stop after responding to the received requests."""
 
     async def make_room(self, why: str) -> None:
-        """Close the connection, so that another one can come in. Returns once that is done."""
+        """Close the connection to make room for a new one, and return once it is closed.
+
+        ``why`` describes the limit that was reached, for the log.
+        """
 
     def close_if_idle(self, now: float) -> float:
         """Close the connection if the peer has neither sent nor read anything for too long.
 
-        Returns when this has to be called again. Both times are trio's.
+        Returns the time at which this must be called again. Both times are on trio's clock.
         """
 
 
 AnswerFunction = Callable[[RequestContext], Reply | Awaitable[Reply]]
+"""Handles a request, and returns its response or an awaitable for the response."""
 RequestObserver = Callable[[RequestContext], None]
 """Called with each request before the controller gets it."""

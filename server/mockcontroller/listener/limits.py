@@ -1,4 +1,4 @@
-"""The limits that the server sets to its clients."""
+"""The limits that the server imposes on its clients."""
 
 from __future__ import annotations
 
@@ -10,20 +10,22 @@ from mockcontroller.options.table import default_of
 if sys.platform != "win32":
     import resource
 
+_INT32_MAX = 2**31 - 1
+
 _OTHER_DESCRIPTORS = 64
-"""File descriptors that are not for connections: those of listeners, standard streams and the event loop."""
+"""The file descriptors needed besides connections: for listeners, standard streams and the event loop."""
 
 _RESERVED_DESCRIPTORS = 8
 """File descriptors reserved for lazy imports, snapshots, and accepting a connection in order to reject it."""
 
 
 class Limits:
-    """The limits of one server. Raises ValueError for a value that makes no sense.
+    """The limits of one server. Raises ValueError for a value that is out of range.
 
     * ``max_frame_bytes`` is the size of the largest request, without its four length bytes. If a client announces a
-      larger one, its connection is closed.
-    * ``max_connections`` may be open at the same time, over all listeners. One more is closed as soon as it is
-      accepted.
+      larger request, its connection is closed.
+    * ``max_connections`` may be open at the same time, over all listeners. At the limit, a new connection evicts the
+      oldest connection that has sent no request, or is closed as soon as it is accepted.
     * ``idle_timeout`` is in seconds. It closes a connection whose peer neither sends nor awaits a response, or does not
       read its responses.
     * ``admission_timeout`` limits the TLS handshake and authentication, in seconds.
@@ -39,16 +41,18 @@ class Limits:
         admission_timeout: float = 10.0,
         stop_grace: float = 5.0,
     ) -> None:
-        if not 1 <= max_frame_bytes <= 2**31 - 1:
-            raise ValueError(f"the largest frame must have 1 to {2**31 - 1} bytes, not {max_frame_bytes}")
+        if not 1 <= max_frame_bytes <= _INT32_MAX:
+            raise ValueError(f"the largest frame must have 1 to {_INT32_MAX} bytes, not {max_frame_bytes}")
         if max_connections < 1:
             raise ValueError(f"at least 1 connection must be allowed, not {max_connections}")
+        # The comparisons are negated so that they also reject NaN.
         if not idle_timeout > 0:
             raise ValueError(f"the idle timeout must be over 0 s, not {idle_timeout}")
         if not admission_timeout > 0:
             raise ValueError(f"the authentication timeout must be over 0 s, not {admission_timeout}")
         if not stop_grace >= 0:
             raise ValueError(f"the shutdown grace period cannot be negative: {stop_grace}")
+
         self.max_frame_bytes = max_frame_bytes
         self.max_connections = max_connections
         self.idle_timeout = idle_timeout
@@ -56,25 +60,26 @@ class Limits:
         self.stop_grace = stop_grace
 
     def raise_descriptor_limit(self) -> None:
-        """Raise the limit of open files, so that there can be ``max_connections``, as far as the system allows it."""
+        """Raise the limit of open files to fit ``max_connections``, as far as the system allows."""
         raise_descriptor_limit(self.max_connections + _OTHER_DESCRIPTORS)
 
 
 def raise_descriptor_limit(wanted: int) -> None:
-    """Raise the process's file descriptor limit to this, or as far as the system allows."""
+    """Raise the process's file descriptor limit to ``wanted``, or as far as the system allows."""
     if sys.platform != "win32":
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         if hard != resource.RLIM_INFINITY:
             wanted = min(wanted, hard)
         if soft != resource.RLIM_INFINITY and soft < wanted:
+            # This is best effort. If the limit stays low, `is_reserved` keeps the connections within it.
             with contextlib.suppress(OSError, ValueError):
                 resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 def is_reserved(descriptor: int) -> bool:
-    """Whether a connection with this descriptor has to be closed, because the rest of the process needs it.
+    """Return whether this descriptor is reserved for the rest of the process, so that a connection may not keep it.
 
-    The system always gives the lowest free number, so the number shows how many descriptors are open.
+    The system always assigns the lowest free number, so the number shows how many descriptors are open.
     """
     if sys.platform == "win32":
         return False

@@ -2,8 +2,8 @@
 
 A send costs more than most responses, so the responses to a burst of requests are sent together, unless:
 
-* The next response must wait. A second task then sends the earlier ones, after a few turns of the event loop, within
-  which the next one often arrives.
+* The next response must wait. A second task then sends the earlier responses, but only after a few turns of the event
+  loop, within which the next response often arrives.
 * The queue has reached its size limit.
 
 Responses are sent in order, one send at a time.
@@ -19,15 +19,19 @@ import trio
 
 from mockcontroller.logs.formatters import flush_requests
 
-_MOST_BYTES = 262_144
+_MAX_QUEUED_BYTES = 262_144
 """The queue is flushed at this size. A small request may have a large response."""
 
-_TURNS_FOR_THE_NEXT = 10
-"""Event loop turns that queued responses wait for the next one. An immediate commit takes fewer."""
+_MAX_WAIT_TURNS = 10
+"""Event loop turns that queued responses wait for the next response. An immediate commit takes fewer."""
 
 _LINGER_S = 0.5
+"""How long `ResponseQueue.linger` waits for the peer to close."""
+
 _LINGER_BYTES = 1_048_576
-_GOODBYE_S = 0.1
+"""How many bytes `ResponseQueue.linger` reads and discards at most."""
+
+_TLS_CLOSE_TIMEOUT_S = 0.1
 
 
 class PeerGoneError(Exception):
@@ -42,11 +46,12 @@ class ResponseQueue:
 
     def __init__(self, stream: trio.abc.Stream) -> None:
         self.gathered: list[bytes] = []
-        self.room = _MOST_BYTES
+        """The encoded responses that wait to be sent."""
+        self.room = _MAX_QUEUED_BYTES
         """The bytes left until the queue must be flushed."""
         self.sending = False
         self.last_send = -math.inf
-        """When the latest `send` began, in trio's time."""
+        """When the latest `send` began, on trio's clock."""
         self._stream = stream
         self._sent_any = False
         self._send_ended = trio.lowlevel.ParkingLot()
@@ -54,16 +59,17 @@ class ResponseQueue:
 
     @property
     def made_none(self) -> bool:
-        """Whether there has been no response yet."""
+        """Whether no response has been queued or sent yet."""
         return not self._sent_any and not self.gathered
 
     async def send(self) -> None:
-        """Send what is gathered, as soon as the send before it has ended. PeerGoneError if the peer can't get it."""
+        """Send the queued responses, after any send in progress. Raises `PeerGoneError` if the connection broke."""
         while self.sending:
             await self._send_ended.park()
         if not self.gathered:
             return
-        data = self._take()
+
+        data = self._take_all()
         self.sending = True
         self.last_send = trio.current_time()
         # Flush the log first, so that a client with a response finds its request there.
@@ -79,27 +85,37 @@ class ResponseQueue:
     def send_if_next_is_late(self, nursery: trio.Nursery) -> None:
         """Start a task that flushes the queue unless the next response arrives soon.
 
-        If the peer can't get it, the task ends the nursery with a PeerGoneError.
+        If the connection broke, the task ends the nursery with a `PeerGoneError`.
         """
         if self.gathered and not self._waiting_for_next:
             self._waiting_for_next = True
             nursery.start_soon(self._wait_for_next_then_send)
 
     async def _wait_for_next_then_send(self) -> None:
-        count, turns = len(self.gathered), 0
-        while self.gathered and turns < _TURNS_FOR_THE_NEXT:
+        queued_count = len(self.gathered)
+        idle_turns = 0
+        while self.gathered and idle_turns < _MAX_WAIT_TURNS:
             await trio.lowlevel.checkpoint()
-            turns = turns + 1 if count == len(self.gathered) else 0
-            count = len(self.gathered)
+            if len(self.gathered) == queued_count:
+                idle_turns += 1
+            else:
+                # The queue changed, so the wait starts again.
+                idle_turns = 0
+                queued_count = len(self.gathered)
+
         if self.gathered:
             await self.send()
         self._waiting_for_next = False
 
     def write(self, descriptor: int) -> bool:
-        """Write what is gathered to the stream's socket, without waiting. If False, `send` has to send the rest."""
+        """Write the queued responses to the stream's socket without waiting.
+
+        Returns whether everything was written. If not, the rest stays queued for `send`.
+        """
         if not self.gathered:
             return True
-        data = self._take()
+
+        data = self._take_all()
         try:
             written = os.write(descriptor, data)
         except OSError:
@@ -107,16 +123,17 @@ class ResponseQueue:
             written = 0
         if written == len(data):
             return True
-        rest = data[written:]
-        self.gathered.append(rest)
-        self.room -= len(rest)
+
+        unsent = data[written:]
+        self.gathered.append(unsent)
+        self.room -= len(unsent)
         return False
 
-    def _take(self) -> bytes:
+    def _take_all(self) -> bytes:
         data = b"".join(self.gathered)
         self.gathered.clear()
         self._sent_any = True
-        self.room = _MOST_BYTES
+        self.room = _MAX_QUEUED_BYTES
         return data
 
     async def linger(self) -> None:
@@ -127,16 +144,20 @@ class ResponseQueue:
         """
         if not self._sent_any or not isinstance(self._stream, trio.abc.HalfCloseableStream):
             return
-        left = _LINGER_BYTES
+
+        bytes_left = _LINGER_BYTES
         with trio.move_on_after(_LINGER_S), contextlib.suppress(trio.BrokenResourceError, trio.ClosedResourceError):
             await self._stream.send_eof()
-            while left > 0 and (data := await self._stream.receive_some()):
-                left -= len(data)
+            while bytes_left > 0:
+                data = await self._stream.receive_some()
+                if not data:
+                    break
+                bytes_left -= len(data)
 
 
 async def close_stream(stream: trio.abc.Stream) -> None:
     """Close the stream at once, with a TLS close_notify if that needs no waiting."""
     if isinstance(stream, trio.SSLStream):
-        with trio.CancelScope(shield=True, deadline=trio.current_time() + _GOODBYE_S):
+        with trio.CancelScope(shield=True, deadline=trio.current_time() + _TLS_CLOSE_TIMEOUT_S):
             await stream.aclose()
     await trio.aclose_forcefully(stream)

@@ -32,8 +32,8 @@ logger = logging.getLogger("mockcontroller.server")
 
 _OUT_OF_RESOURCES = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS})
 _ACCEPT_RETRY_S = 0.1
-_ACCEPTED_AT_A_STRETCH = 64
-_BIND_TRIES = 10
+_MAX_ACCEPT_BURST = 64
+_BIND_ATTEMPTS = 10
 
 S = TypeVar("S", bound="Session")
 
@@ -50,9 +50,12 @@ class OpenListener(NamedTuple):
             await listener.aclose()
 
     def again(self) -> OpenListener:
-        """The same listener, which stays open when this one is closed. What comes meanwhile waits for it."""
+        """Return a duplicate of this listener, which stays open when this listener is closed.
+
+        Connections that arrive in between wait in the backlog until the duplicate accepts them.
+        """
         sockets = [listener.socket for listener in self.sockets if isinstance(listener, trio.SocketListener)]
-        return self._replace(sockets=[trio.SocketListener(listener.dup()) for listener in sockets])
+        return self._replace(sockets=[trio.SocketListener(sock.dup()) for sock in sockets])
 
 
 class SessionServer(Generic[S]):
@@ -61,26 +64,29 @@ class SessionServer(Generic[S]):
     def __init__(self, limits: Limits) -> None:
         self.limits = limits
         self._sessions: set[S] = set()
-        self._perhaps_new: dict[S, None] = {}
-        """Candidates for eviction, oldest first."""
-        self._waiting_for_ends = trio.lowlevel.ParkingLot()
-        self._accepting = trio.CancelScope()
+        self._eviction_candidates: dict[S, None] = {}
+        """The sessions that may not have sent a request yet, as an ordered set with the oldest first."""
+        self._session_ended = trio.lowlevel.ParkingLot()
+        self._accept_scope = trio.CancelScope()
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
     ) -> S:
-        """``beside``, if given, is a nursery for tasks that serve this and other streams."""
+        """Create the session for a new connection.
+
+        ``background_nursery``, if given, runs tasks that serve several streams.
+        """
         raise NotImplementedError
 
     @property
     def connections(self) -> int:
-        """How many connections are open."""
+        """The number of open connections."""
         return len(self._sessions)
 
     async def until_deserted(self) -> None:
         """Return once no connection is open."""
         while self._sessions:
-            await self._waiting_for_ends.park()
+            await self._session_ended.park()
 
     @property
     def peers(self) -> set[str]:
@@ -95,32 +101,29 @@ class SessionServer(Generic[S]):
         ``task_status`` reports the start once every listener accepts. Requests still pending ``limits.stop_grace``
         seconds after the stop are abandoned. Cancellation closes everything at once.
         """
-        async with trio.open_nursery() as beside:
-            beside.start_soon(self._end_the_idle)
-            async with trio.open_nursery() as connections:
+        async with trio.open_nursery() as background_nursery:
+            background_nursery.start_soon(self._close_idle_sessions)
+            async with trio.open_nursery() as session_nursery:
                 try:
-                    with self._accepting:
-                        async with trio.open_nursery() as acceptors:
-                            for config, sockets in listeners:
-                                for acceptor in sockets:
-                                    acceptors.start_soon(self._accept, acceptor, config, connections, beside)
-                            task_status.started()
+                    await self._accept_until_stopped(listeners, session_nursery, background_nursery, task_status)
                 finally:
                     with trio.CancelScope(shield=True):
                         for listener in listeners:
                             await listener.aclose()
-                connections.cancel_scope.deadline = trio.current_time() + self.limits.stop_grace
+
+                session_nursery.cancel_scope.deadline = trio.current_time() + self.limits.stop_grace
                 for session in self._sessions:
                     session.stop()
-            beside.cancel_scope.cancel()
+            background_nursery.cancel_scope.cancel()
 
     def stop(self) -> None:
         """Stop gracefully, as `serve` explains. Any task of the same trio run may call this, and more than once."""
-        self._accepting.cancel()
+        self._accept_scope.cancel()
 
     async def serve_stream(self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig) -> None:
-        """Serve one stream to its end, as if it had come in on that listener, and close it. ``peer`` is the client's
-        name in logs, such as ``127.0.0.1:40123``.
+        """Serve one stream to its end, as if it had arrived on that listener, and close it.
+
+        ``peer`` is the client's name in logs, such as ``127.0.0.1:40123``.
 
         If there are ``limits.max_connections`` already, the stream is closed at once. Raises nothing but
         trio.Cancelled.
@@ -129,104 +132,136 @@ class SessionServer(Generic[S]):
         if session is None:
             await trio.aclose_forcefully(stream)
             return
-        async with trio.open_nursery() as beside:
-            beside.start_soon(self._end_the_idle)
-            await self._converse(session)
-            beside.cancel_scope.cancel()
+
+        async with trio.open_nursery() as background_nursery:
+            background_nursery.start_soon(self._close_idle_sessions)
+            await self._run_session(session)
+            background_nursery.cancel_scope.cancel()
 
     async def _admit(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None = None
+        self,
+        stream: trio.abc.Stream,
+        peer: str,
+        listener: ListenerConfig,
+        background_nursery: trio.Nursery | None = None,
     ) -> S | None:
-        """Start a session, or return ``None`` at the connection limit."""
-        full = self._full(stream)
-        if full and not await self._make_room(full):
-            logger.warning("%s: rejected: %s", peer, full)
-            return None
-        if full and isinstance(stream, trio.SocketStream):
-            stream = _with_lowest_number(stream)
-        session = self._create_session(stream, peer, listener, beside)
+        """Create and register a session, or return ``None`` if the connection must be rejected at a limit."""
+        reached_limit = self._describe_reached_limit(stream)
+        if reached_limit is not None:
+            if not await self._evict_unused_session(reached_limit):
+                logger.warning("%s: rejected: %s", peer, reached_limit)
+                return None
+            if isinstance(stream, trio.SocketStream):
+                stream = _move_to_lowest_descriptor(stream)
+
+        session = self._create_session(stream, peer, listener, background_nursery)
         self._sessions.add(session)
-        self._perhaps_new[session] = None
+        self._eviction_candidates[session] = None
         return session
 
-    def _full(self, stream: trio.abc.Stream) -> str:
-        """Why there can't be one more connection. It is empty if there can."""
+    def _describe_reached_limit(self, stream: trio.abc.Stream) -> str | None:
+        """Return why this additional connection exceeds a limit, or ``None`` if it does not."""
         if len(self._sessions) >= self.limits.max_connections:
             return f"{self.connections} connections are open, and no more are allowed"
         if isinstance(stream, trio.SocketStream) and is_reserved(stream.socket.fileno()):
             return f"{self.connections} connections are open, and the process may not open more files (ulimit -n)"
-        return ""
+        return None
 
-    async def _make_room(self, full: str) -> bool:
-        """Close the oldest connection whose client has done nothing yet. False if there is none."""
-        while self._perhaps_new:
-            oldest = next(iter(self._perhaps_new))
-            del self._perhaps_new[oldest]
+    async def _evict_unused_session(self, reason: str) -> bool:
+        """Close the oldest connection whose client has done nothing yet, and return whether there was one."""
+        while self._eviction_candidates:
+            oldest = next(iter(self._eviction_candidates))
+            del self._eviction_candidates[oldest]
             if oldest.is_new:
-                await oldest.make_room(full)
+                await oldest.make_room(reason)
                 return True
         return False
 
-    async def _converse(self, session: S) -> None:
+    async def _run_session(self, session: S) -> None:
         try:
             await session.run()
         finally:
             self._sessions.discard(session)
-            self._waiting_for_ends.unpark_all()
-            self._perhaps_new.pop(session, None)
+            self._session_ended.unpark_all()
+            self._eviction_candidates.pop(session, None)
 
-    async def _end_the_idle(self) -> None:
-        """Close idle connections. One task does this for all, and sleeps until the first may be idle for too long."""
+    async def _close_idle_sessions(self) -> None:
+        """Close idle connections. One task does this for all sessions, and sleeps until the earliest timeout."""
         while True:
             now = trio.current_time()
-            # A connection that comes meanwhile can't reach its timeout before that.
-            latest = now + self.limits.idle_timeout
-            await trio.sleep_until(min((session.close_if_idle(now) for session in self._sessions), default=latest))
+            next_check_times = [session.close_if_idle(now) for session in self._sessions]
+            # A connection that arrives during the sleep cannot time out sooner than a full timeout from now.
+            await trio.sleep_until(min(next_check_times, default=now + self.limits.idle_timeout))
 
-    async def _accept(
+    async def _accept_until_stopped(
         self,
-        opened: trio.abc.Listener[trio.abc.Stream],
-        listener: ListenerConfig,
-        connections: trio.Nursery,
-        beside: trio.Nursery,
+        listeners: Sequence[OpenListener],
+        session_nursery: trio.Nursery,
+        background_nursery: trio.Nursery,
+        task_status: trio.TaskStatus[None],
     ) -> None:
-        starved = False
+        with self._accept_scope:
+            async with trio.open_nursery() as acceptor_nursery:
+                for config, acceptors in listeners:
+                    for acceptor in acceptors:
+                        acceptor_nursery.start_soon(
+                            self._accept_connections, acceptor, config, session_nursery, background_nursery
+                        )
+                task_status.started()
+
+    async def _accept_connections(
+        self,
+        acceptor: trio.abc.Listener[trio.abc.Stream],
+        listener: ListenerConfig,
+        session_nursery: trio.Nursery,
+        background_nursery: trio.Nursery,
+    ) -> None:
+        is_out_of_resources = False
         while True:
             try:
-                await self._take_in(await opened.accept(), listener, connections, beside)
+                stream = await acceptor.accept()
+                await self._start_session(stream, listener, session_nursery, background_nursery)
                 # Each `accept` gives every busy client a turn, so all pending connections are accepted together.
-                for _ in range(_ACCEPTED_AT_A_STRETCH):
-                    stream = _accept_at_once(opened)
-                    if stream is None:
+                for _ in range(_MAX_ACCEPT_BURST):
+                    pending_stream = _accept_nowait(acceptor)
+                    if pending_stream is None:
                         break
-                    await self._take_in(stream, listener, connections, beside)
+                    await self._start_session(pending_stream, listener, session_nursery, background_nursery)
             except OSError as error:
                 if error.errno not in _OUT_OF_RESOURCES:
                     raise
-                # There are descriptors again when connections end. This is logged once, not for each try.
-                if not starved:
+                # Descriptors become free when connections end. The error is logged once, and not for each attempt.
+                if not is_out_of_resources:
                     logger.log(logging.ERROR, "can't accept connections, trying again: %s", os.strerror(error.errno))
-                starved = True
+                is_out_of_resources = True
                 await trio.sleep(_ACCEPT_RETRY_S)
             else:
-                starved = False
+                is_out_of_resources = False
 
-    async def _take_in(
-        self, stream: trio.abc.Stream, listener: ListenerConfig, connections: trio.Nursery, beside: trio.Nursery
+    async def _start_session(
+        self,
+        stream: trio.abc.Stream,
+        listener: ListenerConfig,
+        session_nursery: trio.Nursery,
+        background_nursery: trio.Nursery,
     ) -> None:
         session = None
         try:
             # The connection is counted here and not in its task, since many may be accepted before the first task runs.
-            session = await self._admit(stream, peer_name(stream), listener, beside)
+            session = await self._admit(stream, peer_name(stream), listener, background_nursery)
         finally:
             if session is None:
                 await trio.aclose_forcefully(stream)
             else:
-                connections.start_soon(self._converse, session)
+                session_nursery.start_soon(self._run_session, session)
 
 
 class Server(SessionServer["ClientSession"]):
-    """Serves the clients of a controller, which may have several listeners."""
+    """Serves the clients of a controller, which may have several listeners.
+
+    ``access`` maps the name of each secured listener to its security. ``on_request`` is called with each request before
+    the controller gets it.
+    """
 
     def __init__(
         self,
@@ -236,20 +271,19 @@ class Server(SessionServer["ClientSession"]):
         access: Mapping[str, ListenerSecurity] = MappingProxyType({}),
         on_request: RequestObserver | None = None,
     ) -> None:
-        """``access`` has the security of each secured listener, by name. ``on_request`` sees each request first."""
         super().__init__(limits or Limits())
         self._controller = controller
-        self._response: AnswerFunction = controller.answer
-        self._access = access
+        self._handle_request: AnswerFunction = controller.answer
+        self._security_by_listener = access
         self._on_request = on_request
         self._watch: SocketWatch | None = None
 
     def answer_by(self, answer: AnswerFunction) -> None:
-        """Route all further requests to that function, including those of open connections.
+        """Route all further requests to ``answer``, including the requests of open connections.
 
-        At first it is the controller's.
+        Initially, requests go to the controller's ``answer``.
         """
-        self._response = answer
+        self._handle_request = answer
         for session in self._sessions:
             session.answer = answer
 
@@ -260,58 +294,61 @@ class Server(SessionServer["ClientSession"]):
                 session.stop()
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
     ) -> ClientSession:
         # Imported at the first connection, since it pulls in the codec.
         from mockcontroller.listener.session import ClientSession
 
+        watch = None if background_nursery is None else self._ensure_watch(background_nursery)
         session = ClientSession(
             self._controller,
             stream,
             peer,
             limits=self.limits,
             listener=listener,
-            access=self._access.get(listener.name),
+            access=self._security_by_listener.get(listener.name),
             on_request=self._on_request,
-            watch=None if beside is None else self._started_watch(beside),
+            watch=watch,
         )
-        session.answer = self._response
+        session.answer = self._handle_request
         return session
 
-    def _started_watch(self, beside: trio.Nursery) -> SocketWatch | None:
-        """The watch for all sockets, which is started with the first client."""
+    def _ensure_watch(self, background_nursery: trio.Nursery) -> SocketWatch | None:
+        """Return the watch that all sockets share, starting it for the first client. Only Linux has a watch."""
         if self._watch is None:
             from mockcontroller.listener.sockets import SocketWatch
 
             self._watch = SocketWatch.made()
             if self._watch is not None:
-                beside.start_soon(self._watch.run)
+                background_nursery.start_soon(self._watch.run)
         return self._watch
 
 
-def _accept_at_once(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:
+def _accept_nowait(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:
     """Accept a pending connection, or return ``None``. The next ``listener.accept()`` raises any error."""
     if not isinstance(listener, trio.SocketListener):
         return None
-    plain = socket.socket(fileno=listener.socket.fileno())
+
+    # A trio socket has no synchronous accept, so its descriptor is borrowed.
+    stdlib_socket = socket.socket(fileno=listener.socket.fileno())
     try:
-        accepted, _ = plain.accept()
+        accepted, _ = stdlib_socket.accept()
     except OSError:
         return None
     finally:
-        plain.detach()
+        stdlib_socket.detach()
     return trio.SocketStream(trio.socket.from_stdlib_socket(accepted))
 
 
-def _with_lowest_number(stream: trio.SocketStream) -> trio.SocketStream:
-    """The same connection by the lowest free descriptor. It has to have that: see `is_reserved`."""
-    other = stream.socket.dup()
+def _move_to_lowest_descriptor(stream: trio.SocketStream) -> trio.SocketStream:
+    """Return the same connection on the lowest free descriptor, as `is_reserved` requires."""
+    duplicate = stream.socket.dup()
     stream.socket.close()
-    return trio.SocketStream(other)
+    return trio.SocketStream(duplicate)
 
 
 def peer_name(stream: trio.abc.Stream) -> str:
-    """The client's address, such as ``127.0.0.1:40123``, or ``?`` if it is unknown."""
+    """Return the client's address, such as ``127.0.0.1:40123``, or ``?`` if it is unknown."""
     if not isinstance(stream, trio.SocketStream):
         return "?"
     try:
@@ -324,28 +361,29 @@ def peer_name(stream: trio.abc.Stream) -> str:
 async def open_listeners(address: Address) -> tuple[list[trio.SocketListener], int]:
     """Listen on every address of the host. Returns the listeners and their port, which is the same for all.
 
-    With port 0 the system chooses a free one. Raises OSError if an address can't be bound, or if the host isn't known.
+    With port 0 the system chooses a free port. Raises OSError if an address can't be bound, or the host is unknown.
     """
-    for attempt in range(1, _BIND_TRIES + 1):
+    for attempt in range(1, _BIND_ATTEMPTS + 1):
         listeners = await trio.open_tcp_listeners(address.port, host=for_lookup(address.host))
         ports = {bound_port(listener) for listener in listeners}
         if len(ports) == 1:
             return listeners, ports.pop()
-        # With port 0 and a name like localhost, each of its addresses got another port. The port of the first is nearly
-        # always free for the others too.
-        first = bound_port(listeners[0])
+
+        # With port 0 and a name like localhost, each address of the name got a different port. The first of these ports
+        # is nearly always free on the other addresses too.
+        first_port = bound_port(listeners[0])
         for listener in listeners:
             await listener.aclose()
         try:
-            return await trio.open_tcp_listeners(first, host=for_lookup(address.host)), first
+            return await trio.open_tcp_listeners(first_port, host=for_lookup(address.host)), first_port
         except OSError:
-            if attempt == _BIND_TRIES:
+            if attempt == _BIND_ATTEMPTS:
                 raise
     raise AssertionError("unreachable")
 
 
 def bound_port(listener: trio.SocketListener) -> int:
-    """The TCP port that a listener is bound to."""
-    port = listener.socket.getsockname()[1]
+    """Return the TCP port that a listener is bound to."""
+    _host, port, *_ = listener.socket.getsockname()
     assert isinstance(port, int)
     return port

@@ -3,14 +3,14 @@
 A client may pipeline requests. As in Kafka they are handled in order, so each sees the effects of the earlier ones. A
 burst takes three steps:
 
-1. What the client sent is read in one piece.
+1. The bytes that the client sent are read in one chunk.
 2. Its requests go to the controller one at a time. Most responses are ready at once, and are queued.
 3. The responses are sent together, and reading resumes.
 
 Step 2 is the synchronous `_handle_requests`. It returns why it paused, and the session's task does the waiting:
 
 * No request is left: the task sends the responses and waits for data.
-* A response is not ready: the task awaits it without reading, while ``response_queue`` sends the earlier ones.
+* A response is not ready: the task awaits it without reading, while ``response_queue`` sends the earlier responses.
 * The turn is over: the task yields to other connections.
 * The connection must close: the task sends the responses first.
 
@@ -52,23 +52,25 @@ if TYPE_CHECKING:
 logger = logging.getLogger("mockcontroller.server")
 
 _RECEIVE_BYTES = 65_536
-"""Small enough to be cheap for one request, large enough that a burst comes in one piece."""
+"""Small enough to be cheap for one request, large enough that a burst arrives in one chunk."""
 
-_LOOKS_IN_A_TURN = range(8)
-_REQUESTS_BETWEEN_LOOKS = range(8)
-_BYTES_BETWEEN_LOOKS = 4096
-"""The clock is checked only after this many requests or response bytes, since a check per request costs too much and
-slow requests mostly have large responses. Cheap requests have a turn of 64.
-"""
+# A clock check per request costs too much, so the clock is checked only after a number of requests, or of response
+# bytes, since slow requests mostly have large responses. A turn has at most 8 * 8 requests. The counts are prebuilt
+# ranges, so that the request loop allocates none.
+_CLOCK_CHECKS_PER_TURN = range(8)
+_REQUESTS_PER_CLOCK_CHECK = range(8)
+_BYTES_PER_CLOCK_CHECK = 4096
+
+_NO_DESCRIPTOR = -1
 
 
 class _Turn(enum.Enum):
-    """The time in which one session handles requests, and all others wait."""
+    """A marker for the end of a turn, which is the time in which one session handles requests while all others wait."""
 
     OVER = enum.auto()
 
 
-# A member costs more to look up in its class than to compare.
+# Looking up an enum member in its class costs more than comparing it, so the hot path uses this alias.
 _TURN_OVER: Final = _Turn.OVER
 
 _Pause = Closed | Awaitable[Reply] | _Turn | None
@@ -76,7 +78,10 @@ _Pause = Closed | Awaitable[Reply] | _Turn | None
 
 
 class ClientSession:
-    """Serves one stream from its first byte to its end. `run` may be called once."""
+    """Serves one stream from its first byte to its end. `run` may be called once.
+
+    ``access`` is the listener's security, if any. ``watch`` reads a plain socket on the session's behalf.
+    """
 
     def __init__(
         self,
@@ -90,12 +95,11 @@ class ClientSession:
         on_request: RequestObserver | None = None,
         watch: SocketWatch | None = None,
     ) -> None:
-        """``access`` is the listener's security, if any. ``watch`` reads a plain socket on the session's behalf."""
         self.peer = peer
         self.answer: AnswerFunction = controller.answer
         """The function that handles requests. It may be replaced at any time."""
         self._controller = controller
-        self._access = access
+        self._security = access
         self._admission_timeout = limits.admission_timeout
         self._stream = stream
         self._idle_timeout = limits.idle_timeout
@@ -108,36 +112,41 @@ class ClientSession:
             max_frame=limits.max_frame_bytes,
         )
         self._responses = ResponseQueue(stream)
-        self._scope = trio.CancelScope()
+        self._cancel_scope = trio.CancelScope()
         self._idle_since = trio.current_time()
-        self._session: LimitedSession | None = None
+        self._limited_session: LimitedSession | None = None
         """Wraps `answer` if the client must re-authenticate."""
-        self._ended: trio.Event | None = None
+        self._closed_event: trio.Event | None = None
         self._stopping = False
         self._listening = False
-        self._awaited: RequestContext | None = None
+        """Whether the session is waiting for the client, and so can be cancelled without losing a response."""
+        self._awaited_request: RequestContext | None = None
         """The request whose response is awaited."""
-        self._turn_ends = 0.0
-        """In trio's time."""
-        self._watch = watch if isinstance(stream, trio.SocketStream) else None
-        self._descriptor = stream.socket.fileno() if isinstance(stream, trio.SocketStream) else -1
-        self._asleep = trio.lowlevel.ParkingLot()
-        self._woken_for: _Pause | PeerGoneError = None
+        self._turn_deadline = 0.0
+        """When the current turn ends, on trio's clock."""
+
+        self._watch: SocketWatch | None = None
+        self._descriptor = _NO_DESCRIPTOR
+        if isinstance(stream, trio.SocketStream):
+            self._watch = watch
+            self._descriptor = stream.socket.fileno()
+        self._parking_lot = trio.lowlevel.ParkingLot()
+        self._wake_reason: _Pause | PeerGoneError = None
 
     async def run(self) -> None:
-        """See `Session.run`."""
+        """Serve until either side ends the session, then close the stream."""
         try:
             async with trio.open_nursery() as nursery:
-                with self._scope:
+                with self._cancel_scope:
                     await self._serve(nursery)
                 nursery.cancel_scope.cancel()
-        except* PeerGoneError as gone:
-            # In a group, since the background sender may raise it.
-            logger.info("%s: closed: %s", self.peer, gone.exceptions[0])
+        except* PeerGoneError as group:
+            # The error arrives in a group, since the background sender may raise it.
+            logger.info("%s: closed: %s", self.peer, group.exceptions[0])
         finally:
             await close_stream(self._stream)
-            if self._ended is not None:
-                self._ended.set()
+            if self._closed_event is not None:
+                self._closed_event.set()
 
     @property
     def kind(self) -> ListenerKind:
@@ -146,56 +155,62 @@ class ClientSession:
 
     @property
     def is_new(self) -> bool:
-        """See `Session.is_new`."""
-        return self._client.principal == ANONYMOUS and self._awaited is None and self._responses.made_none
+        """Whether the client has neither authenticated nor sent a request."""
+        return self._client.principal == ANONYMOUS and self._awaited_request is None and self._responses.made_none
 
     async def make_room(self, why: str) -> None:
-        """See `Session.make_room`."""
+        """Close the connection to make room for a new one, and return once it is closed."""
         logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
-        self._ended = trio.Event()
-        self._scope.cancel()
-        await self._ended.wait()
+        self._closed_event = trio.Event()
+        self._cancel_scope.cancel()
+        await self._closed_event.wait()
 
     def stop(self) -> None:
-        """See `Session.stop`."""
+        """Stop after responding to the received requests."""
         self._stopping = True
         if self._listening:
-            self._scope.cancel()
+            self._cancel_scope.cancel()
 
     def close_if_idle(self, now: float) -> float:
-        """See `Session.close_if_idle`."""
+        """Close the connection if it has been idle for too long, and return the time of the next check."""
         sending = self._responses.sending
-        if self._awaited is not None and not sending:
-            # A peer that awaits a response is not idle, but must still read the earlier ones.
+        if self._awaited_request is not None and not sending:
+            # A peer that awaits a response is not idle, but must still read the earlier responses.
             self._idle_since = now
+
         idle_since = max(self._idle_since, self._responses.last_send)
         if now >= idle_since + self._idle_timeout:
-            doing = "the peer did not read its responses" if sending else "idle"
-            logger.info("%s: closed: %s for %g s", self.peer, doing, self._idle_timeout)
+            reason = "the peer did not read its responses" if sending else "idle"
+            logger.info("%s: closed: %s for %g s", self.peer, reason, self._idle_timeout)
             self._idle_since = idle_since = now
-            self._scope.cancel()
+            self._cancel_scope.cancel()
         return idle_since + self._idle_timeout
 
     # -- The session's task, which does the waiting
 
     async def _serve(self, nursery: trio.Nursery) -> None:
-        pause = NEED_DATA if self._access is None else await self._let_in(self._access)
+        pause: _Pause = NEED_DATA
+        if self._security is not None:
+            pause = await self._admit_client(self._security)
+
         while True:
             while pause is not NEED_DATA:
                 if isinstance(pause, Closed):
-                    await self._end(pause)
+                    await self._finish(pause)
                     return
                 if pause is _TURN_OVER:
-                    pause = await self._let_others_go_first()
+                    pause = await self._yield_turn()
                 else:
                     pause = await self._await_reply(pause, nursery)
+
             await self._responses.send()
             if self._stopping:
                 return
             pause = await self._listen()
 
-    async def _let_in(self, access: ListenerSecurity) -> _Pause:
-        """Let the client in, or return why it may not come in."""
+    async def _admit_client(self, security: ListenerSecurity) -> _Pause:
+        """Perform the TLS handshake and authentication. Returns `Closed` if the client is rejected."""
+        # Imported only here, because plaintext listeners need neither TLS nor SASL.
         from mockcontroller.listener.handshake import (
             HandshakeRejectedError,
             LimitedSession,
@@ -203,37 +218,43 @@ class ClientSession:
             negotiate_tls,
         )
 
-        rejected = Closed(f"the TLS handshake or authentication took more than {self._admission_timeout:g} s")
         self._listening = True
         try:
             with trio.move_on_after(self._admission_timeout):
-                if access.tls is not None:
-                    self._stream, principal = await negotiate_tls(access, self._stream)
-                    self._responses, self._watch = ResponseQueue(self._stream), None
+                if security.tls is not None:
+                    self._stream, principal = await negotiate_tls(security, self._stream)
+                    self._responses = ResponseQueue(self._stream)
+                    # The watch reads the raw socket, so it cannot serve a TLS stream.
+                    self._watch = None
                     self._client = self._client._replace(principal=principal)
-                if access.wants_login:
-                    session = await authenticate(access, self._stream, self._connection, self._client, self._controller)
-                    self._client = self._client._replace(principal=session.principal)
-                    if session.seconds is not None:
-                        self._session = LimitedSession(access, self._controller, session)
+
+                if security.wants_login:
+                    sasl_session = await authenticate(
+                        security, self._stream, self._connection, self._client, self._controller
+                    )
+                    self._client = self._client._replace(principal=sasl_session.principal)
+                    if sasl_session.seconds is not None:
+                        self._limited_session = LimitedSession(security, self._controller, sasl_session)
+
                 # Requests may have arrived with the last SASL message.
                 return _TURN_OVER
         except HandshakeRejectedError as error:
-            rejected = error.closed
             self._responses.gathered.append(error.last_answer)
+            return error.closed
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            raise _gone(error) from error
+            raise _build_peer_gone_error(error) from error
         finally:
             self._listening = False
-        return rejected
+        return Closed(f"the TLS handshake or authentication took more than {self._admission_timeout:g} s")
 
     async def _listen(self) -> _Pause:
-        """Wait until the client sends something, and handle it; or have the watch do both."""
+        """Wait for data from the client and handle it, or let the watch do both."""
         self._listening = True
         try:
             if self._watch is not None:
-                return await self._sleep(self._watch)
-            return self._handle_data(await self._receive(), trio.current_time())
+                return await self._delegate_to_watch(self._watch)
+            data = await self._receive()
+            return self._handle_data(data, trio.current_time())
         finally:
             self._listening = False
 
@@ -241,17 +262,19 @@ class ClientSession:
         try:
             return bytes(await self._stream.receive_some(_RECEIVE_BYTES))
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            raise _gone(error) from error
+            raise _build_peer_gone_error(error) from error
 
-    async def _let_others_go_first(self) -> _Pause:
+    async def _yield_turn(self) -> _Pause:
+        """Let other connections run, flushing a full response queue meanwhile, and then begin the next turn."""
         if self._responses.room <= 0:
             await self._responses.send()
         else:
             await trio.lowlevel.checkpoint()
-        self._turn_ends = trio.current_time() + TURN_S
+        self._turn_deadline = trio.current_time() + TURN_S
         return self._handle_requests()
 
     async def _await_reply(self, pending: Awaitable[Reply], nursery: trio.Nursery) -> _Pause:
+        """Wait for the response to the current request, and then continue with the buffered requests."""
         self._responses.send_if_next_is_late(nursery)
         reply = None
         try:
@@ -259,22 +282,27 @@ class ClientSession:
         except Exception as error:
             return self._log_failure(error)
         finally:
-            context, self._awaited = self._awaited, None
+            context = self._awaited_request
+            self._awaited_request = None
             assert context is not None
+            # `_handle_requests` reports an ordinary response. A missing or faulty response is reported here.
             if context.on_response is not None and (reply is None or isinstance(reply, FaultyResponse)):
                 context.on_response(reply)
+
         if isinstance(reply, FaultyResponse):
-            return await self._spoil(context, reply)
+            return await self._send_faulty_response(context, reply)
         return self._handle_requests(context, reply)
 
-    async def _spoil(self, context: RequestContext, reply: FaultyResponse) -> _Pause:
+    async def _send_faulty_response(self, context: RequestContext, reply: FaultyResponse) -> _Pause:
         """Send a faulty response, and continue unless the fault closes the connection."""
         log = request_log()
         if log is not None:
             log(context, reply)
-        sent = reply.spoil(self._connection.send_response(reply.body, reply.version))
-        self._responses.gathered.append(sent)
-        self._responses.room -= len(sent)
+
+        data = reply.spoil(self._connection.send_response(reply.body, reply.version))
+        self._responses.gathered.append(data)
+        self._responses.room -= len(data)
+
         if reply.reason:
             return Closed(reply.reason)
         if reply.mute_s:
@@ -282,7 +310,8 @@ class ClientSession:
             await trio.sleep(reply.mute_s)
         return self._handle_requests()
 
-    async def _end(self, closed: Closed) -> None:
+    async def _finish(self, closed: Closed) -> None:
+        """Send the remaining responses, and log why the connection is closed."""
         await self._responses.send()
         level = logging.DEBUG if closed.by_peer else logging.WARNING
         logger.log(level, "%s: closed: %s", self.peer, closed.reason)
@@ -292,37 +321,45 @@ class ClientSession:
     # -- Handling requests, which never waits
 
     def _handle_data(self, data: bytes, now: float) -> _Pause:
-        """Begin a turn: handle the requests in what the client sent."""
+        """Begin a turn, and handle the requests in the received data."""
         self._idle_since = now
-        self._turn_ends = now + TURN_S
+        self._turn_deadline = now + TURN_S
         self._connection.receive(data)
         return self._handle_requests()
 
     def _handle_requests(self, context: RequestContext | None = None, reply: Reply | None = None) -> _Pause:
         """Handle the buffered requests, and return the reason to pause.
 
-        ``context`` and ``reply`` are a request and its awaited response, if there is one.
+        To resume after a response was awaited, pass its request as ``context`` and the response as ``reply``.
         """
-        # Every request passes through this loop. Local variables make it faster.
-        connection, observe, log = self._connection, self._on_request, request_log()
-        response_to = self.answer if self._session is None else partial(self._session.answer, self.answer)
-        client, responses, room = self._client, self._responses.gathered, self._responses.room
+        # Every request passes through this loop, so it calls no helpers, and uses local variables for speed.
+        connection = self._connection
+        client = self._client
+        on_request = self._on_request
+        log = request_log()
+        queued_responses = self._responses.gathered
+        free_bytes = self._responses.room
+        handle_request = self.answer
+        if self._limited_session is not None:
+            handle_request = partial(self._limited_session.answer, self.answer)
+
         try:
-            for _ in _LOOKS_IN_A_TURN:
-                room_at_look = room - _BYTES_BETWEEN_LOOKS
-                for _ in _REQUESTS_BETWEEN_LOOKS:
+            for _ in _CLOCK_CHECKS_PER_TURN:
+                free_bytes_at_next_check = free_bytes - _BYTES_PER_CLOCK_CHECK
+                for _ in _REQUESTS_PER_CLOCK_CHECK:
                     if reply is None:
                         request = connection.next_request()
                         if not isinstance(request, Request):
                             return request
                         context = RequestContext(request, client, connection.unsupported_version)
-                        if observe is not None:
-                            observe(context)
-                        found = response_to(context)
-                        if not isinstance(found, Reply):
-                            self._awaited = context
-                            return found
-                        reply = found
+                        if on_request is not None:
+                            on_request(context)
+                        result = handle_request(context)
+                        if not isinstance(result, Reply):
+                            self._awaited_request = context
+                            return result
+                        reply = result
+
                     response = connection.send_response(reply.body, reply.version)
                     assert context is not None
                     if log is not None:
@@ -330,16 +367,18 @@ class ClientSession:
                     if context.on_response is not None:
                         context.on_response(reply)
                     reply = None
-                    responses.append(response)
-                    room -= len(response)
-                    if room <= room_at_look:
+
+                    queued_responses.append(response)
+                    free_bytes -= len(response)
+                    if free_bytes <= free_bytes_at_next_check:
                         break
-                if room <= 0 or trio.current_time() >= self._turn_ends:
+
+                if free_bytes <= 0 or trio.current_time() >= self._turn_deadline:
                     break
         except Exception as error:
             return self._log_failure(error)
         finally:
-            self._responses.room = room
+            self._responses.room = free_bytes
         return _TURN_OVER if connection.buffered else NEED_DATA
 
     def _log_failure(self, error: Exception) -> Closed:
@@ -348,30 +387,35 @@ class ClientSession:
 
     # -- The watch, which serves the socket while the session's task sleeps
 
-    async def _sleep(self, watch: SocketWatch) -> _Pause:
+    async def _delegate_to_watch(self, watch: SocketWatch) -> _Pause:
         """Let the watch serve the socket, and return the reason to pause."""
         try:
             watch.watch(self._descriptor, self)
         except OSError:
+            # The socket cannot be watched, so this task reads it from now on.
             self._watch = None
-            return self._handle_data(await self._receive(), trio.current_time())
+            data = await self._receive()
+            return self._handle_data(data, trio.current_time())
+
         try:
-            await self._asleep.park()
+            await self._parking_lot.park()
         finally:
             watch.leave(self._descriptor)
-        if isinstance(self._woken_for, PeerGoneError):
-            raise self._woken_for
-        return self._woken_for
+
+        if isinstance(self._wake_reason, PeerGoneError):
+            raise self._wake_reason
+        return self._wake_reason
 
     def _wake(self, reason: _Pause | PeerGoneError) -> None:
+        """Take the socket back from the watch, and wake the session's task."""
         assert self._watch is not None
         self._watch.leave(self._descriptor)
         self._listening = False
-        self._woken_for = reason
-        self._asleep.unpark()
+        self._wake_reason = reason
+        self._parking_lot.unpark()
 
     def read(self, now: float) -> None:
-        """See `WatchedSocket`."""
+        """Read and handle the available data. The watch calls this while the session's task sleeps."""
         try:
             data = os.read(self._descriptor, _RECEIVE_BYTES)
         except BlockingIOError:
@@ -379,16 +423,17 @@ class ClientSession:
         except OSError as error:
             self._wake(PeerGoneError(f"the peer is gone: {error}"))
             return
+
         pause = self._handle_data(data, now)
         if pause is not NEED_DATA:
             self._wake(pause)
 
     def write(self) -> None:
-        """See `WatchedSocket`."""
-        # If `read` woke the session's task, that sends the responses.
+        """Write the queued responses. The watch calls this after `read`."""
+        # If `read` woke the session's task, that task sends the responses.
         if self._listening and not self._responses.write(self._descriptor):
             self._wake(NEED_DATA)
 
 
-def _gone(error: Exception) -> PeerGoneError:
+def _build_peer_gone_error(error: Exception) -> PeerGoneError:
     return PeerGoneError(f"the peer is gone: {error.__cause__ or error}")

@@ -38,21 +38,23 @@ class WatchedSocket(Protocol):
 
 
 class SocketWatch:
-    """Watches sockets, which it knows by their file descriptors."""
+    """Serves many sockets from one task, identifying them by their file descriptors."""
 
     def __init__(self) -> None:
         if sys.platform != "linux":
             raise NotImplementedError("SocketWatch needs epoll, which only Linux has")
+        # The type is Any because ``select.epoll`` is not defined when mypy checks other platforms.
         self._epoll: Any = select.epoll()
         self._watched: dict[int, WatchedSocket] = {}
 
     @classmethod
     def made(cls) -> Self | None:
-        """A new watch, or ``None`` if the system has no epoll."""
+        """Create a watch, or return ``None`` if the system has no epoll."""
         return cls() if sys.platform == "linux" else None
 
     def watch(self, descriptor: int, watched: WatchedSocket) -> None:
-        """Have ``watched`` read when there are bytes."""
+        """Call ``watched.read`` and then ``watched.write`` whenever the socket has data."""
+        # The platform check lets mypy accept ``select.EPOLLIN`` on other platforms.
         if sys.platform != "linux":
             raise NotImplementedError("SocketWatch needs epoll, which only Linux has")
         self._epoll.register(descriptor, select.EPOLLIN)
@@ -71,25 +73,26 @@ class SocketWatch:
         with self._epoll as epoll:
             while True:
                 await trio.lowlevel.wait_readable(epoll)
+
                 # Each ready socket gets one turn. In a long round, early responses are sent before the last sockets are
                 # read.
-                read: list[WatchedSocket] = []
-                responses_leave = math.inf
+                unflushed: list[WatchedSocket] = []
+                flush_deadline = math.inf
                 for descriptor, _ in epoll.poll(0):
                     now = current_time()
-                    if now >= responses_leave:
-                        _respond(read)
-                        read.clear()
-                    if not read:
-                        responses_leave = now + TURN_S
+                    if now >= flush_deadline:
+                        _send_responses(unflushed)
+                        unflushed.clear()
+                    if not unflushed:
+                        flush_deadline = now + TURN_S
                     watched = self._watched[descriptor]
                     watched.read(now)
-                    read.append(watched)
-                _respond(read)
+                    unflushed.append(watched)
+                _send_responses(unflushed)
 
 
-def _respond(read: list[WatchedSocket]) -> None:
+def _send_responses(sockets: list[WatchedSocket]) -> None:
     # Flush the log first, so that a client with a response finds its request there.
     flush_requests()
-    for watched in read:
+    for watched in sockets:
         watched.write()
