@@ -1,7 +1,7 @@
-"""The ACLs that the log has.
+"""The ACLs of the metadata image.
 
-AccessControlEntryRecord (18) adds one, and RemoveAccessControlEntryRecord (19) removes it. Unknown codes are kept, so
-that a snapshot equals the log, but match nothing.
+AccessControlEntryRecord (18) adds an ACL, and RemoveAccessControlEntryRecord (19) removes it. ACLs with unknown codes
+are kept, so that a snapshot equals the log, but they match nothing.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import uuid
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import chain
 from operator import attrgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
@@ -25,13 +26,14 @@ T = TypeVar("T")
 
 WILDCARD = "*"
 CLUSTER_NAME = "kafka-cluster"
-"""The one name that a resource of type CLUSTER has."""
+"""The only valid name of a resource of type CLUSTER."""
 
 
 class AclPattern(NamedTuple):
-    """Which resources an ACL is about: the one of that name, or all whose names begin with it.
+    """The resources that an ACL applies to.
 
-    The literal name ``*`` means all resources of the type.
+    A LITERAL pattern covers the resource of that name, and a PREFIXED pattern covers all resources whose names begin
+    with it. The literal name ``*`` covers all resources of the type.
     """
 
     resource_type: int
@@ -40,7 +42,7 @@ class AclPattern(NamedTuple):
 
 
 CLUSTER = AclPattern(AclResourceType.CLUSTER, CLUSTER_NAME)
-"""The one resource of its type."""
+"""The pattern of the cluster resource."""
 
 
 Caller = tuple[str, str]
@@ -48,14 +50,15 @@ Caller = tuple[str, str]
 
 
 def is_range(host: str) -> bool:
-    """Whether an ACL's host has the form of a range, valid or not."""
+    """Return whether an ACL's host has the form of a CIDR range, valid or not."""
     return "/" in host
 
 
 class Acl(NamedTuple):
-    """``principal`` is a string such as ``User:alice``.
+    """A rule that allows or denies a principal an operation on the resources of a pattern.
 
-    ``host`` is an address, ``*``, or (from 4.4 on) a range like ``10.0.0.0/8``.
+    ``principal`` is a string such as ``User:alice``. ``host`` is an address, ``*``, or (from 4.4 on) a range like
+    ``10.0.0.0/8``.
     """
 
     pattern: AclPattern
@@ -66,22 +69,22 @@ class Acl(NamedTuple):
 
     @property
     def caller(self) -> Caller:
-        """Whom it is about."""
+        """The principal and host that the ACL applies to."""
         return self.principal, self.host
 
     @classmethod
     def of(cls, record: AccessControlEntryRecord) -> Acl:
-        """Convert from the record."""
+        """Create an ACL from its record."""
         return cls(
-            AclPattern(record.resource_type, record.resource_name, record.pattern_type),
-            record.principal,
-            record.host,
-            record.operation,
-            record.permission_type,
+            pattern=AclPattern(record.resource_type, record.resource_name, record.pattern_type),
+            principal=record.principal,
+            host=record.host,
+            operation=record.operation,
+            permission=record.permission_type,
         )
 
     def record(self, acl_id: uuid.UUID) -> AccessControlEntryRecord:
-        """Convert to a record."""
+        """Build the record that adds this ACL under ``acl_id``."""
         return messages.AccessControlEntryRecord(
             id=acl_id,
             resource_type=self.pattern.resource_type,
@@ -98,17 +101,19 @@ AclsByCaller = dict[Caller, dict[uuid.UUID, Acl]]
 """The ACLs of one pattern, by caller and id."""
 
 
+def _copy_acls_by_caller(acls_by_caller: AclsByCaller) -> AclsByCaller:
+    return {caller: acls.copy() for caller, acls in acls_by_caller.items()}
+
+
 class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     """ACLs by id, in ascending order of the ids."""
 
     def __init__(self, by_id: Mapping[uuid.UUID, Acl] | None = None) -> None:
         self._by_id: dict[uuid.UUID, Acl] = {}
-        self._by_pattern = SharedDict[AclPattern, AclsByCaller](
-            lambda callers: {caller: acls.copy() for caller, acls in callers.items()}
-        )
+        self._by_pattern = SharedDict[AclPattern, AclsByCaller](_copy_acls_by_caller)
         self._prefix_lengths: Counter[int] = Counter()
-        self._ranges: Counter[str] = Counter()
-        self._ranges_now: frozenset[str] | None = None
+        self._range_counts: Counter[str] = Counter()
+        self._cached_ranges: frozenset[str] | None = None
         # ACLs that were removed under one id while another id still had them. Kafka's controller counts them as gone.
         self._removed_duplicates: set[Acl] = set()
         for acl_id, acl in (by_id or {}).items():
@@ -125,15 +130,15 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     @property
     def prefix_lengths(self) -> Collection[int]:
-        """How long the names of prefixed patterns are, each length once."""
+        """The distinct name lengths of the prefixed patterns."""
         return self._prefix_lengths.keys()
 
     @property
     def ranges(self) -> frozenset[str]:
-        """The ranges of hosts that ACLs name; the same object until they change."""
-        if self._ranges_now is None:
-            self._ranges_now = frozenset(self._ranges)
-        return self._ranges_now
+        """The host ranges that ACLs name. The same object is returned until they change."""
+        if self._cached_ranges is None:
+            self._cached_ranges = frozenset(self._range_counts)
+        return self._cached_ranges
 
     @property
     def patterns(self) -> Iterable[AclPattern]:
@@ -141,18 +146,20 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         return self._by_pattern.keys()
 
     def has(self, acl: Acl) -> bool:
-        """Whether there is an equal one, under whatever id."""
-        return acl in self._by_pattern.get(acl.pattern, {}).get(acl.caller, {}).values()
+        """Return whether an equal ACL exists under any id."""
+        acls_by_caller = self._by_pattern.get(acl.pattern, {})
+        return acl in acls_by_caller.get(acl.caller, {}).values()
 
     def with_pattern(self, pattern: AclPattern) -> Iterator[tuple[uuid.UUID, Acl]]:
-        """The ACLs that have exactly this pattern, with their ids."""
-        return (entry for acls in self._by_pattern.get(pattern, {}).values() for entry in acls.items())
+        """Iterate over ``(id, ACL)`` for the ACLs that have exactly this pattern."""
+        acls_by_caller = self._by_pattern.get(pattern, {})
+        return chain.from_iterable(acls.items() for acls in acls_by_caller.values())
 
     def about(self, resource_type: int, name: str) -> list[AclsByCaller]:
-        """The ACLs whose pattern covers that resource, for each such pattern.
+        """Return the ACLs of each pattern that covers the resource.
 
         A literal ``*`` does not cover a longer name that begins with a star, which groups and transactional ids can
-        have. Kafka 4.0 to 4.4 takes it for a prefix of that name, and skips it.
+        have. Kafka 4.0 to 4.4 treats the ``*`` as a prefix of that name, and skips it.
 
         The time depends on how many different lengths the prefixes have, not on how many ACLs there are.
         """
@@ -167,19 +174,20 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         return [self._by_pattern[pattern] for pattern in patterns if pattern in self._by_pattern]
 
     def add(self, record: AccessControlEntryRecord) -> None:
-        """Replay the record."""
-        self._take(record.id)
+        """Add the record's ACL, replacing any ACL with the same id."""
+        self._discard(record.id)
         acl = Acl.of(record)
         self._put(record.id, acl)
         if self._removed_duplicates:
             self._removed_duplicates.discard(acl)
 
     def remove(self, record: RemoveAccessControlEntryRecord) -> str | None:
-        """Replay the record. Its ACL may be gone already."""
+        """Remove the record's ACL. Returns a conflict if the ACL, or an equal ACL, was already removed."""
         acl = self._by_id.get(record.id)
         if acl is None:
             return f"it removes the ACL with id {uuid_to_text(record.id)}, which does not exist"
-        self._take(record.id)
+
+        self._discard(record.id)
         if acl in self._removed_duplicates:
             return f"it removes the ACL with id {uuid_to_text(record.id)}, but an equal one was removed before"
         if self.has(acl):
@@ -188,39 +196,48 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     def _put(self, acl_id: uuid.UUID, acl: Acl) -> None:
         self._by_id[acl_id] = acl
-        self._by_pattern.writable(acl.pattern, {}).setdefault(acl.caller, {})[acl_id] = acl
+        acls_by_caller = self._by_pattern.writable(acl.pattern, default={})
+        acls_by_caller.setdefault(acl.caller, {})[acl_id] = acl
+
         if acl.pattern.type == PatternType.PREFIXED:
             self._prefix_lengths[len(acl.pattern.name)] += 1
         if is_range(acl.host):
-            self._ranges[acl.host] += 1
-            self._ranges_now = None
+            self._range_counts[acl.host] += 1
+            self._cached_ranges = None
 
-    def _take(self, acl_id: uuid.UUID) -> None:
+    def _discard(self, acl_id: uuid.UUID) -> None:
         acl = self._by_id.pop(acl_id, None)
         if acl is None:
             return
+
         if acl.pattern.type == PatternType.PREFIXED:
-            _count_down(self._prefix_lengths, len(acl.pattern.name))
+            _decrement(self._prefix_lengths, len(acl.pattern.name))
         if is_range(acl.host):
-            _count_down(self._ranges, acl.host)
-            self._ranges_now = None
-        callers = self._by_pattern.writable(acl.pattern)
-        del callers[acl.caller][acl_id]
-        if not callers[acl.caller]:
-            del callers[acl.caller]
-        if not callers:
+            _decrement(self._range_counts, acl.host)
+            self._cached_ranges = None
+
+        acls_by_caller = self._by_pattern.writable(acl.pattern)
+        del acls_by_caller[acl.caller][acl_id]
+        if not acls_by_caller[acl.caller]:
+            del acls_by_caller[acl.caller]
+        if not acls_by_caller:
             self._by_pattern.discard(acl.pattern)
 
     def clone(self) -> Acls:
         copy = Acls()
-        copy._by_id, copy._by_pattern = self._by_id.copy(), self._by_pattern.clone()
-        copy._prefix_lengths, copy._ranges = self._prefix_lengths.copy(), self._ranges.copy()
+        copy._by_id = self._by_id.copy()
+        copy._by_pattern = self._by_pattern.clone()
+        copy._prefix_lengths = self._prefix_lengths.copy()
+        copy._range_counts = self._range_counts.copy()
         copy._removed_duplicates = self._removed_duplicates.copy()
         return copy
 
     def unshared_records(self, other: Self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:
-        if self._by_id != other._by_id:
-            yield from (acl.record(key) for key, acl in self._by_id.items() if other._by_id.get(key) != acl)
+        if self._by_id == other._by_id:
+            return
+        for acl_id, acl in self._by_id.items():
+            if other._by_id.get(acl_id) != acl:
+                yield acl.record(acl_id)
 
     def records(self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:
         return (self._by_id[acl_id].record(acl_id) for acl_id in self)
@@ -228,7 +245,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     REPLAYS: ClassVar = {"AccessControlEntryRecord": add, "RemoveAccessControlEntryRecord": remove}
 
 
-def _count_down(counter: dict[T, int], item: T) -> None:
+def _decrement(counter: dict[T, int], item: T) -> None:
+    """Decrement the item's count, and remove the item at zero so that the keys are the items in use."""
     counter[item] -= 1
     if not counter[item]:
         del counter[item]

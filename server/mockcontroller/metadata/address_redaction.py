@@ -1,7 +1,7 @@
-"""Leaves out the addresses of nodes when the metadata of another cluster is copied for a rehearsal.
+"""Redacts the addresses of nodes when the metadata of another cluster is copied for a rehearsal.
 
-A client keeps advertised addresses even after the rehearsal, and with a copied one it would change the real cluster. So
-no image, log or snapshot of a rehearsal has such an address.
+A client keeps advertised addresses even after the rehearsal, and with a copied address it would change the real
+cluster. So no image, log or snapshot of a rehearsal contains such an address.
 """
 
 from __future__ import annotations
@@ -18,4 +18,4 @@ class HoldsAddresses(Protocol):
     """An image section that holds node addresses."""
 
     def leave_addresses_out(self) -> None:
-        """Forget where the nodes are."""
+        """Replace every node's host and port with `LEFT_OUT_HOST` and `LEFT_OUT_PORT`."""

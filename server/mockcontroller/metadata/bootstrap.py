@@ -26,6 +26,8 @@ from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, Relea
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
+
+# The redundant aliases re-export these names, which remain importable from this module for compatibility.
 from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS as DEFAULT_MIN_INSYNC_REPLICAS  # noqa: PLC0414
 from mockcontroller.options.configs import MIN_INSYNC_REPLICAS as MIN_INSYNC_REPLICAS  # noqa: PLC0414
 
@@ -34,22 +36,22 @@ TRANSACTION_NAME = "Bootstrap records"
 
 
 def leader_change(leader_id: int, voters: Iterable[Voter]) -> LeaderChangeMessage:
-    """The first record of an epoch, with the votes of all voters."""
-    ids = [voter.voter_id for voter in voters]
+    """Build the first record of an epoch, in which every voter has granted its vote."""
+    voter_ids = [voter.voter_id for voter in voters]
     return LeaderChangeMessage(
         leader_id=leader_id,
-        voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in ids],
-        granting_voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in ids],
+        voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in voter_ids],
+        granting_voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in voter_ids],
     )
 
 
 def voters_record(voters: Iterable[Voter]) -> VotersRecord:
-    """The control record that makes these the voters."""
+    """Build the control record that makes these nodes the voters."""
     return VotersRecord(voters=[voter.entry() for voter in voters])
 
 
 def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: bool) -> PendingBatch:
-    """The first batch of a log. In a dynamic quorum it also has kraft.version and the voters."""
+    """Build the first batch of a log. In a dynamic quorum it also holds kraft.version and the voters."""
     records: list[Message] = [leader_change(leader_id, voters)]
     if dynamic:
         records.append(KRaftVersionRecord(kraft_version=FIRST_DYNAMIC_KRAFT_VERSION))
@@ -60,18 +62,22 @@ def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: b
 def bootstrap_batch(
     facts: ReleaseFacts, metadata_version: int, static_min_isr: str = DEFAULT_MIN_INSYNC_REPLICAS
 ) -> PendingBatch:
-    """The first data batch, with the finalized features. It is a transaction if metadata.version has those."""
-    records: list[Message] = list(_bootstrap_records(facts, metadata_version, static_min_isr))
+    """Build the first data batch, which finalizes the features.
+
+    The batch is a transaction if ``metadata_version`` supports transactions. ``static_min_isr`` becomes the
+    cluster-wide min.insync.replicas if eligible leader replicas are enabled.
+    """
+    records: list[Message] = list(_iter_bootstrap_records(facts, metadata_version, static_min_isr))
     if metadata_version >= METADATA_TRANSACTIONS_LEVEL:
         records = [BeginTransactionRecord(name=TRANSACTION_NAME), *records, EndTransactionRecord()]
     return PendingBatch.data(*records)
 
 
-def _bootstrap_records(facts: ReleaseFacts, metadata_version: int, static_min_isr: str) -> Iterator[Message]:
+def _iter_bootstrap_records(facts: ReleaseFacts, metadata_version: int, static_min_isr: str) -> Iterator[Message]:
     levels = bootstrap_feature_levels(facts, metadata_version)
     yield from feature_level_records(levels)
     if ELIGIBLE_LEADER_REPLICAS_VERSION in levels:
-        # With eligible leader replicas the default must lie in the log, not in each broker's file (KIP-966).
+        # With eligible leader replicas the default must be in the log, not in each broker's config file (KIP-966).
         yield ConfigRecord(resource_type=int(ConfigResourceType.BROKER), name=MIN_INSYNC_REPLICAS, value=static_min_isr)
 
 
@@ -81,11 +87,12 @@ def registration_record(
     features: Mapping[str, tuple[int, int]],
     endpoints: Iterable[Endpoint],
 ) -> RegisterControllerRecord:
-    """The registration of a controller with these feature ranges and endpoints."""
-    return ControllerRegistration(
+    """Build the registration of a controller. ``features`` maps each feature to its lowest and highest level."""
+    registration = ControllerRegistration(
         controller_id,
         incarnation_id,
         zk_migration_ready=False,
         endpoints=tuple(endpoints),
-        features=tuple(FeatureRange(name, low, high) for name, (low, high) in features.items()),
-    ).record()
+        features=tuple(FeatureRange(name, lowest, highest) for name, (lowest, highest) in features.items()),
+    )
+    return registration.record()

@@ -1,8 +1,8 @@
 """Broker registrations: RegisterBrokerRecord (0) and later changes.
 
 Changes come as BrokerRegistrationChangeRecord (17) and, in logs of old releases, as FenceBrokerRecord (7) and
-UnfenceBrokerRecord (8). UnregisterBrokerRecord (1) takes a registration away. As in Kafka, only those fields are kept
-that the records declare.
+UnfenceBrokerRecord (8). UnregisterBrokerRecord (1) removes a registration. As in Kafka, unknown tagged fields are
+dropped.
 """
 
 from __future__ import annotations
@@ -27,19 +27,27 @@ if TYPE_CHECKING:
     )
 
 
-_NAMESPACE_OF_MOCKS = uuid.UUID("9b4ea1b7-6d59-4f0c-8f0a-1c7f3f1d3c52")
+_INCARNATION_NAMESPACE = uuid.UUID("9b4ea1b7-6d59-4f0c-8f0a-1c7f3f1d3c52")
+
+# The valid values of a BrokerRegistrationChangeRecord's fields, in which 1 sets the state, -1 clears it and 0 leaves it
+# unchanged. Only a new registration ends a controlled shutdown.
+_FENCED_CHANGES = (-1, 0, 1)
+_CONTROLLED_SHUTDOWN_CHANGES = (0, 1)
 
 
 @cache
 def own_incarnation(broker_id: int) -> uuid.UUID:
-    """The incarnation id of a mock node's broker. It is fixed, so that a mock recognizes an earlier one's."""
-    return uuid.uuid5(_NAMESPACE_OF_MOCKS, str(broker_id))
+    """Return the incarnation id of a mock node's broker.
+
+    The id depends only on the broker id, so that a mock recognizes the registration of an earlier mock.
+    """
+    return uuid.uuid5(_INCARNATION_NAMESPACE, str(broker_id))
 
 
 class BrokerRegistration(NamedTuple):
-    """One registration.
+    """The registered state of one broker.
 
-    * ``epoch`` is the offset of the record that began it. If the same incarnation changes it, the epoch stays.
+    * ``epoch`` is the offset of the record that created the registration. Changes by the same incarnation keep it.
     * ``cordoned_log_dirs`` is ``None`` if the broker did not report them.
     * ``static_configs`` are the reported names and values (draft KIP), with ``None`` for sensitive values.
     """
@@ -58,50 +66,57 @@ class BrokerRegistration(NamedTuple):
 
     @property
     def active(self) -> bool:
-        """Whether it may lead partitions: it is neither fenced nor about to shut down."""
+        """Whether the broker may lead partitions: it is neither fenced nor about to shut down."""
         return not self.fenced and not self.in_controlled_shutdown
 
     @property
     def is_copied(self) -> bool:
-        """Whether it was copied from another cluster, and so has no address."""
+        """Whether the registration was copied from another cluster, and so has no address."""
         return all(endpoint.host == LEFT_OUT_HOST for endpoint in self.endpoints)
 
     @classmethod
     def of(cls, record: RegisterBrokerRecord) -> BrokerRegistration:
-        """Convert from the record."""
-        cordoned = record.cordoned_log_dirs
+        """Create a registration from its record."""
+        endpoints = tuple(
+            Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
+            for endpoint in record.end_points
+        )
+        features = tuple(
+            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+            for feature in record.features
+        )
+        cordoned_log_dirs = None if record.cordoned_log_dirs is None else tuple(record.cordoned_log_dirs)
+        # Only the record class of the static configs overlay has this field.
+        static_configs = tuple((config.name, config.value) for config in getattr(record, "static_configs", ()))
+
         return cls(
-            record.broker_id,
-            record.broker_epoch,
-            record.incarnation_id,
-            tuple(Endpoint(point.name, point.host, point.port, point.security_protocol) for point in record.end_points),
-            tuple(
-                FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
-                for feature in record.features
-            ),
-            record.rack,
-            record.fenced,
-            record.in_controlled_shutdown,
-            tuple(record.log_dirs),
-            None if cordoned is None else tuple(cordoned),
-            # Only the overlay's record has them.
-            tuple((config.name, config.value) for config in getattr(record, "static_configs", ())),
+            broker_id=record.broker_id,
+            epoch=record.broker_epoch,
+            incarnation_id=record.incarnation_id,
+            endpoints=endpoints,
+            features=features,
+            rack=record.rack,
+            fenced=record.fenced,
+            in_controlled_shutdown=record.in_controlled_shutdown,
+            log_dirs=tuple(record.log_dirs),
+            cordoned_log_dirs=cordoned_log_dirs,
+            static_configs=static_configs,
         )
 
     def record(self, metadata_version: int) -> RegisterBrokerRecord:
-        """Convert to a record.
+        """Build the record of this registration.
 
-        As in Kafka's snapshots, it has no fields that its version at this metadata.version lacks. With static configs
-        it is the overlay's class, which has the same fields and more.
+        As in Kafka's snapshots, the record omits the fields that its version at this metadata.version lacks. With
+        static configs, the record has the overlay's class, which extends the standard fields.
         """
-        with_configs = bool(self.static_configs) and metadata_version >= CORDONED_LOG_DIRS_LEVEL
-        structs = _structs(with_configs)
-        record: RegisterBrokerRecord = structs.RegisterBrokerRecord(
+        has_static_configs = bool(self.static_configs) and metadata_version >= CORDONED_LOG_DIRS_LEVEL
+        record_module = _import_record_module(has_static_configs)
+        record: RegisterBrokerRecord = record_module.RegisterBrokerRecord(
             broker_id=self.broker_id,
             broker_epoch=self.epoch,
             incarnation_id=self.incarnation_id,
             end_points=[
-                structs.BrokerEndpoint(
+                record_module.BrokerEndpoint(
                     name=endpoint.name,
                     host=endpoint.host,
                     port=endpoint.port,
@@ -110,7 +125,7 @@ class BrokerRegistration(NamedTuple):
                 for endpoint in self.endpoints
             ],
             features=[
-                structs.BrokerFeature(
+                record_module.BrokerFeature(
                     name=feature.name, min_supported_version=feature.lowest, max_supported_version=feature.highest
                 )
                 for feature in self.features
@@ -119,18 +134,24 @@ class BrokerRegistration(NamedTuple):
             fenced=self.fenced,
             in_controlled_shutdown=self.in_controlled_shutdown,
         )
+
         if metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL:
             record.log_dirs = list(self.log_dirs)
         if metadata_version >= CORDONED_LOG_DIRS_LEVEL and self.cordoned_log_dirs is not None:
             record.cordoned_log_dirs = list(self.cordoned_log_dirs)
-        if with_configs:
-            reported = [structs.BrokerStaticConfig(name=name, value=value) for name, value in self.static_configs]
-            record.static_configs = reported  # type: ignore[attr-defined]
+        if has_static_configs:
+            static_configs = [
+                record_module.BrokerStaticConfig(name=name, value=value) for name, value in self.static_configs
+            ]
+            record.static_configs = static_configs  # type: ignore[attr-defined]
         return record
 
 
-def _structs(with_static_configs: bool) -> Any:
-    """The module that has the record and its parts. The type is ``Any``, since it may be either of two modules."""
+def _import_record_module(with_static_configs: bool) -> Any:
+    """Return the module that defines RegisterBrokerRecord and its structs.
+
+    The type is ``Any``, since the result is either the standard module or the overlay's.
+    """
     if with_static_configs:
         from kafkaproto.messages.static_configs import register_broker_record as overlay
 
@@ -161,64 +182,70 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     # Every commit and most writes read the brokers. Mapping's own methods would call ``__getitem__`` for each.
 
     def items(self) -> ItemsView[int, BrokerRegistration]:
-        return self._sort().items()
+        return self._build_sorted_dict().items()
 
     def values(self) -> ValuesView[BrokerRegistration]:
-        return self._sort().values()
+        return self._build_sorted_dict().values()
 
-    def _sort(self) -> dict[int, BrokerRegistration]:
+    def _build_sorted_dict(self) -> dict[int, BrokerRegistration]:
         return dict(sorted(self._by_id.items()))
 
     def record_offset(self, broker_id: int) -> int:
-        """The offset of the broker's latest RegisterBrokerRecord. A broker that has read that far has caught up.
+        """Return the offset of the broker's latest RegisterBrokerRecord, which the broker must read to be caught up.
 
         After loading a snapshot it is the record's offset in the snapshot. Raises ``KeyError`` for an unknown broker.
         """
         return self._offsets[broker_id]
 
     def register(self, record: RegisterBrokerRecord, offset: int) -> None:
-        """Replay the record, which replaces the whole registration."""
+        """Register the broker, replacing any earlier registration."""
         self._by_id[record.broker_id] = BrokerRegistration.of(record)
         self._offsets[record.broker_id] = offset
 
     def unregister(self, record: UnregisterBrokerRecord) -> str | None:
-        """Replay the record. The registration may be gone already."""
+        """Remove the broker's registration. Returns a conflict if it is missing or has another epoch."""
         conflict = self._find_conflict("unregisters", record.broker_id, record.broker_epoch)
         self._by_id.pop(record.broker_id, None)
         self._offsets.pop(record.broker_id, None)
         return conflict
 
     def change(self, record: BrokerRegistrationChangeRecord) -> str | None:
-        """Replay the record. As in Kafka, an empty list of log directories leaves them unchanged."""
-        if conflict := self._find_conflict("changes", record.broker_id, record.broker_epoch):
+        """Apply a change to the broker's registration, and return any conflict.
+
+        As in Kafka, an empty list of log directories leaves them unchanged.
+        """
+        conflict = self._find_conflict("changes", record.broker_id, record.broker_epoch)
+        if conflict is not None:
             return conflict
-        found = self._by_id[record.broker_id]
+
+        registration = self._by_id[record.broker_id]
         if record.fenced:
-            found = found._replace(fenced=record.fenced > 0)
+            registration = registration._replace(fenced=record.fenced > 0)
         if record.in_controlled_shutdown:
-            found = found._replace(in_controlled_shutdown=record.in_controlled_shutdown > 0)
+            registration = registration._replace(in_controlled_shutdown=record.in_controlled_shutdown > 0)
         if record.log_dirs:
-            found = found._replace(log_dirs=tuple(record.log_dirs))
+            registration = registration._replace(log_dirs=tuple(record.log_dirs))
         if record.cordoned_log_dirs is not None:
-            found = found._replace(cordoned_log_dirs=tuple(record.cordoned_log_dirs))
-        self._by_id[record.broker_id] = found
-        if record.fenced not in (-1, 0, 1):
+            registration = registration._replace(cordoned_log_dirs=tuple(record.cordoned_log_dirs))
+        self._by_id[record.broker_id] = registration
+
+        if record.fenced not in _FENCED_CHANGES:
             return f"it changes broker {record.broker_id} with the invalid Fenced value {record.fenced}"
-        # Only a new registration ends a controlled shutdown.
-        if (shutdown := record.in_controlled_shutdown) not in (0, 1):
-            return f"it changes broker {record.broker_id} with the invalid InControlledShutdown value {shutdown}"
+        shutdown_change = record.in_controlled_shutdown
+        if shutdown_change not in _CONTROLLED_SHUTDOWN_CHANGES:
+            return f"it changes broker {record.broker_id} with the invalid InControlledShutdown value {shutdown_change}"
         return None
 
     def fence(self, record: FenceBrokerRecord) -> str | None:
-        """Replay the record."""
+        """Fence the broker, and return any conflict."""
         return self._set_fenced(record.id, record.epoch, fenced=True)
 
     def unfence(self, record: UnfenceBrokerRecord) -> str | None:
-        """Replay the record."""
+        """Unfence the broker, and return any conflict."""
         return self._set_fenced(record.id, record.epoch, fenced=False)
 
     def leave_addresses_out(self) -> None:
-        """See ``address_redaction``."""
+        """Redact the brokers' addresses: see ``address_redaction``."""
         for broker in self._by_id.values():
             endpoints = tuple(endpoint.without_address() for endpoint in broker.endpoints)
             self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)
@@ -230,18 +257,21 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         return (self[broker_id].record(metadata_version) for broker_id in self)
 
     def _set_fenced(self, broker_id: int, epoch: int, *, fenced: bool) -> str | None:
-        conflict = self._find_conflict("fences" if fenced else "unfences", broker_id, epoch)
+        verb = "fences" if fenced else "unfences"
+        conflict = self._find_conflict(verb, broker_id, epoch)
         if conflict is None:
             self._by_id[broker_id] = self._by_id[broker_id]._replace(fenced=fenced)
         return conflict
 
     def _find_conflict(self, verb: str, broker_id: int, epoch: int) -> str | None:
-        """The conflict of a record that is not about the broker's current registration."""
-        found = self._by_id.get(broker_id)
-        if found is None:
+        """Return a conflict unless the broker is registered with this epoch. ``verb`` says what the record does."""
+        registration = self._by_id.get(broker_id)
+        if registration is None:
             return f"it {verb} broker {broker_id}, which is not registered"
-        if found.epoch != epoch:
-            return f"it {verb} broker {broker_id} with epoch {epoch}, but its registration has epoch {found.epoch}"
+        if registration.epoch != epoch:
+            return (
+                f"it {verb} broker {broker_id} with epoch {epoch}, but its registration has epoch {registration.epoch}"
+            )
         return None
 
     REPLAYS: ClassVar = {

@@ -22,11 +22,12 @@ ALL_BROKERS = Resource(ConfigResourceType.BROKER, "")
 
 
 class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
-    """Values by resource and config name. A resource without any value is not there."""
+    """Config values by resource and config name. A resource without any value has no entry."""
 
     def __init__(self, values: Mapping[Resource, Mapping[str, str]] | None = None) -> None:
         self._values = SharedDict[Resource, dict[str, str]](dict.copy)
-        self._values.update((resource, dict(configs)) for resource, configs in (values or {}).items())
+        for resource, configs in (values or {}).items():
+            self._values[resource] = dict(configs)
 
     def __getitem__(self, resource: Resource) -> Mapping[str, str]:
         return self._values[resource]
@@ -38,17 +39,17 @@ class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
         return len(self._values)
 
     def set_value(self, record: ConfigRecord) -> None:
-        """Replay the record. A null takes the value away."""
+        """Set the record's config, or delete the config if the value is null."""
         resource = Resource(record.resource_type, record.resource_name)
         if record.value is not None:
-            self._values.writable(resource, {})[record.name] = record.value
+            self._values.writable(resource, default={})[record.name] = record.value
         elif resource in self._values:
             self._values.writable(resource).pop(record.name, None)
             if not self._values[resource]:
                 self.drop(resource)
 
     def drop(self, resource: Resource) -> None:
-        """Forget the configs of a resource that is gone."""
+        """Remove all configs of the resource."""
         self._values.discard(resource)
 
     def clone(self) -> Configs:
@@ -57,12 +58,12 @@ class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
         return copy
 
     def records(self, metadata_version: int) -> Iterator[ConfigRecord]:
-        return self._records_of(self)
+        return self._iter_records(self)
 
     def unshared_records(self, other: Self, metadata_version: int) -> Iterator[ConfigRecord]:
-        return self._records_of(self._values.unshared_keys(other._values))
+        return self._iter_records(self._values.unshared_keys(other._values))
 
-    def _records_of(self, resources: Iterable[Resource]) -> Iterator[ConfigRecord]:
+    def _iter_records(self, resources: Iterable[Resource]) -> Iterator[ConfigRecord]:
         for resource in resources:
             for name, value in sorted(self._values[resource].items()):
                 yield ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)

@@ -30,17 +30,19 @@ if TYPE_CHECKING:
 
 
 class UnknownRecordError(Exception):
-    """The log holds a record that no part of the image can replay."""
+    """The log holds a record that no section of the image can replay."""
 
     def __init__(self, message: Message, offset: int) -> None:
-        self.record, self.offset = message, offset
+        self.record = message
+        self.offset = offset
         super().__init__(f"the image cannot replay {message.NAME} (offset {offset})")
 
 
 class Image:
-    """All parts, and ``end_offset``, which is the offset after the last record that was replayed.
+    """The cluster metadata that results from replaying the log up to ``end_offset`` (exclusive).
 
-    The annotated attributes are the parts, in the order of Kafka's snapshots. To add a part, add its line.
+    The annotated attributes are the sections, in the order of Kafka's snapshots. To add a section, add its annotation.
+    ``parts`` gives the initial sections by attribute name; by default they are empty.
     """
 
     quorum: QuorumState
@@ -58,8 +60,10 @@ class Image:
     def __init__(self, parts: Mapping[str, ImageSection] | None = None) -> None:
         self.end_offset = 0
         self._before_transaction: Image | None = None
-        for name, part in (parts or {name: make() for name, make in _PARTS.items()}).items():
-            setattr(self, name, part)
+        """The image to restore if the open transaction is aborted."""
+        sections = parts or {name: section_class() for name, section_class in _SECTION_CLASSES.items()}
+        for name, section in sections.items():
+            setattr(self, name, section)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Image):
@@ -73,61 +77,70 @@ class Image:
     __hash__ = None  # type: ignore[assignment]
 
     def same_content(self, other: Image) -> bool:
-        """Whether both images have the same content, regardless of offsets."""
-        return all(getattr(self, name) == getattr(other, name) for name in _PARTS)
+        """Return whether both images have the same content, regardless of offsets."""
+        return all(getattr(self, name) == getattr(other, name) for name in _SECTION_CLASSES)
 
     def clone(self) -> Image:
-        """An equal image. Later changes of one don't affect the other."""
-        copy = Image({name: getattr(self, name).clone() for name in _PARTS})
+        """Return an equal image. Later changes to either image don't affect the other."""
+        copy = Image({name: getattr(self, name).clone() for name in _SECTION_CLASSES})
         copy.end_offset = self.end_offset
         copy._before_transaction = self._before_transaction
         return copy
 
     def replay(self, batch: Batch) -> dict[int, str]:
-        """Take in one batch, and return its conflicts by offset: see ``ImageSection.REPLAYS``.
+        """Apply one batch, and return its conflicts by offset: see ``ImageSection.REPLAYS``.
 
-        Raises ``ValueError`` if it doesn't begin at ``end_offset``, and ``UnknownRecordError`` if no part knows a
-        record of it.
+        Raises ``ValueError`` if the batch doesn't begin at ``end_offset``, and ``UnknownRecordError`` if no section can
+        replay one of its records.
         """
         if batch.base_offset != self.end_offset:
             raise ValueError(f"the image ends at offset {self.end_offset}, the batch begins at {batch.base_offset}")
+
         conflicts = {}
         for offset, record in enumerate(batch.records, batch.base_offset):
             message = record.message
             name = message.NAME
-            if name in _BY_PART:
-                part, replay = _BY_PART[name]
-                conflict = replay(getattr(self, part), message)
-            elif name in _BY_IMAGE:
-                conflict = _BY_IMAGE[name](self, message, offset, batch)
+            if name in _SECTION_REPLAYS:
+                section_name, replay = _SECTION_REPLAYS[name]
+                conflict = replay(getattr(self, section_name), message)
+            elif name in _IMAGE_REPLAYS:
+                conflict = _IMAGE_REPLAYS[name](self, message, offset, batch)
             else:
                 raise UnknownRecordError(message, offset)
             if conflict is not None:
                 conflicts[offset] = conflict
+
         self.end_offset = batch.end_offset
         return conflicts
 
     def records(self) -> Iterator[Message]:
-        """The data records of a snapshot of this image.
+        """Yield the data records of a snapshot of this image.
 
-        ``record_versions`` has the version of each. No record has more than its version can hold.
+        ``record_versions`` determines the version of each record. No record has data that its version cannot hold.
         """
-        level = self.features.metadata_version or 0
-        for name in _OF_DATA_RECORDS:
-            yield from getattr(self, name).records(level)
+        metadata_version = self.features.metadata_version or 0
+        for name in _DATA_SECTION_NAMES:
+            yield from getattr(self, name).records(metadata_version)
 
     def records_of_types(self, types: Collection[str]) -> Iterator[Message]:
-        """The `records` of these types. Sections that have none of them are not visited."""
-        level = self.features.metadata_version or 0
-        for name in _OF_DATA_RECORDS:
-            if name in ("features", "brokers") or not _PARTS[name].REPLAYS.keys().isdisjoint(types):
-                yield from (record for record in getattr(self, name).records(level) if record.NAME in types)
+        """Yield the `records` with these type names, skipping the sections that cannot have any."""
+        metadata_version = self.features.metadata_version or 0
+        for name in _DATA_SECTION_NAMES:
+            # The main records of these two sections are in ``_IMAGE_REPLAYS``, so their ``REPLAYS`` do not list them.
+            is_always_visited = name in ("features", "brokers")
+            replays_any_type = not _SECTION_CLASSES[name].REPLAYS.keys().isdisjoint(types)
+            if is_always_visited or replays_any_type:
+                records = getattr(self, name).records(metadata_version)
+                yield from (record for record in records if record.NAME in types)
 
     def unshared_records(self, other: Image) -> Iterator[Message]:
-        """The `records` that may differ in ``other``. Clones of one image pay only for what changed since."""
-        level = self.features.metadata_version or 0
-        for name in _OF_DATA_RECORDS:
-            yield from getattr(self, name).unshared_records(getattr(other, name), level)
+        """Yield the `records` that may differ in ``other``.
+
+        For clones of one image, the cost depends only on what changed since they were cloned.
+        """
+        metadata_version = self.features.metadata_version or 0
+        for name in _DATA_SECTION_NAMES:
+            yield from getattr(self, name).unshared_records(getattr(other, name), metadata_version)
 
     @property
     def in_transaction(self) -> bool:
@@ -135,39 +148,40 @@ class Image:
         return self._before_transaction is not None
 
     def begin_transaction(self) -> str | None:
-        """Replay the record. What comes next may be taken back."""
+        """Open a transaction, whose records an abort undoes. Returns any conflict."""
         was_open = self.in_transaction
         self._before_transaction = self.clone()
         return "it begins a transaction inside another" if was_open else None
 
     def end_transaction(self) -> str | None:
-        """Replay the record, which commits the transaction."""
+        """Commit the open transaction, and return any conflict."""
         if self._before_transaction is None:
             return "it ends a transaction, but none is open"
         self._before_transaction = None
         return None
 
     def abort_transaction(self) -> str | None:
-        """Replay the record. Data records of the transaction are taken back."""
+        """Undo the data records of the open transaction, and return any conflict."""
         if self._before_transaction is None:
             return "it aborts a transaction, but none is open"
-        before = self._before_transaction.clone()
+
+        restored = self._before_transaction.clone()
         # A node replays aborted records too.
-        before.features.highest_level = self.features.highest_level
-        for name in _OF_DATA_RECORDS:
-            setattr(self, name, getattr(before, name))
+        restored.features.highest_level = self.features.highest_level
+        for name in _DATA_SECTION_NAMES:
+            setattr(self, name, getattr(restored, name))
         self._before_transaction = None
         return None
 
     def leave_addresses_out(self) -> None:
-        """Forget the addresses of the nodes that the log names: see ``address_redaction``."""
-        for name in _PARTS:
-            part = getattr(self, name)
-            if isinstance(part, HoldsAddresses):
-                part.leave_addresses_out()
+        """Redact the addresses of all nodes in the image: see ``address_redaction``."""
+        for name in _SECTION_CLASSES:
+            section = getattr(self, name)
+            if isinstance(section, HoldsAddresses):
+                section.leave_addresses_out()
 
     def remove_topic(self, record: RemoveTopicRecord) -> str | None:
-        """Replay the record. The topic's partitions and configs go with it."""
+        """Remove the topic with its partitions and configs, and return any conflict."""
         name = self.topics.remove_topic(record)
         if name is None:
             return f"it removes the topic with id {uuid_to_text(record.topic_id)}, which does not exist"
@@ -175,15 +189,28 @@ class Image:
         return None
 
 
-_PARTS: Mapping[str, type[ImageSection]] = get_type_hints(Image)
-_OF_DATA_RECORDS = tuple(name for name in _PARTS if name != "quorum")
+_SECTION_CLASSES: Mapping[str, type[ImageSection]] = get_type_hints(Image)
+"""The class of each section, by its attribute name in `Image`."""
+
+_DATA_SECTION_NAMES = tuple(name for name in _SECTION_CLASSES if name != "quorum")
 """The sections built from data records. Control records are separate in a snapshot, and never aborted."""
 
-# By name, not by class: an overlay's records have classes of their own.
-_BY_PART: Mapping[str, tuple[str, Callable[[Any, Any], str | None]]] = {
-    record: (name, replay) for name, part in _PARTS.items() for record, replay in part.REPLAYS.items()
-}
-_BY_IMAGE: Mapping[str, Callable[[Image, Any, int, Batch], str | None]] = {
+
+def _collect_section_replays() -> dict[str, tuple[str, Callable[[Any, Any], str | None]]]:
+    replays = {}
+    for section_name, section_class in _SECTION_CLASSES.items():
+        for record_name, replay in section_class.REPLAYS.items():
+            replays[record_name] = (section_name, replay)
+    return replays
+
+
+_SECTION_REPLAYS = _collect_section_replays()
+"""The section's name and its replay method, by record name.
+
+The key is the record's name and not its class, because an overlay's records have classes of their own.
+"""
+
+_IMAGE_REPLAYS: Mapping[str, Callable[[Image, Any, int, Batch], str | None]] = {
     "RegisterBrokerRecord": lambda image, record, offset, _: image.brokers.register(record, offset),
     "RemoveTopicRecord": lambda image, record, *_: image.remove_topic(record),
     "FeatureLevelRecord": lambda image, record, _, batch: image.features.set_level(record, batch.last_offset),
@@ -192,4 +219,7 @@ _BY_IMAGE: Mapping[str, Callable[[Image, Any, int, Batch], str | None]] = {
     "AbortTransactionRecord": lambda image, *_: image.abort_transaction(),
     "NoOpRecord": lambda *_: None,
 }
-"""Records that are about no part or several parts, or whose place in the log matters."""
+"""The replay functions of records that affect no section or several sections, or whose offset matters.
+
+Each receives the image, the record, its offset and its batch.
+"""

@@ -1,6 +1,6 @@
-"""Client quotas, SCRAM credentials and delegation tokens: the latest record for each key is kept as it is.
+"""Client quotas, SCRAM credentials and delegation tokens: sections that keep the latest record for each key.
 
-They have no effect on the mock itself. Tokens come only with the log of a real cluster.
+Quotas and tokens have no effect on the mock itself. Tokens come only with the log of a real cluster.
 """
 
 from __future__ import annotations
@@ -26,26 +26,31 @@ R = TypeVar("R", bound=Struct)
 
 
 def drop_unknown_tags(record: R) -> R:
-    """The record without fields that its definition doesn't declare. The image has none of these, as in Kafka."""
+    """Return the record without unknown tagged fields, which the image does not keep, as in Kafka.
+
+    The original record is never modified.
+    """
     if not record.unknown_tagged_fields and isinstance(record, Message) and not record.STRUCTS:
-        # Most records of a snapshot are such plain ones.
+        # This is the fast path: most records of a snapshot have neither unknown tags nor nested structs.
         return record
-    nested = [name for name in record.FIELDS if _holds_structs(getattr(record, name))]
-    if not record.unknown_tagged_fields and not nested:
+
+    struct_list_fields = [name for name in record.FIELDS if _is_struct_list(getattr(record, name))]
+    if not record.unknown_tagged_fields and not struct_list_fields:
         return record
-    made = copy.copy(record)
-    made.unknown_tagged_fields = ()
-    for name in nested:
-        setattr(made, name, [drop_unknown_tags(element) for element in getattr(record, name)])
-    return made
+
+    stripped = copy.copy(record)
+    stripped.unknown_tagged_fields = ()
+    for name in struct_list_fields:
+        setattr(stripped, name, [drop_unknown_tags(element) for element in getattr(record, name)])
+    return stripped
 
 
-def _holds_structs(value: object) -> bool:
+def _is_struct_list(value: object) -> bool:
     return isinstance(value, list) and bool(value) and isinstance(value[0], Struct)
 
 
 class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
-    """Records by key, in insertion order."""
+    """A section that holds the latest record for each key, in insertion order."""
 
     def __init__(self, by_key: Mapping[Hashable, Message] | None = None) -> None:
         self._by_key = dict(by_key or {})
@@ -62,14 +67,14 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
     @staticmethod
     @abstractmethod
     def key(record: Any) -> Hashable:
-        """The key of a record. A later record with the same key replaces or removes it."""
+        """Return the key of a record. A later record with the same key replaces or removes the earlier record."""
 
     def keep(self, record: Message) -> None:
-        """Replay the record, which replaces the one before."""
+        """Store the record, replacing any record with the same key."""
         self._by_key[self.key(record)] = drop_unknown_tags(record)
 
     def drop(self, record: Message) -> None:
-        """Replay the record, which removes the previous one, if any."""
+        """Remove the stored record that has the same key, if any."""
         self._by_key.pop(self.key(record), None)
 
     def clone(self) -> Self:
@@ -80,14 +85,15 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
 
 
 class ClientQuotas(LatestRecordByKey):
-    """Quotas by the entity, whatever the order of its parts, and by what is limited."""
+    """Quota records by entity and quota key. The order of an entity's components does not matter."""
 
     @staticmethod
     def key(record: ClientQuotaRecord) -> Hashable:
-        return frozenset((component.entity_type, component.entity_name) for component in record.entity), record.key
+        entity = frozenset((component.entity_type, component.entity_name) for component in record.entity)
+        return entity, record.key
 
     def change(self, record: ClientQuotaRecord) -> None:
-        """Replay the record."""
+        """Set or remove the record's quota."""
         if record.remove:
             self.drop(record)
         else:
@@ -97,14 +103,14 @@ class ClientQuotas(LatestRecordByKey):
 
 
 class ScramCredentials(LatestRecordByKey):
-    """Credentials by user and mechanism."""
+    """SCRAM credential records by user and mechanism."""
 
     @staticmethod
     def key(record: UserScramCredentialRecord | RemoveUserScramCredentialRecord) -> Hashable:
         return record.name, record.mechanism
 
     def remove(self, record: RemoveUserScramCredentialRecord) -> str | None:
-        """Replay the record."""
+        """Remove the credential. Returns a conflict if it does not exist."""
         if self.key(record) not in self._by_key:
             return f"it removes a SCRAM credential of user {record.name!r}, which does not exist"
         self.drop(record)
@@ -117,7 +123,7 @@ class ScramCredentials(LatestRecordByKey):
 
 
 class DelegationTokens(LatestRecordByKey):
-    """Tokens by their ids."""
+    """Delegation token records by token id."""
 
     @staticmethod
     def key(record: DelegationTokenRecord | RemoveDelegationTokenRecord) -> Hashable:

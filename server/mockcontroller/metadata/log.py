@@ -1,7 +1,7 @@
 """The metadata log: batches of typed records at consecutive offsets, kept in memory.
 
 Offsets begin at 0, or at the end of a log that was copied, and have no gaps. A batch never changes. It is encoded once,
-when a node first fetches it. What is committed is known to the controller, not to the log.
+when a node first fetches it. The controller, not the log, tracks which batches are committed.
 """
 
 from __future__ import annotations
@@ -26,19 +26,22 @@ class Record(NamedTuple):
 
 
 class PendingBatch(NamedTuple):
-    """Records to append as one batch. Control records get their own (batch attribute 0x20)."""
+    """Records to append as one batch.
+
+    Control records never share a batch with data records, since ``control`` is a batch attribute (0x20).
+    """
 
     records: tuple[Record, ...]
     control: bool = False
 
     @classmethod
     def data(cls, *messages: Message) -> PendingBatch:
-        """A batch of metadata records, all in version 0."""
+        """Create a batch of metadata records, all in version 0."""
         return cls(tuple(Record(message) for message in messages))
 
     @classmethod
     def control_batch(cls, *messages: Message) -> PendingBatch:
-        """A batch of control records, all in version 0."""
+        """Create a batch of control records, all in version 0."""
         return cls(tuple(Record(message) for message in messages), control=True)
 
 
@@ -64,15 +67,15 @@ class Batch(NamedTuple):
         return self.base_offset + len(self.records)
 
     def encoded(self, codec: SchemaSet) -> bytes:
-        """The batch in Kafka's form, as it is on a disk and on the wire."""
+        """Encode the batch in Kafka's record batch format, as it is on disk and on the wire."""
         # Imported lazily, because an in-memory log without followers is never encoded.
         from kafkaproto.records.entries import control_batch, metadata_batch
 
         if self.control:
+            messages = [record.message for record in self.records]
             return control_batch(
-                [record.message for record in self.records], base_offset=self.base_offset, leader_epoch=self.epoch,
-                timestamp=self.timestamp, codec=codec,
-            )  # fmt: skip
+                messages, base_offset=self.base_offset, leader_epoch=self.epoch, timestamp=self.timestamp, codec=codec
+            )
         return metadata_batch(
             self.records, base_offset=self.base_offset, leader_epoch=self.epoch, timestamp=self.timestamp, codec=codec
         )
@@ -86,16 +89,21 @@ class EpochOffset(NamedTuple):
 
 
 class InMemoryLog:
-    """An in-memory log. The records before ``start_offset`` exist only in an image, and ended in ``start_epoch``."""
+    """A metadata log that is kept in memory.
+
+    The records before ``start_offset`` exist only in an image. ``start_epoch`` is the epoch of the last of them.
+    """
 
     def __init__(self, start_offset: int = 0, start_epoch: int = 0) -> None:
         self.start_offset = start_offset
         self.start_epoch = start_epoch
         self._batches: list[Batch] = []
         self._encoded: dict[int, bytes] = {}
-        """By base offset, the batches that were encoded so far."""
-        self._begins = [EpochOffset(start_epoch, start_offset)] if start_offset else []
+        """The batches that were encoded so far, by base offset."""
+        self._begins: list[EpochOffset] = []
         """Where each epoch begins, in ascending order."""
+        if start_offset:
+            self._begins.append(EpochOffset(start_epoch, start_offset))
 
     @property
     def end_offset(self) -> int:
@@ -104,14 +112,14 @@ class InMemoryLog:
 
     @property
     def last_timestamp(self) -> int:
-        """That of the last batch, or 0 if there is none yet."""
+        """The timestamp of the last batch, or 0 if the log has no batch."""
         return self._batches[-1].timestamp if self._batches else 0
 
     def __iter__(self) -> Iterator[Batch]:
         return iter(self._batches)
 
     def __len__(self) -> int:
-        """The number of batches."""
+        """Return the number of batches."""
         return len(self._batches)
 
     def append(self, draft: PendingBatch, *, epoch: int, timestamp: int) -> Batch:
@@ -128,77 +136,91 @@ class InMemoryLog:
         self._batches.append(batch)
 
     def batch_start(self, offset: int) -> int:
-        """An offset for `between` that includes the batch holding ``offset``."""
-        index = bisect_right(self._batches, offset, key=attrgetter("base_offset"))
-        return self._batches[index - 1].base_offset if index else self.start_offset
+        """Return a start offset for `between` that includes the batch holding ``offset``."""
+        next_index = bisect_right(self._batches, offset, key=attrgetter("base_offset"))
+        if next_index == 0:
+            return self.start_offset
+        return self._batches[next_index - 1].base_offset
 
     def between(self, start_offset: int, end_offset: int) -> Sequence[Batch]:
-        """The batches that lie wholly between ``start_offset`` (inclusive) and ``end_offset`` (exclusive)."""
-        found: list[Batch] = []
+        """Return the batches that lie wholly between ``start_offset`` (inclusive) and ``end_offset`` (exclusive)."""
+        # The search runs backwards, because most callers want the latest batches.
+        batches: list[Batch] = []
         for batch in reversed(self._batches):
             if batch.base_offset < start_offset:
                 break
             if batch.end_offset <= end_offset:
-                found.append(batch)
-        found.reverse()
-        return found
+                batches.append(batch)
+        batches.reverse()
+        return batches
 
     def truncate(self, end_offset: int) -> None:
         """Drop every batch that has a record at ``end_offset`` or later."""
         while self._batches and self._batches[-1].end_offset > end_offset:
-            self._encoded.pop(self._batches.pop().base_offset, None)
+            dropped_batch = self._batches.pop()
+            self._encoded.pop(dropped_batch.base_offset, None)
         while len(self._begins) > 1 and self._begins[-1].offset >= end_offset:
             self._begins.pop()
 
     def fork(self, end_offset: int) -> InMemoryLog:
-        """A log of its own, which begins with the batches of this one up to that offset."""
-        made = InMemoryLog(self.start_offset, self.start_epoch)
+        """Return an independent log that begins with this log's batches up to ``end_offset``."""
+        forked_log = InMemoryLog(self.start_offset, self.start_epoch)
         for batch in self.between(self.start_offset, end_offset):
-            made._add(batch)
-        return made
+            forked_log._add(batch)
+        return forked_log
 
     def keep_vote(self, epoch: int, voter_id: int, directory_id: uuid.UUID) -> None:
-        """Persist the node's vote. Raises ``OSError``."""
-
-    # -- What nodes that fetch are sent
+        """Persist the node's vote. An in-memory log does nothing; a log on disk may raise ``OSError``."""
 
     def begins_after(self, offset: int, epoch: int) -> bool:
-        """Whether a follower at this offset and epoch is before the start of this log."""
-        return offset < self.start_offset or (self.start_offset > 0 and epoch < self._begins[0].epoch)
+        """Return whether a follower at this offset and epoch is before the start of this log."""
+        if offset < self.start_offset:
+            return True
+        return self.start_offset > 0 and epoch < self._begins[0].epoch
 
     def end_of_epoch(self, epoch: int) -> EpochOffset:
-        """The last epoch up to this one that has records, and where it ends.
+        """Return the latest epoch that has records and is not after ``epoch``, with its end offset.
 
-        If the log has only later epochs, it is this epoch itself, and ends where the log begins.
+        If the log has only later epochs, the result is ``epoch`` itself, with the offset at which the log begins.
         """
-        at = bisect_right(self._begins, epoch, key=attrgetter("epoch"))
-        if at == 0:
-            return EpochOffset(epoch, self._begins[0].offset if self._begins else self.start_offset)
-        return EpochOffset(
-            self._begins[at - 1].epoch, self._begins[at].offset if at < len(self._begins) else self.end_offset
-        )
+        if not self._begins:
+            return EpochOffset(epoch, self.start_offset)
+
+        next_index = bisect_right(self._begins, epoch, key=attrgetter("epoch"))
+        if next_index == 0:
+            return EpochOffset(epoch, self._begins[0].offset)
+
+        latest_epoch = self._begins[next_index - 1].epoch
+        if next_index == len(self._begins):
+            return EpochOffset(latest_epoch, self.end_offset)
+        return EpochOffset(latest_epoch, self._begins[next_index].offset)
 
     def read(self, offset: int, end_offset: int, most_bytes: int, codec: SchemaSet) -> bytes | Callable[[], bytes]:
-        """The encoded batches from the one that holds ``offset`` to ``end_offset``, as many as fit into the bytes.
+        """Return the encoded batches from the batch that holds ``offset`` up to ``end_offset``, for a fetch.
 
-        The first one is there even if it is larger. For batches that are only on a disk this is a function that reads
-        them. It blocks, and may be called from any thread.
+        The result has at most ``most_bytes`` bytes, except that the first batch is included even if it is larger.
+
+        For batches that are only on disk, a subclass returns a function that reads them. That function blocks, and may
+        be called from any thread.
         """
-        found: list[bytes] = []
+        encoded_batches: list[bytes] = []
         size = 0
-        # The last batch that begins at the offset or before it.
-        first = bisect_right(self._batches, offset, key=attrgetter("base_offset")) - 1
-        for at in range(max(first, 0), len(self._batches)):
-            batch = self._batches[at]
+        # Start at the last batch that begins at or before the offset.
+        first_index = bisect_right(self._batches, offset, key=attrgetter("base_offset")) - 1
+        for index in range(max(first_index, 0), len(self._batches)):
+            batch = self._batches[index]
             if batch.end_offset <= offset:
                 continue
             if batch.end_offset > end_offset:
                 break
+
             data = self._encoded.get(batch.base_offset)
             if data is None:
-                data = self._encoded[batch.base_offset] = batch.encoded(codec)
+                data = batch.encoded(codec)
+                self._encoded[batch.base_offset] = data
+
             size += len(data)
-            if found and size > most_bytes:
+            if encoded_batches and size > most_bytes:
                 break
-            found.append(data)
-        return b"".join(found)
+            encoded_batches.append(data)
+        return b"".join(encoded_batches)

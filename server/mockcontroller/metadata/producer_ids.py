@@ -13,16 +13,20 @@ if TYPE_CHECKING:
 
 
 class ProducerIds(PlainSection):
-    """``next_id`` is the first id of the next block that a broker gets, -1 before the first block."""
+    """Tracks the allocation of producer ids.
+
+    ``next_id`` is the first id of the next block that a broker gets, or -1 before the first block.
+    """
 
     def __init__(self) -> None:
         self.next_id = -1
 
     def set_next(self, record: ProducerIdsRecord) -> str | None:
-        """Replay the record."""
-        previous, self.next_id = self.next_id, record.next_producer_id
-        if previous >= 0 and self.next_id <= previous:
-            return f"it sets the next producer id to {self.next_id}, which is not above {previous}"
+        """Set the next producer id from the record. Returns a conflict if the id does not increase."""
+        previous_id = self.next_id
+        self.next_id = record.next_producer_id
+        if previous_id >= 0 and self.next_id <= previous_id:
+            return f"it sets the next producer id to {self.next_id}, which is not above {previous_id}"
         return None
 
     def records(self, metadata_version: int) -> Iterator[ProducerIdsRecord]:

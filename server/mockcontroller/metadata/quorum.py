@@ -18,7 +18,11 @@ from mockcontroller.metadata.section import PlainSection
 
 
 class Voter(NamedTuple):
-    """One voter. ``endpoints`` are (listener, host, port). In a static quorum the directory id is zero."""
+    """A voter of the quorum.
+
+    Each of the ``endpoints`` is ``(listener name, host, port)``. ``kraft_versions`` is the lowest and the highest
+    supported kraft.version. In a static quorum the directory id is zero.
+    """
 
     voter_id: int
     directory_id: uuid.UUID = ZERO_UUID
@@ -27,17 +31,17 @@ class Voter(NamedTuple):
 
     @classmethod
     def of(cls, voter: RecordVoter) -> Voter:
-        """Convert from an entry of a VotersRecord."""
+        """Create a voter from an entry of a VotersRecord."""
         feature = voter.kraft_version_feature
         return cls(
-            voter.voter_id,
-            voter.voter_directory_id,
-            tuple((endpoint.name, endpoint.host, endpoint.port) for endpoint in voter.endpoints),
-            (feature.min_supported_version, feature.max_supported_version),
+            voter_id=voter.voter_id,
+            directory_id=voter.voter_directory_id,
+            endpoints=tuple((endpoint.name, endpoint.host, endpoint.port) for endpoint in voter.endpoints),
+            kraft_versions=(feature.min_supported_version, feature.max_supported_version),
         )
 
     def entry(self) -> RecordVoter:
-        """Convert to an entry of a VotersRecord."""
+        """Build this voter's entry of a VotersRecord."""
         lowest, highest = self.kraft_versions
         return RecordVoter(
             voter_id=self.voter_id,
@@ -48,9 +52,9 @@ class Voter(NamedTuple):
 
 
 class QuorumState(PlainSection):
-    """``recorded_voters`` is empty before the first VotersRecord.
+    """The leader, kraft.version and voters that the log's control records set.
 
-    Until then only the node's configuration has the voters.
+    ``recorded_voters`` is empty before the first VotersRecord. Until then only the node's configuration has the voters.
     """
 
     def __init__(self) -> None:
@@ -59,30 +63,32 @@ class QuorumState(PlainSection):
         self.leader_id = -1
 
     def change_leader(self, record: LeaderChangeMessage) -> None:
-        """Replay the record."""
+        """Set the leader from the record."""
         self.leader_id = record.leader_id
 
     def set_kraft_version(self, record: KRaftVersionRecord) -> None:
-        """Replay the record."""
+        """Set kraft.version from the record."""
         self.kraft_version = record.kraft_version
 
     def set_voters(self, record: VotersRecord) -> None:
-        """Replay the record, which replaces all voters."""
+        """Replace all voters with the voters of the record."""
         self.recorded_voters = tuple(Voter.of(voter) for voter in record.voters)
 
     def replace_voters(self, voter: Voter) -> None:
-        """Let one voter take the place of all that are recorded, if any are."""
-        self.recorded_voters = (voter,) if self.recorded_voters else ()
+        """Replace all recorded voters with this single voter. Does nothing if no voters are recorded."""
+        if self.recorded_voters:
+            self.recorded_voters = (voter,)
 
     def leave_addresses_out(self) -> None:
-        """See ``address_redaction``."""
-        self.recorded_voters = tuple(
-            voter._replace(endpoints=tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, *_ in voter.endpoints))
-            for voter in self.recorded_voters
-        )
+        """Redact the voters' addresses: see ``address_redaction``."""
+        redacted_voters = []
+        for voter in self.recorded_voters:
+            endpoints = tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, _host, _port in voter.endpoints)
+            redacted_voters.append(voter._replace(endpoints=endpoints))
+        self.recorded_voters = tuple(redacted_voters)
 
     def records(self, metadata_version: int) -> Iterator[KRaftVersionRecord | VotersRecord]:
-        """The control records at the head of a snapshot. There are none at kraft.version 0."""
+        """Yield the control records at the start of a snapshot. There are none at kraft.version 0."""
         if self.kraft_version > 0:
             yield KRaftVersionRecord(kraft_version=self.kraft_version)
             yield VotersRecord(voters=[voter.entry() for voter in self.recorded_voters])

@@ -1,7 +1,7 @@
-"""In which version a metadata record is written at a metadata.version, as real controllers of 4.0 to 4.4 do it.
+"""Selects the version in which a metadata record is written, as real controllers of 4.0 to 4.4 do.
 
 Most records have only one version. For the others the metadata.version decides, except for changes of a broker's
-registration and for static configs, where the content decides.
+registration and for static configs, where the record's content decides.
 """
 
 from __future__ import annotations
@@ -20,37 +20,40 @@ from kafkaproto.protocol.levels import (
 STATIC_CONFIGS_VERSION = 5
 """The draft KIP's RegisterBrokerRecord version with static configs. No Kafka release reads it."""
 
-_PARTITION = ((ELIGIBLE_LEADER_REPLICAS_LEVEL, 2), (DIRECTORY_ASSIGNMENT_LEVEL, 1))
+_PARTITION_VERSIONS = ((ELIGIBLE_LEADER_REPLICAS_LEVEL, 2), (DIRECTORY_ASSIGNMENT_LEVEL, 1))
 
-_STEPS: Mapping[str, tuple[tuple[int, int], ...]] = {
+_VERSIONS_BY_RECORD: Mapping[str, tuple[tuple[int, int], ...]] = {
     "RegisterBrokerRecord": (
         (CORDONED_LOG_DIRS_LEVEL, 4),
         (DIRECTORY_ASSIGNMENT_LEVEL, 3),
         (MIGRATION_LEVEL, 2),
         (CONTROLLED_SHUTDOWN_LEVEL, 1),
     ),
-    "PartitionRecord": _PARTITION,
-    "PartitionChangeRecord": _PARTITION,
+    "PartitionRecord": _PARTITION_VERSIONS,
+    "PartitionChangeRecord": _PARTITION_VERSIONS,
 }
-"""For each record: a metadata.version, and the record's version from there on. The highest comes first."""
+"""For each record name, pairs of a metadata.version and the record version that it introduces, highest first."""
 
 
 def record_version(record: Message, metadata_version: int) -> int:
-    """The version to write the record in."""
+    """Return the version in which the record is written at this metadata.version."""
     if record.NAME == "BrokerRegistrationChangeRecord":
-        return _change_version(record)
+        return _select_registration_change_version(record)
     if getattr(record, "static_configs", None):
         return STATIC_CONFIGS_VERSION
-    for level, version in _STEPS.get(record.NAME, ()):
+    for level, version in _VERSIONS_BY_RECORD.get(record.NAME, ()):
         if metadata_version >= level:
             return version
     return 0
 
 
-def _change_version(record: Message) -> int:
-    # Fencing and unfencing are always written in version 0, whatever the level.
+def _select_registration_change_version(record: Message) -> int:
+    """Return the lowest version of BrokerRegistrationChangeRecord that has the fields which the record sets."""
     if getattr(record, "cordoned_log_dirs", None) is not None:
         return 3
     if getattr(record, "log_dirs", None):
         return 2
-    return 1 if getattr(record, "in_controlled_shutdown", 0) else 0
+    if getattr(record, "in_controlled_shutdown", 0):
+        return 1
+    # Fencing and unfencing are always written in version 0, whatever the metadata.version.
+    return 0

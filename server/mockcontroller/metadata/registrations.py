@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class Endpoint(NamedTuple):
-    """Where a node is reached. ``security_protocol`` is Kafka's id (0 PLAINTEXT, 1 SSL, 2 and 3 with SASL)."""
+    """A listener of a node and its address.
+
+    ``security_protocol`` is Kafka's id: 0 is PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT and 3 SASL_SSL.
+    """
 
     name: str
     host: str
@@ -29,7 +32,7 @@ class Endpoint(NamedTuple):
     security_protocol: int = 0
 
     def without_address(self) -> Endpoint:
-        """The same listener without its address."""
+        """Return this endpoint with its host and port redacted."""
         return self._replace(host=LEFT_OUT_HOST, port=LEFT_OUT_PORT)
 
 
@@ -42,7 +45,7 @@ class FeatureRange(NamedTuple):
 
 
 class ControllerRegistration(NamedTuple):
-    """One registration. ``features`` are in the order of the record, with repeated names."""
+    """The registered state of one controller. ``features`` keeps the order of the record, and any repeated names."""
 
     controller_id: int
     incarnation_id: uuid.UUID
@@ -52,20 +55,23 @@ class ControllerRegistration(NamedTuple):
 
     @classmethod
     def of(cls, record: RegisterControllerRecord) -> ControllerRegistration:
-        """Convert from the record."""
+        """Create a registration from its record."""
         return cls(
-            record.controller_id,
-            record.incarnation_id,
-            record.zk_migration_ready,
-            tuple(Endpoint(point.name, point.host, point.port, point.security_protocol) for point in record.end_points),
-            tuple(
+            controller_id=record.controller_id,
+            incarnation_id=record.incarnation_id,
+            zk_migration_ready=record.zk_migration_ready,
+            endpoints=tuple(
+                Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
+                for endpoint in record.end_points
+            ),
+            features=tuple(
                 FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
                 for feature in record.features
             ),
         )
 
     def record(self) -> RegisterControllerRecord:
-        """Convert to a record, equal to the original one."""
+        """Build the record of this registration, which equals the record that created it."""
         return RegisterControllerRecord(
             controller_id=self.controller_id,
             incarnation_id=self.incarnation_id,
@@ -89,11 +95,11 @@ class ControllerRegistration(NamedTuple):
 
     @property
     def decommissioned(self) -> bool:
-        """Whether it carries the marker, whatever the marker's range."""
+        """Whether the registration carries the decommission marker, whatever the marker's range."""
         return any(feature.name == DECOMMISSION_MARKER for feature in self.features)
 
     def endpoint(self, listener: str) -> Endpoint | None:
-        """The endpoint of the listener of that name, if it has one."""
+        """Return the endpoint of the listener with that name, or ``None``."""
         return next((endpoint for endpoint in self.endpoints if endpoint.name == listener), None)
 
 
@@ -116,26 +122,26 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
         return len(self._by_id)
 
     def counts_for_upgrades(self, controller_id: int) -> bool:
-        """Whether feature decisions must consider this controller: it is registered and not decommissioned.
+        """Return whether feature decisions must consider this controller: it is registered and not decommissioned.
 
-        All decisions use this, so a marked controller equals an absent one. Only the code that sets the marker also
-        reads it.
+        All decisions use this method, so they treat a decommissioned controller like an unregistered controller. The
+        only other reader of the marker is the code that sets it.
         """
         registration = self._by_id.get(controller_id)
         return registration is not None and not registration.decommissioned
 
     def register(self, record: RegisterControllerRecord) -> None:
-        """Replay the record, which replaces the whole registration."""
+        """Register the controller, replacing any earlier registration."""
         self._by_id[record.controller_id] = ControllerRegistration.of(record)
 
     def unregister(self, record: UnregisterControllerRecord) -> str | None:
-        """Replay the record. The registration may be gone already."""
+        """Remove the controller's registration. Returns a conflict if it is not registered."""
         if self._by_id.pop(record.controller_id, None) is None:
             return f"it unregisters controller {record.controller_id}, which is not registered"
         return None
 
     def leave_addresses_out(self) -> None:
-        """See ``address_redaction``."""
+        """Redact the controllers' addresses: see ``address_redaction``."""
         for registration in self._by_id.values():
             endpoints = tuple(endpoint.without_address() for endpoint in registration.endpoints)
             self._by_id[registration.controller_id] = registration._replace(endpoints=endpoints)

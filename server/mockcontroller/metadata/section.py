@@ -11,7 +11,10 @@ from kafkaproto.messages.base import Message
 
 
 class ImageSection(ABC):
-    """One subject of the metadata. Sections are equal if their content is, regardless of offsets."""
+    """A part of the metadata image that covers one subject, such as topics or ACLs.
+
+    Sections are equal if their content is equal, regardless of offsets.
+    """
 
     __slots__ = ()
 
@@ -24,22 +27,29 @@ class ImageSection(ABC):
 
     @abstractmethod
     def clone(self) -> ImageSection:
-        """An equal part. Later changes of one don't affect the other."""
+        """Return an equal section. Later changes to either section don't affect the other."""
 
     @abstractmethod
     def records(self, metadata_version: int) -> Iterator[Message]:
-        """The records that a snapshot has for this part at that metadata.version."""
+        """Iterate over the records that represent this section in a snapshot at that metadata.version."""
 
     def unshared_records(self, other: Self, metadata_version: int) -> Iterator[Message]:
-        """`records`, without some or all of those that ``other`` has too. Both sides leave out the same ones."""
-        return iter(()) if self == other else self.records(metadata_version)
+        """Iterate over `records`, but skip records that ``other`` is known to have too.
+
+        Shared records may still appear. A call with the two sections swapped skips the same records.
+        """
+        if self == other:
+            return iter(())
+        return self.records(metadata_version)
 
 
 class PlainSection(ImageSection):
-    """A part whose attributes are all it has. Their values never change; they are only replaced."""
+    """A section that is compared and cloned by its attributes, whose values must be immutable."""
 
     def __eq__(self, other: object) -> bool:
-        return vars(self) == vars(other) if type(other) is type(self) else NotImplemented
+        if type(other) is not type(self):
+            return NotImplemented
+        return vars(self) == vars(other)
 
     __hash__ = None  # type: ignore[assignment]
 

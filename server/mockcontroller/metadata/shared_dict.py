@@ -10,32 +10,38 @@ V = TypeVar("V")
 
 
 class SharedDict(dict[K, V]):
-    """Clones share their values. A value may be changed only through `writable`."""
+    """A dict whose clones share their values until one of them changes a value.
 
-    __slots__ = ("_copy", "_owned")
+    A value may be modified only through `writable`. ``copy`` is the function that copies a value.
+    """
+
+    __slots__ = ("_copy_value", "_owned_keys")
 
     def __init__(self, copy: Callable[[V], V]) -> None:
-        self._copy = copy
-        self._owned: set[K] = set()
+        self._copy_value = copy
+        self._owned_keys: set[K] = set()
+        """The keys whose values no clone shares."""
 
     def writable(self, key: K, default: V | None = None) -> V:
-        """The value, copied first if a clone may share it. A missing key gets a copy of ``default``."""
-        if key not in self._owned:
-            self[key] = self._copy(self[key] if default is None else self.get(key, default))
-            self._owned.add(key)
+        """Return the value, copied first if a clone may share it. A missing key gets a copy of ``default``."""
+        if key not in self._owned_keys:
+            shared_value = self[key] if default is None else self.get(key, default)
+            self[key] = self._copy_value(shared_value)
+            self._owned_keys.add(key)
         return self[key]
 
     def discard(self, key: K) -> V | None:
-        """Remove the key and return its value, if it has one."""
-        self._owned.discard(key)
+        """Remove the key, and return its value or ``None``."""
+        self._owned_keys.discard(key)
         return self.pop(key, None)
 
     def clone(self) -> SharedDict[K, V]:
-        clone = SharedDict[K, V](self._copy)
+        """Return a clone. From then on, both dicts treat all current values as shared."""
+        clone = SharedDict[K, V](self._copy_value)
         clone.update(self)
-        self._owned.clear()
+        self._owned_keys.clear()
         return clone
 
     def unshared_keys(self, other: SharedDict[K, V]) -> Iterator[K]:
-        """The keys whose values are not shared with ``other``."""
+        """Iterate over the keys whose values are not shared with ``other``."""
         return (key for key, value in self.items() if other.get(key) is not value)

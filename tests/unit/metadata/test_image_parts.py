@@ -36,7 +36,7 @@ from kafkaproto.messages.base import Message, UnknownTag
 from kafkaproto.messages.client_quota_record import EntityData
 from kafkaproto.messages.register_broker_record import BrokerEndpoint, BrokerFeature
 from kafkaproto.schema.model import MessageKind
-from mockcontroller.metadata.image import _BY_IMAGE, _BY_PART, Image
+from mockcontroller.metadata.image import _IMAGE_REPLAYS, _SECTION_REPLAYS, Image
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.metadata.topics import Topics
@@ -97,7 +97,7 @@ def test_every_metadata_record_of_4_4_has_its_part() -> None:
     }
     names = {name for name, kind in kinds.items() if kind is MessageKind.METADATA and not name.startswith("Remote")}
     assert len(names) == 27
-    assert not names - _BY_PART.keys() - _BY_IMAGE.keys()
+    assert not names - _SECTION_REPLAYS.keys() - _IMAGE_REPLAYS.keys()
 
 
 def test_brokers_are_replaced_changed_and_removed() -> None:
