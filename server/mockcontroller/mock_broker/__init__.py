@@ -5,5 +5,6 @@ It is a client of controllers, mock or real, and knows nothing of the mock contr
 * ``settings`` holds the broker's configuration.
 * ``registration`` builds its BrokerRegistration request.
 * ``active_controller`` finds the controller to talk to.
-* ``lifecycle`` does one thing after the other, from registration to shutdown.
+* ``mock_check`` keeps the broker from registering in a real cluster by accident.
+* ``lifecycle`` takes the broker from registration through heartbeats to shutdown.
 """

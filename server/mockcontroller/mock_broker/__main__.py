@@ -1,4 +1,4 @@
-"""``python -m mockcontroller.broker``: the command ``mock-broker``."""
+"""Runs the ``mock-broker`` command as ``python -m mockcontroller.mock_broker``."""
 
 import sys
 

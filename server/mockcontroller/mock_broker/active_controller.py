@@ -1,7 +1,7 @@
-"""The connection to the active controller. When that is not active any more, another one is looked for.
+"""Keeps a connection to the active controller, and finds the new active controller after a leader change.
 
-DescribeCluster at any controller names the active one (KIP-919). Below metadata.version 3.7-IV0, or without permission,
-the given addresses are tried in turn.
+DescribeCluster at any controller names the active controller (KIP-919). Below metadata.version 3.7-IV0, or without
+permission, the bootstrap addresses are tried in turn.
 """
 
 from __future__ import annotations
@@ -26,11 +26,12 @@ from mockcontroller.mock_broker.mock_check import require_loopback, require_mock
 
 logger = logging.getLogger("mockcontroller.broker")
 
-_NO_DESCRIPTION = {int(ErrorCode.UNSUPPORTED_VERSION), int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)}
+_DESCRIBE_UNAVAILABLE_CODES = {int(ErrorCode.UNSUPPORTED_VERSION), int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)}
+"""The errors of DescribeCluster after which the bootstrap addresses are tried in turn."""
 
 
 class BrokerConnection(Connection):
-    """A connection that uses no higher version of an API than ``max_versions`` allows, which has them by API key."""
+    """A connection whose request versions are capped by ``max_versions``, the highest allowed version by API key."""
 
     def __init__(
         self,
@@ -44,6 +45,7 @@ class BrokerConnection(Connection):
         self._max_versions = max_versions
 
     def version_of(self, request: type[Message]) -> int:
+        """Return the highest version of the request that both sides support and ``max_versions`` allows."""
         version = super().version_of(request)
         api_key = request.schema().api_key or 0
         highest = self._max_versions.get(api_key, version)
@@ -56,16 +58,22 @@ class BrokerConnection(Connection):
         return min(version, highest)
 
     async def metadata_version(self) -> int:
-        """The finalized level that the controller reports, or 0."""
+        """Return the finalized metadata.version that the controller reports, or 0 if it reports none."""
         level = self.versions.finalized_features.get(METADATA_VERSION, 0)
         if 0 < level < CORDONED_LOG_DIRS_LEVEL:
-            # It may have risen since. Once it is at that level, the exact one doesn't matter here.
-            level = (await self.handshake()).finalized_features.get(METADATA_VERSION, 0)
+            # The level may have risen since the last handshake. The broker only needs to know whether it has reached
+            # CORDONED_LOG_DIRS_LEVEL, so a higher level is not refreshed.
+            versions = await self.handshake()
+            level = versions.finalized_features.get(METADATA_VERSION, 0)
         return level
 
 
 class ActiveController:
-    """Has one connection at a time. The client id in ``config`` is the broker's id, as in Kafka."""
+    """Finds the active controller, and holds one connection to it at a time.
+
+    The client id in ``config`` is the broker's id, as in Kafka. With ``mocks_only``, connecting to anything but a mock
+    on loopback raises ``NotAMockError``.
+    """
 
     def __init__(
         self,
@@ -78,7 +86,7 @@ class ActiveController:
         mocks_only: bool = False,
     ) -> None:
         self.cluster_id = cluster_id or config.expect_cluster_id
-        self._set = SchemaSet.bundled("static-configs")
+        self._schema_set = SchemaSet.bundled("static-configs")
         self._controllers = list(controllers)
         self._config = config
         self._max_versions = max_versions
@@ -86,34 +94,35 @@ class ActiveController:
         self._mocks_only = mocks_only
         self._connection: BrokerConnection | None = None
         self.trouble = ""
-        """The current reason for getting no response."""
+        """Why the active controller does not respond, or an empty string while it does."""
 
     def note(self, trouble: str) -> None:
-        """Log that reason, unless it is a repeat."""
+        """Record and log why the active controller does not respond, unless the reason is unchanged."""
         if trouble != self.trouble:
             logger.warning("%s; looking for the active controller", trouble)
             self.trouble = trouble
 
     async def connection(self) -> BrokerConnection:
-        """The open connection to the active controller, whose versions are known.
+        """Return an open connection to the active controller, connecting first if necessary.
 
-        From then on ``cluster_id`` is known too. Raises any ``ClientError``. After a ``ConnectionLostError`` and the
-        like it is worth trying again.
+        Afterwards the connection's versions and ``cluster_id`` are known. May raise any ``ClientError``; transient
+        errors such as ``ConnectionLostError`` are worth a retry.
         """
         if self._connection is None or self._connection.closed:
-            self._connection = await self._open(await self._find())
+            active_address = await self._find_active_address()
+            self._connection = await self._open(active_address)
         return self._connection
 
     async def leave(self) -> None:
-        """Close the connection, if there is one. The next one goes to whichever controller is active then."""
+        """Close the connection, if any. The next connection goes to whichever controller is active then."""
         if self._connection is not None:
             await self._connection.aclose()
             self._connection = None
-            # If no controller names the active one, the next address is tried.
+            # Rotate the addresses, so that the next address is tried if no controller names the active controller.
             self._controllers.append(self._controllers.pop(0))
 
-    async def _find(self) -> Address | None:
-        """The verified address of the active controller, or ``None`` if the controllers don't name it."""
+    async def _find_active_address(self) -> Address | None:
+        """Return the verified address of the active controller, or ``None`` if the controllers don't name it."""
         async with ClusterAdmin(
             bootstrap_controllers=[str(controller) for controller in self._controllers],
             config=self._config,
@@ -123,30 +132,35 @@ class ActiveController:
             try:
                 active = await admin.find_active_controller()
             except AdminError as error:
-                if error.code not in _NO_DESCRIPTION or self.cluster_id is None:
+                # Without DescribeCluster the broker cannot learn the cluster id, so it must already have one.
+                if error.code not in _DESCRIBE_UNAVAILABLE_CODES or self.cluster_id is None:
                     raise
                 return None
+
         # A heartbeat has no cluster id, so every later search must stay in this cluster.
         self._config = replace(self._config, expect_cluster_id=admin.known_cluster_id)
         self.cluster_id = self.cluster_id or admin.known_cluster_id
         return active.address
 
-    async def _open(self, active: Address | None) -> BrokerConnection:
+    async def _open(self, active_address: Address | None) -> BrokerConnection:
+        """Connect to the active controller, or to the first bootstrap address if its address is unknown."""
         discovery = Discovery(self._controllers, CONTROLLER, self._config, self._connect)
-        address = active or discovery.book.bootstrap[0]
+        address = active_address or discovery.book.bootstrap[0]
 
-        def make(stream: trio.abc.Stream) -> BrokerConnection:
-            return BrokerConnection(stream, address, self._config, self._set, self._max_versions)
+        def create_connection(stream: trio.abc.Stream) -> BrokerConnection:
+            return BrokerConnection(stream, address, self._config, self._schema_set, max_versions=self._max_versions)
 
-        connection = await discovery.pool.open(address, make)
-        if active is None:
+        connection = await discovery.pool.open(address, create_connection)
+        if active_address is None:
+            # Unlike an address that discovery returned, a bootstrap address is not verified yet.
             try:
                 await discovery.identity.verify(connection, float("inf"))
             except BaseException:
                 await connection.aclose()
                 raise
+
         if self._mocks_only:
-            # On every connection, since a real controller may take over the mock's quorum or its port.
+            # Every connection is checked, since a real controller may take over the mock's quorum or its port.
             await require_mock(connection)
         return connection
 

@@ -1,8 +1,8 @@
-"""The life of a broker, which is that of a real one (kafka-behaviour, §8):
+"""The lifecycle of a mock broker, which follows that of a real broker (kafka-behaviour, §8).
 
 1. It registers once.
 2. It sends heartbeats and stays fenced until the controller reports that it has caught up.
-3. It asks to be unfenced, and then heartbeats each broker.heartbeat.interval.ms.
+3. It asks to be unfenced, and then sends a heartbeat every broker.heartbeat.interval.ms.
 4. When stopped, it requests a controlled shutdown.
 
 From metadata.version 30 on, which it learns from ApiVersions, each heartbeat has its cordoned log directories. A broker
@@ -41,9 +41,8 @@ R = TypeVar("R", BrokerRegistrationResponse, BrokerHeartbeatResponse)
 
 _RETRY_BACKOFF_S = 0.1
 _RETRY_BACKOFF_MAX_S = 1.0
-_CORDONED_SINCE = 2
-"""The version of BrokerHeartbeat that reports cordoned log directories."""
-_STALE = int(ErrorCode.STALE_BROKER_EPOCH)
+_CORDONED_HEARTBEAT_VERSION = 2
+"""The first version of BrokerHeartbeat that reports cordoned log directories."""
 
 
 class RegistrationError(Exception):
@@ -63,8 +62,8 @@ class ShutdownResult(Enum):
 class ReadyInfo:
     """The fields of the broker's ready line.
 
-    ``state`` is ``unfenced``, or ``registered`` if the broker is to stay fenced. ``static_configs`` is how many it
-    reported, or ``None`` if the version of the request has none.
+    ``state`` is ``unfenced``, or ``registered`` if the broker is to stay fenced. ``static_configs`` is the number of
+    static configs that the broker reported, or ``None`` if the registration version has no such field.
     """
 
     state: str
@@ -76,9 +75,9 @@ class ReadyInfo:
 
 
 class MockBroker:
-    """`run` may be called once. ``on_ready`` is called when the broker is unfenced.
+    """Registers as a broker, and sends heartbeats until it is stopped. `run` may be called once.
 
-    If it is to stay fenced, ``on_ready`` is called after its first heartbeat.
+    ``on_ready`` is called when the broker is unfenced, or after its first heartbeat if it is to stay fenced.
     """
 
     def __init__(
@@ -90,15 +89,15 @@ class MockBroker:
     ) -> None:
         self._settings = settings
         self._on_ready = on_ready
-        session_ms = settings.session_timeout_ms
+        client_config = replace(
+            settings.client,
+            client_id=str(settings.broker_id),
+            request_timeout_ms=settings.session_timeout_ms,
+            default_api_timeout_ms=settings.session_timeout_ms,
+        )
         self._controller = ActiveController(
             settings.controllers,
-            replace(
-                settings.client,
-                client_id=str(settings.broker_id),
-                request_timeout_ms=session_ms,
-                default_api_timeout_ms=session_ms,
-            ),
+            client_config,
             cluster_id=settings.cluster_id,
             mocks_only=settings.mocks_only,
             max_versions={
@@ -107,185 +106,223 @@ class MockBroker:
             },
             connect=connect,
         )
-        self._scope = trio.CancelScope()
+        self._run_scope = trio.CancelScope()
         self._stopping = trio.Event()
-        self._registering = trio.CancelScope()
-        self._was_ready = False
-        self._stale = False
+        self._registration_scope = trio.CancelScope()
+        self._has_reported_ready = False
+        self._has_stale_epoch = False
 
     def stop(self, timeout_s: float) -> None:
         """Begin a controlled shutdown. `run` ends within ``timeout_s``, which a second call may shorten."""
         self._stopping.set()
-        self._registering.cancel()
-        self._scope.deadline = min(self._scope.deadline, trio.current_time() + timeout_s)
+        self._registration_scope.cancel()
+        self._run_scope.deadline = min(self._run_scope.deadline, trio.current_time() + timeout_s)
 
     async def run(self) -> ShutdownResult:
-        """Register and heartbeat until `stop`. Returns how that ended. Raises ``RegistrationError``."""
+        """Register and send heartbeats until `stop`, and return how the broker ended. Raises ``RegistrationError``."""
         registered: ReadyInfo | None = None
         try:
-            with self._scope:
-                with self._registering:
+            with self._run_scope:
+                with self._registration_scope:
                     registered = await self._register()
                 if registered is None:
                     return ShutdownResult.NEVER_REGISTERED
-                return await self._live(registered)
+                return await self._send_heartbeats(registered)
             return ShutdownResult.NOT_LET_GO
         finally:
             with trio.CancelScope(shield=True):
                 await self._controller.leave()
 
-    # -- registering
-
     async def _register(self) -> ReadyInfo:
-        seconds = self._settings.registration_timeout_ms / 1000
-        last = ""
+        timeout_s = self._settings.registration_timeout_ms / 1000
+        last_rejection = ""
+        with trio.move_on_after(timeout_s):
+            backoff_s = _RETRY_BACKOFF_S
+            while True:
+                connection, response = await self._send_registration()
+                code = response.error_code
+                if not code:
+                    return self._report_registration(connection, response.broker_epoch)
 
-        async def request(connection: BrokerConnection) -> BrokerRegistrationRequest:
+                is_first_rejection = not last_rejection
+                last_rejection = f"{error_name(code)} ({code}) from {connection.address}"
+                # Only a duplicate is retried: if an earlier process had this id, its session ends within seconds.
+                if code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
+                    raise RegistrationError(last_rejection)
+                if is_first_rejection:
+                    logger.warning("not registered: %s; trying again for up to %g s", last_rejection, timeout_s)
+                await trio.sleep(backoff_s)
+                backoff_s = min(backoff_s * 2, _RETRY_BACKOFF_MAX_S)
+
+        reason = last_rejection or self._controller.trouble or "no response"
+        raise RegistrationError(f"not registered within {timeout_s:g} s: {reason}")
+
+    async def _send_registration(self) -> tuple[BrokerConnection, BrokerRegistrationResponse]:
+        async def build_request(connection: BrokerConnection) -> BrokerRegistrationRequest:
             assert self._controller.cluster_id is not None
             version = connection.version_of(BrokerRegistrationRequest)
             return registration_request(self._settings, self._controller.cluster_id, version)
 
-        with trio.move_on_after(seconds):
-            pause = _RETRY_BACKOFF_S
-            while True:
-                try:
-                    connection, response = await self._ask(request, BrokerRegistrationResponse)
-                except ClientError as error:
-                    hint = ""
-                    if isinstance(error, AdminError) and self._controller.cluster_id is None:
-                        hint = "; the controller does not report its cluster id: pass --cluster-id"
-                    raise RegistrationError(f"{error}{hint}") from error
-                if not response.error_code:
-                    return self._note(connection, response.broker_epoch)
-                last = f"{error_name(response.error_code)} ({response.error_code}) from {connection.address}"
-                # If an earlier process had this id, its session ends within seconds.
-                if response.error_code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
-                    raise RegistrationError(last)
-                if pause == _RETRY_BACKOFF_S:
-                    logger.warning("not registered: %s; trying again for up to %g s", last, seconds)
-                await trio.sleep(pause)
-                pause = min(pause * 2, _RETRY_BACKOFF_MAX_S)
-        raise RegistrationError(
-            f"not registered within {seconds:g} s: {last or self._controller.trouble or 'no response'}"
-        )
+        try:
+            return await self._send_with_retries(build_request, BrokerRegistrationResponse)
+        except ClientError as error:
+            hint = ""
+            if isinstance(error, AdminError) and self._controller.cluster_id is None:
+                hint = "; the controller does not report its cluster id: pass --cluster-id"
+            raise RegistrationError(f"{error}{hint}") from error
 
-    def _note(self, connection: BrokerConnection, epoch: int) -> ReadyInfo:
+    def _report_registration(self, connection: BrokerConnection, broker_epoch: int) -> ReadyInfo:
+        """Log the successful registration, and return its details."""
         version = connection.version_of(BrokerRegistrationRequest)
-        static_configs = len(self._settings.static_configs) if version >= STATIC_CONFIGS_VERSION else None
+        if version >= STATIC_CONFIGS_VERSION:
+            static_config_count = len(self._settings.static_configs)
+            static_configs_text = f"{static_config_count} static configs"
+        else:
+            static_config_count = None
+            static_configs_text = "without static configs"
         logger.info(
             "registered as broker %d with broker epoch %d at %s, BrokerRegistration v%d, %s",
             self._settings.broker_id,
-            epoch,
+            broker_epoch,
             connection.address,
             version,
-            "without static configs" if static_configs is None else f"{static_configs} static configs",
+            static_configs_text,
         )
+
         assert self._controller.cluster_id is not None
         return ReadyInfo(
-            "registered", self._settings.broker_id, epoch, self._controller.cluster_id, version, static_configs
+            state="registered",
+            broker_id=self._settings.broker_id,
+            broker_epoch=broker_epoch,
+            cluster_id=self._controller.cluster_id,
+            registration_version=version,
+            static_configs=static_config_count,
         )
 
-    # -- heartbeats
-
-    async def _live(self, registered: ReadyInfo) -> ShutdownResult:
-        interval = self._settings.heartbeat_interval_ms / 1000
+    async def _send_heartbeats(self, registered: ReadyInfo) -> ShutdownResult:
+        """Send heartbeats until the controller allows the shutdown, or a stopping broker turns out unregistered."""
         stay_fenced = self._settings.stay_fenced
-        caught_up = unfenced = False
+        is_caught_up = False
+        is_fenced = True
         while True:
-            stopping = self._stopping.is_set()
-            if stopping and self._stale:
+            want_shut_down = self._stopping.is_set()
+            if want_shut_down and self._has_stale_epoch:
                 return ShutdownResult.UNREGISTERED
-            response = await self._heartbeat(registered, want_fence=stay_fenced or not caught_up, leave=stopping)
-            at_once = self._stopping.is_set() and (self._stale or not stopping)
+
+            want_fence = stay_fenced or not is_caught_up
+            response = await self._send_heartbeat(registered, want_fence=want_fence, want_shut_down=want_shut_down)
+            # A stopping broker does not wait if it has yet to request the shutdown, or if it is unregistered.
+            skip_wait = self._stopping.is_set() and (self._has_stale_epoch or not want_shut_down)
+
             if response is not None:
-                if stopping and response.should_shut_down:
+                if want_shut_down and response.should_shut_down:
                     return ShutdownResult.LET_GO
-                # Like a real broker, it asks to be unfenced as soon as it has caught up.
-                at_once = at_once or (response.is_caught_up and not caught_up and not stay_fenced)
-                caught_up = caught_up or response.is_caught_up
-                if unfenced is response.is_fenced and not stopping:
-                    logger.info("broker %d is %s", registered.broker_id, "fenced" if unfenced else "unfenced")
-                unfenced = not response.is_fenced
-                self._tell(registered, unfenced)
-            if not at_once:
-                with trio.move_on_after(interval):
-                    await self._stopping.wait()
-                    if stopping:
-                        await trio.sleep_forever()
+                if response.is_caught_up and not is_caught_up:
+                    is_caught_up = True
+                    # Like a real broker, it asks to be unfenced as soon as it has caught up.
+                    if not stay_fenced:
+                        skip_wait = True
+                if response.is_fenced != is_fenced and not want_shut_down:
+                    new_state = "fenced" if response.is_fenced else "unfenced"
+                    logger.info("broker %d is %s", registered.broker_id, new_state)
+                is_fenced = response.is_fenced
+                self._report_ready_once(registered, is_fenced=is_fenced)
 
-    def _tell(self, registered: ReadyInfo, unfenced: bool) -> None:
-        if not self._was_ready and (unfenced or self._settings.stay_fenced):
-            self._was_ready = True
-            self._on_ready(replace(registered, state="unfenced") if unfenced else registered)
+            if not skip_wait:
+                await self._wait_for_next_heartbeat(is_shutting_down=want_shut_down)
 
-    async def _heartbeat(self, ready: ReadyInfo, *, want_fence: bool, leave: bool) -> BrokerHeartbeatResponse | None:
-        """The response, or ``None`` if the heartbeat was rejected, which is logged."""
+    async def _wait_for_next_heartbeat(self, *, is_shutting_down: bool) -> None:
+        """Wait for the heartbeat interval. `stop` ends the wait early, unless the shutdown is already under way."""
+        with trio.move_on_after(self._settings.heartbeat_interval_ms / 1000):
+            await self._stopping.wait()
+            if is_shutting_down:
+                await trio.sleep_forever()
 
-        async def request(connection: BrokerConnection) -> BrokerHeartbeatRequest:
+    def _report_ready_once(self, registered: ReadyInfo, *, is_fenced: bool) -> None:
+        if self._has_reported_ready:
+            return
+        if not is_fenced:
+            self._has_reported_ready = True
+            self._on_ready(replace(registered, state="unfenced"))
+        elif self._settings.stay_fenced:
+            self._has_reported_ready = True
+            self._on_ready(registered)
+
+    async def _send_heartbeat(
+        self, registered: ReadyInfo, *, want_fence: bool, want_shut_down: bool
+    ) -> BrokerHeartbeatResponse | None:
+        """Send one heartbeat, and return its response. A failure or rejection is logged, and returns ``None``."""
+
+        async def build_request(connection: BrokerConnection) -> BrokerHeartbeatRequest:
             return BrokerHeartbeatRequest(
-                broker_id=ready.broker_id,
-                broker_epoch=ready.broker_epoch,
-                current_metadata_offset=ready.broker_epoch,
+                broker_id=registered.broker_id,
+                broker_epoch=registered.broker_epoch,
+                current_metadata_offset=registered.broker_epoch,
                 want_fence=want_fence,
-                want_shut_down=leave,
-                cordoned_log_dirs=await self._cordoned(connection),
+                want_shut_down=want_shut_down,
+                cordoned_log_dirs=await self._list_cordoned_log_dirs(connection),
             )
 
         try:
-            connection, response = await self._ask(request, BrokerHeartbeatResponse)
+            connection, response = await self._send_with_retries(build_request, BrokerHeartbeatResponse)
         except ClientError as error:
             logger.warning("no heartbeat: %s", error)
             return None
+
         code = response.error_code
-        if code == _STALE and not self._stale:
-            self._stale = True
+        if not code:
+            return response
+
+        if code != ErrorCode.STALE_BROKER_EPOCH:
+            logger.warning("heartbeat rejected: %s (%d) from %s", error_name(code), code, connection.address)
+        elif not self._has_stale_epoch:
+            self._has_stale_epoch = True
             logger.warning(
                 "broker %d is not registered any more under the broker epoch %d (STALE_BROKER_EPOCH from %s); like a "
                 "real broker it does not register again by itself: restart it",
-                ready.broker_id,
-                ready.broker_epoch,
+                registered.broker_id,
+                registered.broker_epoch,
                 connection.address,
             )
-        elif code and code != _STALE:
-            logger.warning("heartbeat rejected: %s (%d) from %s", error_name(code), code, connection.address)
-        return None if code else response
+        return None
 
-    async def _cordoned(self, connection: BrokerConnection) -> list[uuid.UUID] | None:
-        """The cordoned log directories. Like a real broker, it reports an empty list too.
+    async def _list_cordoned_log_dirs(self, connection: BrokerConnection) -> list[uuid.UUID] | None:
+        """Return the cordoned log directories to report, or ``None`` if the versions do not support them (KIP-1066).
 
-        ``None`` below the metadata.version that has them (KIP-1066).
+        Like a real broker, the mock reports an empty list too.
         """
-        if connection.version_of(BrokerHeartbeatRequest) < _CORDONED_SINCE:
+        if connection.version_of(BrokerHeartbeatRequest) < _CORDONED_HEARTBEAT_VERSION:
             return None
         if await connection.metadata_version() < CORDONED_LOG_DIRS_LEVEL:
             return None
         return list(self._settings.cordoned_log_dirs)
 
-    # -- requests
-
-    async def _ask(
-        self, make: Callable[[BrokerConnection], Awaitable[Message]], expected: type[R]
+    async def _send_with_retries(
+        self, build_request: Callable[[BrokerConnection], Awaitable[Message]], response_class: type[R]
     ) -> tuple[BrokerConnection, R]:
-        """Send a request to the active controller, retrying until it responds.
+        """Send a request to the active controller, retrying until it responds. Returns the connection and response.
 
-        Raises only a ``ClientError`` that another try would not help.
+        The request is built again for each attempt, because it depends on the connection's versions. Raises a
+        ``ClientError`` only if a retry would not help.
         """
-        pause = _RETRY_BACKOFF_S
+        backoff_s = _RETRY_BACKOFF_S
         while True:
             try:
                 connection = await self._controller.connection()
-                response = await connection.request(await make(connection), expected)
+                request = await build_request(connection)
+                response = await connection.request(request, response_class)
                 if response.error_code != ErrorCode.NOT_CONTROLLER:
                     self._controller.trouble = ""
                     return connection, response
-                why = f"{connection.address} is not the active controller"
+                reason = f"{connection.address} is not the active controller"
             except (NodeUnreachableError, NotReadyError, DeadlineError) as error:
-                why = str(error)
+                reason = str(error)
             except AdminError as error:
                 if not error.retriable:
                     raise
-                why = str(error)
-            self._controller.note(why)
+                reason = str(error)
+
+            self._controller.note(reason)
             await self._controller.leave()
-            await trio.sleep(pause)
-            pause = min(pause * 2, _RETRY_BACKOFF_MAX_S)
+            await trio.sleep(backoff_s)
+            backoff_s = min(backoff_s * 2, _RETRY_BACKOFF_MAX_S)

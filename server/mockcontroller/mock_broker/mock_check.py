@@ -1,4 +1,4 @@
-"""Keeps a mock broker from registering in a real cluster that only its ``server.properties`` named."""
+"""Keeps a mock broker from registering in a real cluster whose controllers are named only in ``server.properties``."""
 
 from __future__ import annotations
 
@@ -35,6 +35,7 @@ async def require_mock(connection: Connection) -> None:
     request = ApiVersionsRequest(
         client_software_name="mock-broker", client_software_version="1", unknown_tagged_fields=(MOCK_TAG,)
     )
-    if MOCK_TAG not in (await connection.request(request, ApiVersionsResponse)).unknown_tagged_fields:
+    response = await connection.request(request, ApiVersionsResponse)
+    if MOCK_TAG not in response.unknown_tagged_fields:
         await connection.aclose()
         raise NotAMockError(connection.address, "does not identify itself as mock-controller")

@@ -1,4 +1,4 @@
-"""The registration of a broker, as versions 0 to 6 of BrokerRegistration have it."""
+"""Builds the BrokerRegistration request of a mock broker, in versions 0 to 6."""
 
 from __future__ import annotations
 
@@ -8,7 +8,10 @@ from mockcontroller.mock_broker.settings import CORDONED_LOG_DIRS_VERSION, STATI
 
 
 def registration_request(settings: BrokerSettings, cluster_id: str, version: int) -> BrokerRegistrationRequest:
-    """The request in that version. Log directories are always there, since older versions leave them out."""
+    """Build the registration request for that version.
+
+    The log directories are always set, since the encoder omits them in the versions that lack the field.
+    """
     request = BrokerRegistrationRequest(
         broker_id=settings.broker_id,
         cluster_id=cluster_id,

@@ -1,6 +1,6 @@
 """The settings of a mock broker, from command options and an optional ``server.properties``.
 
-The value of a property may be a secret, so no error here has one, except for those of listeners.
+The value of a property may be a secret, so errors never quote a value, except for the values of listeners.
 """
 
 from __future__ import annotations
@@ -35,16 +35,18 @@ from mockcontroller.options.table import OptionError
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef
 
+# The versions of BrokerRegistration that introduce a field, and the newest version.
 CORDONED_LOG_DIRS_VERSION = 5
-STATIC_CONFIGS_VERSION = NEWEST_REGISTRATION = 6
-"""Versions of BrokerRegistration."""
-CORDONED_LOG_DIRS = "cordoned.log.dirs"
+STATIC_CONFIGS_VERSION = 6
+NEWEST_REGISTRATION = 6
 
+CORDONED_LOG_DIRS = "cordoned.log.dirs"
 DEFAULT_LISTENER = "PLAINTEXT://127.0.0.1:9092"
+
+# Kafka's defaults.
 HEARTBEAT_INTERVAL_MS = 2_000
 SESSION_TIMEOUT_MS = 9_000
 REGISTRATION_TIMEOUT_MS = 60_000
-"""Kafka's defaults."""
 
 _META_PROPERTIES = "meta.properties"
 _INT32_MAX = 2**31 - 1
@@ -59,9 +61,9 @@ class BrokerSettings:
     * ``features`` are the lowest and highest level by name.
     * ``max_version`` is the highest version of BrokerRegistration to be used, and ``max_heartbeat_version`` that of
       BrokerHeartbeat, which depends on the release.
-    * ``cordoned_log_dirs`` are some of ``log_dirs``.
-    * ``static_configs`` are names and values. The value of a secret is ``None``. There are none if ``max_version``
-      has none.
+    * ``cordoned_log_dirs`` are a subset of ``log_dirs``.
+    * ``static_configs`` are names and values, with ``None`` as the value of a secret. They are empty if
+      ``max_version`` does not support them.
     * ``stay_fenced`` means that the broker never asks to be unfenced.
     * ``client`` has the TLS and SASL settings for secured controllers.
     """
@@ -101,183 +103,224 @@ class BrokerSettings:
         client: ClientConfig | None = None,
         config_constraints: str | Path | None = None,
     ) -> BrokerSettings:
-        """From the options of ``mock-broker``, which have the same names. ``client`` comes from ``--command-config``.
+        """Create the settings from the options of ``mock-broker``, which have the same names as these parameters.
+
+        ``client`` comes from ``--command-config``. An option takes precedence over an entry of ``override``
+        (``NAME=VALUE``), which takes precedence over the file. The static configs are the properties that Kafka or the
+        ``config_constraints`` file defines.
 
         Raises ValueError, with one line of text that names the option or property.
-
-        An option wins over an entry of ``override`` (``NAME=VALUE``), and that wins over the file. The static configs
-        are those that Kafka defines, and those that the file of ``config_constraints`` defines.
         """
-        raw = read(config, override)
-        properties = ResolvedProperties(raw)
-        if broker_id is not None:
-            raw["node.id"] = str(broker_id)
-        reported = list(listener)
-        if reported:
-            raw[ADVERTISED] = ",".join(map(_with_name, reported))
-            # Read here only so that an error names the option.
-            addresses({"--listener": raw[ADVERTISED]}, "--listener")
+        properties = _read_properties(config, override, broker_id=broker_id, listeners=listener)
         if release_of(release) not in RELEASES:
             raise OptionError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
         if not 0 <= max_version <= NEWEST_REGISTRATION:
             raise OptionError(f"--max-version: expected 0 to {NEWEST_REGISTRATION}, got {max_version}")
+
         facts = release_facts(release)
-        identity = _broker_id(properties)
-        directories = tuple(_directories(properties, identity))
+        node_id = _require_broker_id(properties)
+        log_dirs = tuple(_read_log_dirs(properties, node_id))
         try:
-            listeners = tuple(_listeners(properties))
+            listeners = tuple(_parse_listeners(properties))
         except ValueError as error:
             raise OptionError(properties.redact(str(error))) from None
+        controllers = _parse_controllers(bootstrap_controller, properties)
+        cordoned_log_dirs = tuple(_select_cordoned_ids(properties, log_dirs))
+        rack = properties["broker.rack"].strip() if "broker.rack" in properties else None
+
+        static_configs: tuple[tuple[str, str | None], ...] = ()
+        if max_version >= STATIC_CONFIGS_VERSION:
+            static_configs = _collect_static_configs(properties, config_constraints)
+
         return cls(
-            broker_id=identity,
-            controllers=_controllers(bootstrap_controller, properties),
+            broker_id=node_id,
+            controllers=controllers,
             mocks_only=not bootstrap_controller,
             listeners=listeners,
             features=facts.feature_ranges(),
-            log_dirs=tuple(directory.directory_id for directory in directories),
-            cordoned_log_dirs=tuple(_cordoned(properties, directories)),
+            log_dirs=tuple(log_dir.directory_id for log_dir in log_dirs),
+            cordoned_log_dirs=cordoned_log_dirs,
             incarnation_id=uuid.uuid4(),
-            cluster_id=cluster_id
-            or next((directory.cluster_id for directory in directories if directory.cluster_id), None),
-            rack=properties["broker.rack"].strip() if "broker.rack" in properties else None,
-            static_configs=_static_configs(properties, config_constraints)
-            if max_version >= STATIC_CONFIGS_VERSION
-            else (),
+            cluster_id=cluster_id or _find_cluster_id(log_dirs),
+            rack=rack,
+            static_configs=static_configs,
             max_version=max_version,
             max_heartbeat_version=facts.apis[ApiKey.BROKER_HEARTBEAT].max,
             stay_fenced=stay_fenced,
             client=client or ClientConfig(),
-            heartbeat_interval_ms=_number(properties, "broker.heartbeat.interval.ms", HEARTBEAT_INTERVAL_MS),
-            session_timeout_ms=_number(properties, "broker.session.timeout.ms", SESSION_TIMEOUT_MS),
-            registration_timeout_ms=_number(
+            heartbeat_interval_ms=_parse_positive_int(
+                properties, "broker.heartbeat.interval.ms", HEARTBEAT_INTERVAL_MS
+            ),
+            session_timeout_ms=_parse_positive_int(properties, "broker.session.timeout.ms", SESSION_TIMEOUT_MS),
+            registration_timeout_ms=_parse_positive_int(
                 properties, "initial.broker.registration.timeout.ms", REGISTRATION_TIMEOUT_MS
             ),
         )
 
 
-def _static_configs(
-    properties: Mapping[str, str], constraints: str | Path | None
-) -> tuple[tuple[str, str | None], ...]:
-    """The configs that the broker reports.
+def _read_properties(
+    path: str | Path | None, overrides: Iterable[str], *, broker_id: int | None, listeners: Iterable[str]
+) -> ResolvedProperties:
+    """Read the properties, and apply the options that take precedence over them."""
+    raw_properties = read(path, overrides)
+    if broker_id is not None:
+        raw_properties["node.id"] = str(broker_id)
 
-    Raises ValueError for a value of a wrong type, with which no broker starts, and for a file of definitions that can't
-    be used.
+    named_listeners = [_add_default_listener_name(listener) for listener in listeners]
+    if named_listeners:
+        raw_properties[ADVERTISED] = ",".join(named_listeners)
+        # The listeners are parsed here only so that an error names the option.
+        addresses({"--listener": raw_properties[ADVERTISED]}, "--listener")
+    return ResolvedProperties(raw_properties)
+
+
+def _collect_static_configs(
+    properties: Mapping[str, str], constraints_path: str | Path | None
+) -> tuple[tuple[str, str | None], ...]:
+    """Return the static configs that the broker reports.
+
+    Raises ValueError for a value of an invalid type, with which no broker starts, and for an unusable constraints file.
     """
     from kafkaproto.config.static import collect_static_configs
 
-    definitions = None if constraints is None else _definitions(constraints)
+    definitions = None if constraints_path is None else _load_definitions(constraints_path)
     return tuple(collect_static_configs(properties, definitions))
 
 
-def _definitions(constraints: str | Path) -> ConfigDef:
+def _load_definitions(constraints_path: str | Path) -> ConfigDef:
+    """Return Kafka's broker config definitions, with the constraints of the file applied."""
     from kafkaproto.config.builtin import broker_configs
     from kafkaproto.config.constraints import load_constraints
 
     try:
-        return load_constraints(constraints).broker(broker_configs())
+        return load_constraints(constraints_path).broker(broker_configs())
     except OSError as error:
-        raise OptionError(f"--config-constraints: {constraints}: {error.strerror or error}") from None
+        raise OptionError(f"--config-constraints: {constraints_path}: {error.strerror or error}") from None
     except ValueError as error:
-        raise OptionError(f"--config-constraints: {constraints}: {error}") from None
+        raise OptionError(f"--config-constraints: {constraints_path}: {error}") from None
 
 
-def _number(properties: Mapping[str, str], name: str, default: int, lowest: int = 1) -> int:
+def _parse_positive_int(properties: Mapping[str, str], name: str, default: int) -> int:
     text = properties.get(name)
     if text is None:
         return default
-    if not re.fullmatch(r"[0-9]{1,10}", text.strip()) or not lowest <= int(text) <= _INT32_MAX:
-        raise OptionError(f"{name}: expected an integer from {lowest} to {_INT32_MAX}")
+    if not re.fullmatch(r"[0-9]{1,10}", text.strip()) or not 1 <= int(text) <= _INT32_MAX:
+        raise OptionError(f"{name}: expected an integer from 1 to {_INT32_MAX}")
     return int(text)
 
 
-def _broker_id(properties: Mapping[str, str]) -> int:
+def _require_broker_id(properties: Mapping[str, str]) -> int:
     node_id = ServerProperties(properties).node_id
     if node_id is None:
         raise OptionError("a broker id is required: pass --id, or set node.id in --config")
     return node_id
 
 
-def _controllers(given: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
+def _parse_controllers(bootstrap_option: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
+    """Return the controllers' addresses from the option, or else from the first property that has any."""
     sources = {
-        "--bootstrap-controller": given,
+        "--bootstrap-controller": bootstrap_option,
         "controller.quorum.bootstrap.servers": properties.get("controller.quorum.bootstrap.servers"),
         "controller.quorum.voters": properties.get("controller.quorum.voters"),
     }
     for name, text in sources.items():
-        if text:
-            try:
-                controllers = parse_addresses(text)
-            except ValueError as error:
-                raise OptionError(f"{name}: {error}") from None
-            for address in () if given else controllers:
+        if not text:
+            continue
+        try:
+            controllers = parse_addresses(text)
+        except ValueError as error:
+            raise OptionError(f"{name}: {error}") from None
+
+        # The properties may be those of a real cluster: see ``mock_check``.
+        if not bootstrap_option:
+            for address in controllers:
                 require_loopback(address)
-            return controllers
+        return controllers
     raise OptionError("--bootstrap-controller (-C) is required unless --config names the controllers of a mock")
 
 
-def _with_name(text: str) -> str:
-    return text if "://" in text else f"PLAINTEXT://{text}"
+def _add_default_listener_name(listener: str) -> str:
+    return listener if "://" in listener else f"PLAINTEXT://{listener}"
 
 
-def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
-    """The broker's advertised listeners, without controller listeners from the same file."""
-    controllers = controller_listeners(properties)
-    by_name = protocols(properties, controllers)
-    setting = next((key for key in (ADVERTISED, LISTENERS) if properties.get(key)), None)
-    reported = {LISTENERS: DEFAULT_LISTENER} if setting is None else properties
-    for name, (host, port) in addresses(reported, setting or LISTENERS).items():
-        if name not in controllers:
-            protocol = SecurityProtocol.__members__.get(by_name.get(name, name), SecurityProtocol.PLAINTEXT)
-            # As in Kafka, a wildcard listener is advertised with a name of this machine.
-            yield Endpoint(name, host or "localhost", port, protocol)
+def _parse_listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
+    """Yield the broker's advertised listeners, without the controller listeners of the same file."""
+    controller_listener_names = controller_listeners(properties)
+    protocols_by_listener = protocols(properties, controller_listener_names)
+    if properties.get(ADVERTISED):
+        addresses_by_listener = addresses(properties, ADVERTISED)
+    elif properties.get(LISTENERS):
+        addresses_by_listener = addresses(properties, LISTENERS)
+    else:
+        addresses_by_listener = addresses({LISTENERS: DEFAULT_LISTENER}, LISTENERS)
+
+    for name, (host, port) in addresses_by_listener.items():
+        if name in controller_listener_names:
+            continue
+        protocol_name = protocols_by_listener.get(name, name)
+        protocol = SecurityProtocol.__members__.get(protocol_name, SecurityProtocol.PLAINTEXT)
+        # As in Kafka, a wildcard listener is advertised with a name of this machine.
+        yield Endpoint(name, host or "localhost", port, protocol)
 
 
-class _Directory(NamedTuple):
-    folder: str
+class _LogDir(NamedTuple):
+    """A log directory. ``path`` is as written in log.dirs, and ``cluster_id`` is ``None`` if it is not formatted."""
+
+    path: str
     cluster_id: str | None
     directory_id: uuid.UUID
 
 
-def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Directory]:
-    """Each log directory, with the ids that it was formatted with, if it was.
+def _read_log_dirs(properties: Mapping[str, str], broker_id: int) -> Iterator[_LogDir]:
+    """Yield each log directory with the ids from its meta.properties. A missing directory id is generated.
 
-    Raises ValueError if a directory belongs to another node, or to another cluster than the first one. No broker
+    Raises ValueError if a directory belongs to another node, or to another cluster than the first directory. No broker
     starts with such directories.
     """
     from kafkaproto.records.errors import FileError
     from kafkaproto.records.state_files import read_meta_properties
 
     cluster_id = None
+    # A broker without log.dirs still registers one directory, which has an empty path.
     for directory in ServerProperties(properties).log_dirs or [""]:
         path = Path(directory) / _META_PROPERTIES
         if not directory or not path.exists():
-            yield _Directory(directory, None, uuid.uuid4())
+            yield _LogDir(directory, cluster_id=None, directory_id=uuid.uuid4())
             continue
+
         try:
-            found = read_meta_properties(path)
+            meta = read_meta_properties(path)
         except OSError as error:
             raise OptionError(f"{path}: {error.strerror or error}") from None
         except FileError as error:
             raise OptionError(str(error)) from None
-        if found.node_id != broker_id:
-            raise OptionError(f"{path}: node.id is {found.node_id}, and not {broker_id}")
+
+        if meta.node_id != broker_id:
+            raise OptionError(f"{path}: node.id is {meta.node_id}, and not {broker_id}")
         if cluster_id is None:
-            cluster_id = found.cluster_id
-        if found.cluster_id != cluster_id:
-            raise OptionError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
-        yield _Directory(directory, found.cluster_id, found.directory_id or uuid.uuid4())
+            cluster_id = meta.cluster_id
+        if meta.cluster_id != cluster_id:
+            raise OptionError(f"{path}: cluster.id is {meta.cluster_id}, and {cluster_id} in another of log.dirs")
+        yield _LogDir(directory, meta.cluster_id, meta.directory_id or uuid.uuid4())
 
 
-def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) -> Iterator[uuid.UUID]:
-    """The directories that cordoned.log.dirs names. A ``*`` alone means all of them.
+def _find_cluster_id(log_dirs: Iterable[_LogDir]) -> str | None:
+    """Return the cluster id of the first formatted log directory, or ``None``."""
+    return next((log_dir.cluster_id for log_dir in log_dirs if log_dir.cluster_id), None)
 
-    As in Kafka, each has to be written exactly as in log.dirs.
+
+def _select_cordoned_ids(properties: Mapping[str, str], log_dirs: Iterable[_LogDir]) -> Iterator[uuid.UUID]:
+    """Yield the ids of the directories that cordoned.log.dirs names. A ``*`` alone means all directories.
+
+    As in Kafka, each path has to be written exactly as in log.dirs.
     """
-    ids = {directory.folder: directory.directory_id for directory in directories}
-    named = dict.fromkeys(split_list(properties.get(CORDONED_LOG_DIRS, "")))
-    if list(named) == ["*"]:
-        named = dict.fromkeys(ids)
-    for folder in named:
-        if folder not in ids:
+    ids_by_path = {log_dir.path: log_dir.directory_id for log_dir in log_dirs}
+    entries = split_list(properties.get(CORDONED_LOG_DIRS, ""))
+    unique_paths = list(dict.fromkeys(entries))
+    if unique_paths == ["*"]:
+        unique_paths = list(ids_by_path)
+
+    for path in unique_paths:
+        if path not in ids_by_path:
             raise OptionError(f"{CORDONED_LOG_DIRS}: expected entries of log.dirs, or * alone")
-        yield ids[folder]
+        yield ids_by_path[path]

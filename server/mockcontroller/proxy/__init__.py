@@ -1,1 +1,1 @@
-"""The listeners of ``--proxy-brokers``, which stand between clients and real brokers."""
+"""The listeners of ``--proxy-brokers``, which forward clients' requests to real brokers and can inject faults."""

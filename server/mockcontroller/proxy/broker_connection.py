@@ -1,8 +1,9 @@
-"""The connection to a real broker that belongs to one client's connection."""
+"""The proxy's connection to a real broker. Each client connection has one."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 
 import trio
 
@@ -17,11 +18,14 @@ class BrokerGoneError(Exception):
 
 
 class BrokerConnection:
-    """`receive` works only while `run` does."""
+    """Sends request frames to a broker, and receives its response frames.
+
+    `run` must be running in another task for `receive` to work.
+    """
 
     def __init__(self, stream: trio.SocketStream) -> None:
         self._stream = stream
-        self._sender, self._receiver = trio.open_memory_channel[bytes](0)
+        self._sender, self._receiver = trio.open_memory_channel[bytes](max_buffer_size=0)
 
     async def run(self, on_close: Callable[[], None]) -> None:
         """Read responses until the broker closes the connection, then call ``on_close``.
@@ -29,23 +33,21 @@ class BrokerConnection:
         This reads between requests too: a broker reports an error of acks=0 only by closing the connection.
         """
         reader = FrameReader(self._stream.socket.recv_into, _MAX_RESPONSE_BYTES)
-        with self._sender:
-            try:
-                while (frame := await reader.read()) is not None:
-                    await self._sender.send(frame)
-            except InvalidFrameError:
-                pass
+        # After an invalid frame the stream cannot be read any further, so it is treated as closed.
+        with self._sender, suppress(InvalidFrameError):
+            while (frame := await reader.read()) is not None:
+                await self._sender.send(frame)
         on_close()
 
     async def send(self, frame: bytes) -> None:
-        """Raises `BrokerGoneError`."""
+        """Send a request frame. Raises `BrokerGoneError` if the connection is broken."""
         try:
             await self._stream.send_all(frame)
         except trio.BrokenResourceError as error:
             raise BrokerGoneError from error
 
     async def receive(self) -> bytes:
-        """The next response. Raises `BrokerGoneError`."""
+        """Return the next response frame. Raises `BrokerGoneError` if the connection has ended."""
         try:
             return await self._receiver.receive()
         except trio.EndOfChannel as error:

@@ -1,4 +1,4 @@
-"""One request on its way to a real broker, and the response on its way back.
+"""Forwards one request to a real broker, and its response to the client.
 
 Both travel as their original bytes unless a fault replaces them, so the proxy loses nothing that the codec ignores.
 """
@@ -17,16 +17,21 @@ from mockcontroller.exchange.requests import Client, NoResponse, Reply, RequestC
 from mockcontroller.listener.connection import read_unknown_api_versions
 from mockcontroller.proxy.broker_connection import BrokerConnection
 
+# The position of the API version in a request frame: an int16 after the length and the int16 API key.
 _VERSION_START = LENGTH_BYTES + 2
 _VERSION_END = _VERSION_START + 2
-_UNSUPPORTED_VERSION = (2**15 - 1).to_bytes(2, "big")
-_FLEXIBLE_API_VERSIONS = 3
+
+_UNSUPPORTED_VERSION_BYTES = (2**15 - 1).to_bytes(2, "big")
+"""The highest possible API version, which no broker supports."""
+
+_FIRST_FLEXIBLE_API_VERSIONS = 3
 
 
 class BrokerExchange:
-    """The `Responder` by which faults reach a real broker. Raises ``KafkaProtoError`` for an unreadable request.
+    """One request and its response, as the `Responder` through which faults reach a real broker.
 
-    ``on_response`` gets the request and the broker's own response, before a fault alters it.
+    ``on_response`` gets the request and the broker's own response, before a fault alters it. The constructor raises
+    ``KafkaProtoError`` if ``frame`` cannot be decoded.
     """
 
     def __init__(
@@ -43,10 +48,12 @@ class BrokerExchange:
         self._on_response = on_response
         self._response: Message | None = None
         self._response_frame = b""
-        key, version = peek(frame)
+
+        api_key, version = peek(frame)
         # A broker of Kafka 3.9 still serves the versions that 4.0 removed.
-        self.schema_set = schemas_for(SchemaSet.bundled(), key, version)
-        is_unknown_api_versions = key == ApiKey.API_VERSIONS and version not in api_versions(self.schema_set, key)
+        self.schema_set = schemas_for(SchemaSet.bundled(), api_key, version)
+        is_api_versions = api_key == ApiKey.API_VERSIONS
+        is_unknown_api_versions = is_api_versions and version not in api_versions(self.schema_set, api_key)
         if is_unknown_api_versions:
             request = read_unknown_api_versions(self.schema_set, frame)
         else:
@@ -55,29 +62,32 @@ class BrokerExchange:
 
     @property
     def expects_response(self) -> bool:
-        """False for Produce with acks=0."""
+        """Whether the client expects a response, which it does except for Produce with acks=0."""
         body = self.context.request.body
         return body.NAME != ProduceRequest.NAME or body.acks != 0  # type: ignore[attr-defined]
 
     async def answer(self, context: RequestContext) -> Reply:
-        """Forward the request, which a fault may have replaced. Raises `BrokerGoneError`."""
+        """Forward the request, which a fault may have replaced, and return the response. Raises `BrokerGoneError`."""
         request = context.request
         await self._broker.send(self._encode_request(context))
         if not self.expects_response:
-            return NoResponse(self.schema_set.response(request.api_key)(), request.api_version)
+            response_class = self.schema_set.response(request.api_key)
+            return NoResponse(response_class(), request.api_version)
+
         frame = await self._broker.receive()
         version = detect_response_version(frame, request.api_key, request.api_version)
         response = self.schema_set.decode_response(frame, request.api_key, version).body
-        self._response, self._response_frame = response, frame
+        self._response = response
+        self._response_frame = frame
         self._on_response(request, response)
         return Reply(response, version)
 
     def is_from_broker(self, reply: Reply) -> bool:
-        """Whether no fault has replaced or edited the response."""
+        """Return whether the response is the broker's own, which no fault has replaced or edited."""
         return reply.body is self._response
 
     def encode_response(self, reply: Reply) -> bytes:
-        """The frame for the client."""
+        """Return the frame for the client: the broker's original bytes, unless a fault changed the response."""
         if self.is_from_broker(reply):
             return self._response_frame
         correlation_id = self.context.request.correlation_id
@@ -87,8 +97,8 @@ class BrokerExchange:
         request = context.request
         if context.unsupported_version and not self.context.unsupported_version:
             # A fault asks for UNSUPPORTED_VERSION. Only the broker knows the range that belongs in that response.
-            frame = self._encode_in_version(request, _FLEXIBLE_API_VERSIONS)
-            return frame[:_VERSION_START] + _UNSUPPORTED_VERSION + frame[_VERSION_END:]
+            frame = self._encode_in_version(request, _FIRST_FLEXIBLE_API_VERSIONS)
+            return frame[:_VERSION_START] + _UNSUPPORTED_VERSION_BYTES + frame[_VERSION_END:]
         if request is self.context.request:
             return self._request_frame
         return self._encode_in_version(request, request.api_version)

@@ -11,15 +11,17 @@ from mockcontroller.listener.connection import describe_invalid_length
 
 _INITIAL_BUFFER_BYTES = 16_384
 _MAX_KEPT_BUFFER_BYTES = 4 * 2**20
-"""Above the usual size of Produce requests and Fetch responses. A larger buffer is released after its frame."""
+"""A larger buffer is released after its frame. This is above the usual size of Produce requests and Fetch responses."""
 
 
 class InvalidFrameError(Exception):
-    """The socket does not carry Kafka frames. The text is the reason."""
+    """The socket does not carry Kafka frames. The message is the reason."""
 
 
 class FrameReader:
-    """Reads nothing while no frame is wanted, so that TCP slows down a peer that sends faster than it is served.
+    """Reads length-prefixed frames from a socket, on demand.
+
+    It reads nothing while no frame is wanted, so that TCP slows down a peer that sends faster than it is served.
 
     ``receive_into`` is a socket's ``recv_into``. The buffer is reused, because fresh memory for each megabyte of record
     data costs more in page faults than copying it does.
@@ -29,23 +31,29 @@ class FrameReader:
         self._receive_into = receive_into
         self._max_frame_bytes = max_frame_bytes
         self._buffer = memoryview(bytearray(_INITIAL_BUFFER_BYTES))
+        # The bounds of the unread bytes in the buffer.
         self._start = 0
         self._end = 0
 
     async def read(self) -> bytes | None:
-        """The next frame with its length, or ``None`` if the connection has ended or broken before the frame's end."""
+        """Return the next frame with its length prefix, or ``None`` if the connection ends before the frame does.
+
+        Raises `InvalidFrameError` if the length is negative or over the limit.
+        """
         if not await self._fill(LENGTH_BYTES):
             return None
         prefix = self._peek(LENGTH_BYTES)
         length = int.from_bytes(prefix, "big", signed=True)
-        # The last raw SASL token of a broker is empty.
+        # Length 0 is valid, because the last raw SASL token of a broker is empty.
         if not 0 <= length <= self._max_frame_bytes:
             raise InvalidFrameError(describe_invalid_length(prefix, self._max_frame_bytes))
+
         size = LENGTH_BYTES + length
         if not await self._fill(size):
             return None
         frame = self._peek(size)
         self._start += size
+
         if len(self._buffer) > _MAX_KEPT_BUFFER_BYTES:
             self._move_to_start(max(self._end - self._start, _INITIAL_BUFFER_BYTES))
         return frame
@@ -54,13 +62,14 @@ class FrameReader:
         return bytes(self._buffer[self._start : self._start + size])
 
     async def _fill(self, size: int) -> bool:
-        """Receive until that many bytes are buffered. False if they never arrive."""
+        """Receive until ``size`` bytes are buffered. Returns ``False`` if the connection ends or breaks first."""
         while self._end - self._start < size:
             if self._start:
                 self._move_to_start(len(self._buffer))
             if self._end == len(self._buffer):
-                # It grows with the bytes that arrive, not with a length that a peer merely announces.
+                # The buffer grows with the bytes that arrive, not with a length that a peer merely announces.
                 self._move_to_start(min(2 * len(self._buffer), size))
+
             try:
                 received = await self._receive_into(self._buffer[self._end :])
             except (OSError, trio.ClosedResourceError):
@@ -76,4 +85,5 @@ class FrameReader:
         if capacity != len(self._buffer):
             self._buffer = memoryview(bytearray(capacity))
         self._buffer[: len(unread)] = unread
-        self._start, self._end = 0, len(unread)
+        self._start = 0
+        self._end = len(unread)

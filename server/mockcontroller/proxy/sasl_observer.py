@@ -1,6 +1,7 @@
 """Learns a client's principal from the SASL exchange that passes through the proxy.
 
-The real broker authenticates the client. The proxy only needs the user's name, for ``received``, faults and the log.
+The real broker authenticates the client. The proxy only needs the user's name, for the record of received requests, for
+faults and for the log.
 """
 
 from __future__ import annotations
@@ -20,12 +21,17 @@ from mockcontroller.exchange.requests import ANONYMOUS
 
 _SCRAM_ROUND_TRIPS = 2
 _PLAIN_ROUND_TRIPS = 1
+
+# These patterns capture the user name in the client's first token (RFC 5802 and RFC 4616).
 _SCRAM_USER = re.compile(r"[^,]*,[^,]*,(?:m=[^,]*,)?n=([^,]*)")
 _PLAIN_USER = re.compile(r"[^\0]*\0([^\0]*)")
 
 
 class SaslObserver:
-    """``principal`` changes once the broker has accepted the last token."""
+    """Follows the SASL exchange of one connection.
+
+    ``principal`` and ``is_authenticated`` change once the broker has accepted the last token.
+    """
 
     def __init__(self) -> None:
         self.principal = ANONYMOUS
@@ -37,7 +43,7 @@ class SaslObserver:
 
     @property
     def expects_raw_token(self) -> bool:
-        """After SaslHandshake v0, the tokens are frames without a request header."""
+        """Whether the next frame is a token without a request header, as it is after SaslHandshake v0."""
         return self._has_raw_tokens and self._remaining_round_trips > 0
 
     def observe_exchange(self, request: Request, response: Message) -> None:
@@ -63,7 +69,13 @@ class SaslObserver:
             self.is_authenticated = True
 
     def _read_user(self, first_token: str) -> str:
-        match = (_SCRAM_USER if self._is_scram else _PLAIN_USER).match(first_token)
-        user = "" if match is None else match[1]
-        # SCRAM escapes its separators (RFC 5802).
-        return user.replace("=2C", ",").replace("=3D", "=") if self._is_scram else user
+        pattern = _SCRAM_USER if self._is_scram else _PLAIN_USER
+        match = pattern.match(first_token)
+        if match is None:
+            return ""
+
+        user = match[1]
+        if self._is_scram:
+            # SCRAM escapes its separators (RFC 5802).
+            return user.replace("=2C", ",").replace("=3D", "=")
+        return user

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 
 class BrokerProxy(SessionServer[ProxySession]):
-    """``broker_addresses`` are where the broker itself listens, by listener name."""
+    """Accepts the clients of one real broker, and runs a `ProxySession` for each.
+
+    ``broker_addresses`` are the addresses at which the broker itself listens, by listener name.
+    """
 
     def __init__(
         self, node_id: int, broker_addresses: Mapping[str, Address], limits: Limits, hooks: ProxyHooks
@@ -30,7 +33,7 @@ class BrokerProxy(SessionServer[ProxySession]):
         self._hooks = hooks
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
     ) -> ProxySession:
         assert isinstance(stream, trio.SocketStream), "a proxy serves only its own TCP listeners"
         return ProxySession(

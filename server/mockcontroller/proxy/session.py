@@ -41,18 +41,25 @@ _MAX_UNSENT_BYTES = 4 * 2**20
 
 
 class ProxyHooks(NamedTuple):
-    """``on_request`` sees each request first. ``answer`` applies the faults, and passes it to the responder."""
+    """The functions through which a proxy reports requests and injects faults.
+
+    ``on_request`` is called first with each request. ``answer`` then applies the faults, and passes the request to the
+    responder.
+    """
 
     on_request: RequestObserver
     answer: Callable[[Responder, RequestContext], Reply | Awaitable[Reply]]
 
 
 class _ClosingError(Exception):
-    """The proxy closes the connection. The text is the reason."""
+    """The proxy must close the connection. The message is the reason."""
 
 
 class ProxySession:
-    """A `Session` of the proxy in front of broker ``node_id``, which listens at ``broker_address``."""
+    """Forwards one client's requests to broker ``node_id``, which listens at ``broker_address``.
+
+    This class implements the listener's `Session` protocol.
+    """
 
     def __init__(
         self,
@@ -77,54 +84,57 @@ class ProxySession:
         self._requests = FrameReader(stream.socket.recv_into, limits.max_frame_bytes)
         self._responses = ResponseQueue(stream)
         self._sasl = SaslObserver()
-        self._scope = trio.CancelScope()
-        self._reading = trio.CancelScope()
+        self._cancel_scope = trio.CancelScope()
+        self._read_scope = trio.CancelScope()
         self._is_stopping = False
         self._waiting_since: float | None = None
         """When the proxy began to wait for the client to send or read, or ``None`` if it is the client that waits."""
-        self._ended = trio.Event()
+        self._closed_event = trio.Event()
 
     async def run(self) -> None:
-        """See `Session.run`."""
+        """Serve until either side ends the session, then close the stream."""
         try:
-            with self._scope:
+            with self._cancel_scope:
                 await self._connect_and_serve()
                 await self._responses.linger()
         finally:
             await close_stream(self._stream)
-            self._ended.set()
+            self._closed_event.set()
 
     def stop(self) -> None:
         """Close the connection after the response to the current request."""
         self._is_stopping = True
-        self._reading.cancel()
+        self._read_scope.cancel()
 
     async def make_room(self, why: str) -> None:
-        """See `Session.make_room`."""
+        """Close the connection to make room for a new one, and return once it is closed."""
         logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
-        self._scope.cancel()
-        await self._ended.wait()
+        self._cancel_scope.cancel()
+        await self._closed_event.wait()
 
     def close_if_idle(self, now: float) -> float:
-        """See `Session.close_if_idle`."""
-        deadline = (now if self._waiting_since is None else self._waiting_since) + self._idle_timeout
+        """Close the connection if it has been idle for too long, and return the time of the next check."""
+        idle_since = now if self._waiting_since is None else self._waiting_since
+        deadline = idle_since + self._idle_timeout
         if now < deadline:
             return deadline
+
         logger.info("%s: closed: idle for %g s", self.peer, self._idle_timeout)
         self._waiting_since = None
-        self._scope.cancel()
+        self._cancel_scope.cancel()
         return now + self._idle_timeout
 
     async def _connect_and_serve(self) -> None:
         try:
-            stream = await trio.open_tcp_stream(*self._broker_address)
+            broker_stream = await trio.open_tcp_stream(*self._broker_address)
         except OSError as error:
             logger.info("%s: closed: broker %d accepts no connection: %s", self.peer, self._node_id, error)
             return
-        for connection in (self._stream, stream):
-            _allow_large_sends(connection)
-        broker = BrokerConnection(stream)
-        async with stream, trio.open_nursery() as nursery:
+
+        _allow_large_sends(self._stream)
+        _allow_large_sends(broker_stream)
+        broker = BrokerConnection(broker_stream)
+        async with broker_stream, trio.open_nursery() as nursery:
             nursery.start_soon(broker.run, self.stop)
             await self._serve(broker)
             nursery.cancel_scope.cancel()
@@ -144,11 +154,13 @@ class ProxySession:
             logger.exception("%s: closed: a request could not be forwarded", self.peer)
 
     async def _read_request(self) -> bytes | None:
+        """Return the next request frame, or ``None`` if the client has closed or the session is stopping."""
         if self._is_stopping:
             return None
+
         self._waiting_since = trio.current_time()
         frame = None
-        with trio.CancelScope() as self._reading:
+        with trio.CancelScope() as self._read_scope:
             frame = await self._requests.read()
         self._waiting_since = None
         self.is_new = False
@@ -156,58 +168,74 @@ class ProxySession:
 
     async def _forward(self, broker: BrokerConnection, frame: bytes) -> None:
         if self._sasl.expects_raw_token:
-            await self._forward_unread(broker, frame)
+            await self._forward_undecoded(broker, frame)
             self._sasl.observe_accepted_token(frame[LENGTH_BYTES:])
             return
+
         client = self._client._replace(principal=self._sasl.principal)
         try:
-            exchange = BrokerExchange(self._node_id, broker, client, frame, self._sasl.observe_exchange)
+            exchange = BrokerExchange(self._node_id, broker, client, frame, on_response=self._sasl.observe_exchange)
         except KafkaProtoError as error:
-            # The broker decides about it, as it would without the proxy.
+            # The broker decides what to do with the request, as it would without the proxy.
             reason = getattr(error, "brief", error)
             logger.warning("%s: an unreadable request is forwarded without faults: %s", self.peer, reason)
-            await self._forward_unread(broker, frame)
+            await self._forward_undecoded(broker, frame)
             return
-        reply = await self._answer(exchange)
+
+        reply = await self._obtain_reply(exchange)
         await self._respond(exchange, reply)
 
-    async def _forward_unread(self, broker: BrokerConnection, frame: bytes) -> None:
+    async def _forward_undecoded(self, broker: BrokerConnection, frame: bytes) -> None:
         await broker.send(frame)
-        await self._send(await broker.receive())
+        response_frame = await broker.receive()
+        await self._send(response_frame)
 
-    async def _answer(self, exchange: BrokerExchange) -> Reply:
-        context, reply = exchange.context, None
+    async def _obtain_reply(self, exchange: BrokerExchange) -> Reply:
+        """Return the response from the broker or from a fault, and report it to the observers and the log."""
+        context = exchange.context
         self._hooks.on_request(context)
+
+        reply: Reply | None = None
         try:
-            # The broker rejects a client that has not authenticated, so a fault must not respond in its place.
-            pending = exchange.answer(context) if self._is_premature(context) else self._hooks.answer(exchange, context)
-            reply = pending if isinstance(pending, Reply) else await pending
+            if self._lacks_authentication(context):
+                # The broker rejects a client that has not authenticated, so a fault must not respond in its place.
+                reply = await exchange.answer(context)
+            else:
+                result = self._hooks.answer(exchange, context)
+                reply = result if isinstance(result, Reply) else await result
         finally:
             if context.on_response is not None:
                 context.on_response(reply)
+
         log = request_log()
         if log is not None:
             log(context, reply)
             flush_requests()
         return reply
 
-    def _is_premature(self, context: RequestContext) -> bool:
+    def _lacks_authentication(self, context: RequestContext) -> bool:
+        """Return whether the request requires SASL authentication, which the client has not completed."""
         is_unauthenticated = self._requires_sasl and not self._sasl.is_authenticated
         return is_unauthenticated and context.request.api_key not in PRE_AUTHENTICATION_APIS
 
     async def _respond(self, exchange: BrokerExchange, reply: Reply) -> None:
+        """Send the response, and raise `_ClosingError` if a fault or an error must close the connection."""
         if exchange.expects_response:
             frame = exchange.encode_response(reply)
-            await self._send(reply.spoil(frame) if isinstance(reply, FaultyResponse) else frame)
+            if isinstance(reply, FaultyResponse):
+                frame = reply.spoil(frame)
+            await self._send(frame)
+
         if isinstance(reply, FaultyResponse) and reply.reason:
             raise _ClosingError(reply.reason)
         if not exchange.expects_response and reply.outcome != "NONE":
-            # That is how Kafka makes such a producer refresh its metadata.
+            # Kafka closes the connection to make such a producer refresh its metadata.
             raise _ClosingError(f"a Produce request with acks=0 got {reply.outcome}")
         is_injected_error = not exchange.is_from_broker(reply) and reply.outcome != "NONE"
         if is_injected_error and self._requires_sasl and exchange.context.request.api_key in SASL_APIS:
-            # A broker closes the connection after a failed authentication, but it knows nothing of this one.
+            # A broker closes the connection after a failed authentication, but does not know of an injected failure.
             raise _ClosingError(f"its authentication failed with {reply.outcome}")
+
         if isinstance(reply, FaultyResponse):
             await trio.sleep(reply.mute_s)
 
@@ -219,7 +247,10 @@ class ProxySession:
 
 
 def _allow_large_sends(stream: trio.SocketStream) -> None:
-    """Trio limits a socket's unsent data to 16 KiB, so a megabyte of records would take several turns of its loop."""
+    """Raise the socket's limit of unsent data, where the system supports that.
+
+    Trio sets the limit to 16 KiB, so a megabyte of records would take several turns of its event loop.
+    """
     if hasattr(socket, "TCP_NOTSENT_LOWAT"):
         with suppress(OSError):
             stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, _MAX_UNSENT_BYTES)

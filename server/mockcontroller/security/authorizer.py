@@ -3,11 +3,12 @@
 These are its rules in Kafka 4.0 to 4.4:
 
 * A super user may do everything.
-* An ACL is about the resource if it has the resource's name, a prefix of it, or ``*`` (see ``Acls.about``).
-* Such an ACL counts if it names the principal or ``User:*``, and the host, a range around it (from 4.4 on) or ``*``.
-* An ACL that denies the operation, or ALL, wins over all that allow it.
-* To allow READ, WRITE, DELETE or ALTER allows DESCRIBE too, and to allow ALTER_CONFIGS allows DESCRIBE_CONFIGS. To deny
-  one of them denies nothing else.
+* An ACL covers the resource if it has the resource's name, a prefix of it, or ``*`` (see ``Acls.about``).
+* Such an ACL matches if it names the principal or ``User:*``, and the host, a range that contains the host (from 4.4
+  on) or ``*``.
+* An ACL that denies the operation, or ALL, takes precedence over every ACL that allows it.
+* Allowing READ, WRITE, DELETE or ALTER also allows DESCRIBE, and allowing ALTER_CONFIGS also allows DESCRIBE_CONFIGS.
+  Denying one of them denies nothing else.
 * Without a matching ACL access is denied, unless the resource has no ACL at all and ``allow.everyone.if.no.acl.found``
   is set.
 """
@@ -17,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import IntEnum
+from itertools import product
 from typing import NamedTuple, Protocol
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
@@ -26,6 +28,8 @@ from mockcontroller.options.node import NodeConfig
 from mockcontroller.security.hosts import ranges_around
 
 EVERYBODY = "User:*"
+"""The wildcard principal, which matches any user."""
+
 FIRST_RELEASE_WITH_HOST_RANGES = "4.4"
 
 _ALLOWED_BY: Mapping[int, frozenset[int]] = {
@@ -34,6 +38,7 @@ _ALLOWED_BY: Mapping[int, frozenset[int]] = {
     ),
     AclOperation.DESCRIBE_CONFIGS: frozenset({AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS}),
 }
+"""For each operation that others imply, the operations whose ALLOW permits it."""
 
 
 class Requester(NamedTuple):
@@ -44,7 +49,7 @@ class Requester(NamedTuple):
 
 
 class Decision(NamedTuple):
-    """Whether it is allowed, with a reason for the log."""
+    """Whether an operation is allowed, with a reason for the log."""
 
     allowed: bool
     reason: str
@@ -56,7 +61,7 @@ class Decision(NamedTuple):
 class Authorizer(Protocol):
     """Decides by the committed ACLs whether an operation on a resource is allowed.
 
-    ``operation`` is Kafka's id of it. The pattern of ``resource`` is literal.
+    ``operation`` is an ``AclOperation`` code. The pattern of ``resource`` is literal.
     """
 
     def __call__(self, acls: Acls, requester: Requester, operation: int, resource: AclPattern) -> Decision: ...
@@ -64,7 +69,10 @@ class Authorizer(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class StandardAuthorizer:
-    """``super_users`` are principals. ``host_ranges`` is whether ACLs can name ranges of hosts, as from 4.4 on."""
+    """An `Authorizer` with the rules that the module's docstring lists.
+
+    ``super_users`` are principals. ``host_ranges`` is whether ACLs can name ranges of hosts, as they can from 4.4 on.
+    """
 
     super_users: frozenset[str] = frozenset()
     allow_everyone_if_no_acl_found: bool = False
@@ -72,59 +80,68 @@ class StandardAuthorizer:
 
     def __call__(self, acls: Acls, requester: Requester, operation: int, resource: AclPattern) -> Decision:
         if requester.principal in self.super_users:
-            return Decision(True, "a super user")
-        about = acls.about(resource.resource_type, resource.name)
-        if not about:
-            return Decision(self.allow_everyone_if_no_acl_found, "no ACL matches the resource")
-        hosts = (requester.host, WILDCARD, *(ranges_around(requester.host, acls.ranges) if self.host_ranges else ()))
-        counting = [
-            acl
-            for by_caller in about
-            for principal in (requester.principal, EVERYBODY)
-            for host in hosts
-            for acl in by_caller.get((principal, host), {}).values()
-            if _is_for(acl, operation)
-        ]
-        for permission in (AclPermission.DENY, AclPermission.ALLOW):
-            for acl in counting:
-                if acl.permission == permission:
-                    return Decision(permission == AclPermission.ALLOW, format_acl(acl))
-        return Decision(False, "no ACL allows it")
+            return Decision(allowed=True, reason="a super user")
+
+        acls_per_pattern = acls.about(resource.resource_type, resource.name)
+        if not acls_per_pattern:
+            return Decision(allowed=self.allow_everyone_if_no_acl_found, reason="no ACL matches the resource")
+
+        principals = (requester.principal, EVERYBODY)
+        hosts: tuple[str, ...] = (requester.host, WILDCARD)
+        if self.host_ranges:
+            hosts += ranges_around(requester.host, acls.ranges)
+
+        matching_acls: list[Acl] = []
+        for acls_by_caller in acls_per_pattern:
+            for caller in product(principals, hosts):
+                for acl in acls_by_caller.get(caller, {}).values():
+                    if _covers_operation(acl, operation):
+                        matching_acls.append(acl)
+
+        for acl in matching_acls:
+            if acl.permission == AclPermission.DENY:
+                return Decision(allowed=False, reason=format_acl(acl))
+        for acl in matching_acls:
+            if acl.permission == AclPermission.ALLOW:
+                return Decision(allowed=True, reason=format_acl(acl))
+        return Decision(allowed=False, reason="no ACL allows it")
 
 
-def _is_for(acl: Acl, operation: int) -> bool:
+def _covers_operation(acl: Acl, operation: int) -> bool:
     if acl.operation in (AclOperation.ALL, operation):
         return True
     return acl.permission == AclPermission.ALLOW and acl.operation in _ALLOWED_BY.get(operation, ())
 
 
 def authorizer_of(config: NodeConfig) -> Authorizer | None:
-    """The authorizer of a node's settings, if any."""
+    """Create the authorizer that a node's config specifies, or return ``None`` if it has none."""
     settings = config.authorizer
     if settings is None:
         return None
     return StandardAuthorizer(
-        settings.super_users,
-        settings.allow_everyone_if_no_acl_found,
-        is_since(config.release, FIRST_RELEASE_WITH_HOST_RANGES),
+        super_users=settings.super_users,
+        allow_everyone_if_no_acl_found=settings.allow_everyone_if_no_acl_found,
+        host_ranges=is_since(config.release, FIRST_RELEASE_WITH_HOST_RANGES),
     )
 
 
 def format_acl(acl: Acl) -> str:
-    """One ACL on one line: ``DENY ALTER on TOPIC orders for User:alice from *``."""
-    return (
-        f"{_name(AclPermission, acl.permission)} {_name(AclOperation, acl.operation)} on {format_pattern(acl.pattern)} "
-        f"for {acl.principal} from {acl.host}"
-    )
+    """Format an ACL on one line, such as ``DENY ALTER on TOPIC orders for User:alice from *``."""
+    permission = _format_code(AclPermission, acl.permission)
+    operation = _format_code(AclOperation, acl.operation)
+    return f"{permission} {operation} on {format_pattern(acl.pattern)} for {acl.principal} from {acl.host}"
 
 
 def format_pattern(pattern: AclPattern) -> str:
-    """``TOPIC orders``, ``TOPIC PREFIXED ord``."""
-    prefixed = "" if pattern.type == PatternType.LITERAL else f"{_name(PatternType, pattern.type)} "
-    return f"{_name(AclResourceType, pattern.resource_type)} {prefixed}{pattern.name}"
+    """Format a resource pattern, such as ``TOPIC orders`` or ``TOPIC PREFIXED ord``."""
+    resource_type = _format_code(AclResourceType, pattern.resource_type)
+    if pattern.type == PatternType.LITERAL:
+        return f"{resource_type} {pattern.name}"
+    return f"{resource_type} {_format_code(PatternType, pattern.type)} {pattern.name}"
 
 
-def _name(codes: type[IntEnum], code: int) -> str:
+def _format_code(codes: type[IntEnum], code: int) -> str:
+    """Return the name of the code, or its number if it is unknown."""
     try:
         return codes(code).name
     except ValueError:

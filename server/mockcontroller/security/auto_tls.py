@@ -1,7 +1,7 @@
-"""Generated certificates (``--tls auto``), and the files that clients need for them.
+"""Creates the certificates of ``--tls auto``, and the files that clients need for them.
 
-Each mock creates an authority unless its directory has one. A new certificate is signed at each start, since the
-advertised hosts may have changed.
+Each mock creates a certificate authority unless its TLS directory has one. A new certificate is signed at each start,
+since the advertised hosts may have changed.
 """
 
 from __future__ import annotations
@@ -18,32 +18,33 @@ from javaproperties import join_key_value
 
 from mockcontroller.options.table import OptionError
 
-_AUTHORITY = "authority.pem"
-_FOR_ALL = 0o644
+_AUTHORITY_FILE_NAME = "authority.pem"
+_WORLD_READABLE_MODE = 0o644
 _ORGANIZATION = "mock-controller"
-_LOCAL = ("localhost", "127.0.0.1", "::1")
+_LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 
 
 class CertificateAuthority:
-    """Signs certificates. Clients that have its own certificate trust them."""
+    """Signs certificates, which clients trust if they have the authority's own certificate."""
 
     def __init__(self, folder: Path | None = None) -> None:
-        """Load the directory's authority, or create one. Raises ``OptionError`` if the directory is unusable."""
-        self._made = trustme.CA() if folder is None else _kept(folder)
+        """Load the authority in the directory ``folder``, or create one. Raises ``OptionError`` if that fails."""
+        self._authority = trustme.CA() if folder is None else _load_or_create_authority(folder)
 
     @property
     def certificate(self) -> str:
-        """In PEM."""
-        return self._made.cert_pem.bytes().decode()
+        """The authority's own certificate, in PEM."""
+        return self._authority.cert_pem.bytes().decode()
 
     def trust_store(self) -> Mapping[str, str]:
-        """The client settings that trust this authority."""
+        """Return the client settings that trust this authority."""
         return {"ssl.truststore.type": "PEM", "ssl.truststore.certificates": self.certificate}
 
     def key_store(self, owner: str, hosts: Iterable[str] = ()) -> Mapping[str, str]:
-        """Kafka's settings for a new key. Its certificate names the owner, and the hosts beside those of this machine.
+        """Create a key and its certificate, and return Kafka's key store settings for them.
 
-        Raises ``OptionError`` if a certificate can't name one of them.
+        The certificate has ``owner`` as its common name, and is valid for ``hosts`` and for loopback. Raises
+        ``OptionError`` if a certificate can't name one of the hosts.
         """
         from cryptography.hazmat.primitives.serialization import (
             Encoding,
@@ -52,49 +53,53 @@ class CertificateAuthority:
             load_pem_private_key,
         )
 
+        unique_hosts = dict.fromkeys([*_LOCAL_HOSTS, *hosts])
         try:
-            signed = self._made.issue_cert(
-                *dict.fromkeys([*_LOCAL, *hosts]),
+            issued = self._authority.issue_cert(
+                *unique_hosts,
                 common_name=owner,
                 organization_unit_name=_ORGANIZATION,
                 organization_name=_ORGANIZATION,
             )
         except ValueError as error:
             raise OptionError(f"--tls: a certificate can't name one of the hosts: {error}") from None
-        # Java reads keys in no other form.
-        key = load_pem_private_key(signed.private_key_pem.bytes(), None)
-        text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
-        chain = "".join(pem.bytes().decode() for pem in signed.cert_chain_pems)
-        return {"ssl.keystore.type": "PEM", "ssl.keystore.key": text, "ssl.keystore.certificate.chain": chain}
+
+        # The key is converted to PKCS #8, because Java reads keys in no other form.
+        key = load_pem_private_key(issued.private_key_pem.bytes(), password=None)
+        key_pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
+        chain_pem = "".join(pem.bytes().decode() for pem in issued.cert_chain_pems)
+        return {"ssl.keystore.type": "PEM", "ssl.keystore.key": key_pem, "ssl.keystore.certificate.chain": chain_pem}
 
 
-def _kept(directory: Path) -> trustme.CA:
-    path = directory / _AUTHORITY
+def _load_or_create_authority(directory: Path) -> trustme.CA:
+    path = directory / _AUTHORITY_FILE_NAME
     try:
         directory.mkdir(parents=True, exist_ok=True)
         if not path.exists():
-            made = trustme.CA()
-            _write_once(path, made.private_key_pem.bytes() + made.cert_pem.bytes())
+            authority = trustme.CA()
+            _write_once(path, authority.private_key_pem.bytes() + authority.cert_pem.bytes())
+        # The file is read even after it was just written, because another mock may have created it first.
         data = path.read_bytes()
     except OSError as error:
         raise OptionError(f"--tls-dir: {error.filename or path}: {error.strerror or error}") from None
+
     try:
-        return trustme.CA.from_pem(data, data)
+        return trustme.CA.from_pem(cert_bytes=data, private_key_bytes=data)
     except ValueError:
         raise OptionError(f"--tls-dir: {path} is damaged; delete it to create a new certificate authority") from None
 
 
 def _write_once(path: Path, data: bytes) -> None:
-    """Write the file, unless another mock does that at the same time."""
-    descriptor, name = tempfile.mkstemp(dir=path.parent)
+    """Create the file atomically. If another mock creates it first, that mock's file is kept."""
+    descriptor, temporary_path = tempfile.mkstemp(dir=path.parent)
     with os.fdopen(descriptor, "wb") as file:
         file.write(data)
     try:
-        os.link(name, path)
+        os.link(temporary_path, path)
     except FileExistsError:
         pass
     finally:
-        Path(name).unlink()
+        Path(temporary_path).unlink()
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -107,9 +112,9 @@ class ClientFiles:
 
     @contextmanager
     def written(self) -> Iterator[Mapping[str, str]]:
-        """The paths of the files, by what the ready line calls them.
+        """Write the files, and yield their paths by their field names in the ready line.
 
-        They stay if they have a directory of their own. Otherwise they are deleted at the end.
+        Files in the directory ``folder`` are kept. Without that directory they are temporary, and deleted on exit.
         """
         if self.folder is not None:
             yield self._write(self.folder)
@@ -118,13 +123,22 @@ class ClientFiles:
             yield self._write(Path(directory))
 
     def _write(self, directory: Path) -> Mapping[str, str]:
-        properties = "".join(f"{join_key_value(*entry)}\n" for entry in self.settings.items())
-        found = {"ca_file": directory / "ca.pem", "client_properties": directory / "client.properties"}
-        for path, text in zip(found.values(), (self.certificate, properties), strict=True):
-            # Another mock may read or write the same file now. Only the owner can read what is made in this way.
-            descriptor, name = tempfile.mkstemp(dir=directory)
-            with os.fdopen(descriptor, "w", encoding="ascii") as file:
-                file.write(text)
-            Path(name).replace(path)
-        found["ca_file"].chmod(_FOR_ALL)
-        return {name: str(path.absolute()) for name, path in found.items()}
+        ca_path = directory / "ca.pem"
+        properties_path = directory / "client.properties"
+        properties = "".join(f"{join_key_value(name, value)}\n" for name, value in self.settings.items())
+
+        _replace_file(ca_path, self.certificate)
+        _replace_file(properties_path, properties)
+        ca_path.chmod(_WORLD_READABLE_MODE)
+        return {"ca_file": str(ca_path.absolute()), "client_properties": str(properties_path.absolute())}
+
+
+def _replace_file(path: Path, text: str) -> None:
+    """Write a file that only its owner can read.
+
+    The file is replaced atomically, because another mock may be reading or writing it.
+    """
+    descriptor, temporary_path = tempfile.mkstemp(dir=path.parent)
+    with os.fdopen(descriptor, "w", encoding="ascii") as file:
+        file.write(text)
+    Path(temporary_path).replace(path)

@@ -1,7 +1,7 @@
 """The security of one listener: TLS, SASL or both.
 
-It is made from Kafka's own settings. One that can't be obeyed is an error, so that no listener is less secure than it
-was meant to be.
+It is built from Kafka's own settings. A setting that the mock cannot honour is an error, so that no listener is less
+secure than it was meant to be.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.config.values import ConfigError
@@ -30,16 +30,23 @@ if TYPE_CHECKING:
 
     from mockcontroller.options.listener_config import ListenerConfig
 
-PLAIN, OAUTHBEARER = "PLAIN", "OAUTHBEARER"
+PLAIN = "PLAIN"
+OAUTHBEARER = "OAUTHBEARER"
 
 KeysInLog = Callable[[str, int], ScramKeys | None]
 """Looks up the stored credential of a user and SCRAM mechanism."""
 
-_MOST_BYTES = "sasl.server.max.receive.size"
-_SESSION_MS = "connections.max.reauth.ms"
-_DELAY_MS = "connection.failed.authentication.delay.ms"
+_ExchangeFactory = Callable[[KeysInLog], Exchange]
 
-_OBEYED = re.compile(
+_MAX_RECEIVE_SIZE_SETTING = "sasl.server.max.receive.size"
+_MAX_REAUTH_MS_SETTING = "connections.max.reauth.ms"
+_FAILURE_DELAY_MS_SETTING = "connection.failed.authentication.delay.ms"
+
+# Kafka's defaults.
+_DEFAULT_MAX_RECEIVE_SIZE = 524_288
+_DEFAULT_FAILURE_DELAY_MS = 100
+
+_SUPPORTED_SETTINGS = re.compile(
     r"""
     ssl\.(client\.auth|cipher\.suites|enabled\.protocols|key\.password|principal\.mapping\.rules
         |(key|trust)store\.(location|password|type|key|certificate\.chain|certificates))
@@ -50,7 +57,9 @@ _OBEYED = re.compile(
     """,
     re.VERBOSE,
 )
-_WITHOUT_EFFECT = re.compile(
+"""Settings that the mock honours."""
+
+_IGNORED_SETTINGS = re.compile(
     r"""
     ssl\.(protocol|provider|(key|trust)manager\.algorithm|secure\.random\.implementation|allow\.(dn|san)\.changes
         |endpoint\.identification\.algorithm)
@@ -60,31 +69,43 @@ _WITHOUT_EFFECT = re.compile(
     """,
     re.VERBOSE,
 )
-"""Settings that tune Java's own TLS, or are about connections that a node opens itself."""
-_OF_A_MECHANISM = re.compile(r"(?:plain|scram-sha-256|scram-sha-512|oauthbearer|gssapi)\.((?:sasl|connections)\..*)")
+"""Settings that tune Java's own TLS, or concern connections that a node opens itself."""
+
+_MECHANISM_SETTING = re.compile(r"(?:plain|scram-sha-256|scram-sha-512|oauthbearer|gssapi)\.((?:sasl|connections)\..*)")
+"""A setting for one SASL mechanism. The group is its name without the mechanism's prefix."""
+
+
+class _EnabledMechanism(NamedTuple):
+    create_exchange: _ExchangeFactory
+    session_ms: int
 
 
 class ListenerSecurity:
-    """``tls`` is there if the listener has TLS.
+    """The TLS context and SASL mechanisms of one listener.
 
+    ``users`` maps user names to passwords, for every mechanism that has passwords. The constructor raises
+    ``ConfigError`` for an invalid or unsupported setting. These are the attributes:
+
+    * ``tls`` is the SSL context, or ``None`` if the listener has no TLS.
     * ``most_bytes`` is the size of the largest frame before authentication.
     * ``delay`` is the time in seconds before a failed authentication is reported.
-    * ``passwords`` are the configured ones, by mechanism and user. A user that is added there can authenticate.
+    * ``passwords`` are the configured passwords, by mechanism and user. A user that is added there can authenticate.
     """
 
     def __init__(self, listener: ListenerConfig, users: Mapping[str, str] | None = None) -> None:
-        """``users`` are passwords by name, for every mechanism that has passwords. Raises ``ConfigError``."""
-        self._listener = listener.name
+        self._listener_name = listener.name
         self.settings = {name: value.strip() for name, value in listener.settings.items()}
         self._users = users or {}
         self.passwords: dict[str, dict[str, str]] = {}
-        self._keys: dict[tuple[str, int], ScramKeys] = {}
-        _check_names(self.settings)
-        self.tls = _tls(self.settings) if listener.protocol.endswith("SSL") else None
-        self.most_bytes = _number(self.settings, _MOST_BYTES, 524_288)
-        self.delay = _number(self.settings, _DELAY_MS, 100) / 1000
-        self._rules = PrincipalRules(self.settings.get(RULES, "DEFAULT"))
-        self._mechanisms = self._enabled() if listener.protocol.startswith("SASL_") else {}
+        self._derived_keys: dict[tuple[str, int], ScramKeys] = {}
+        """The SCRAM keys that were derived from ``passwords`` so far, by user and mechanism."""
+
+        _reject_unsupported_settings(self.settings)
+        self.tls = _create_tls_context(self.settings) if listener.protocol.endswith("SSL") else None
+        self.most_bytes = _parse_int_setting(self.settings, _MAX_RECEIVE_SIZE_SETTING, _DEFAULT_MAX_RECEIVE_SIZE)
+        self.delay = _parse_int_setting(self.settings, _FAILURE_DELAY_MS_SETTING, _DEFAULT_FAILURE_DELAY_MS) / 1000
+        self._principal_rules = PrincipalRules(self.settings.get(RULES, "DEFAULT"))
+        self._mechanisms = self._configure_mechanisms() if listener.protocol.startswith("SASL_") else {}
 
     @property
     def wants_login(self) -> bool:
@@ -92,80 +113,121 @@ class ListenerSecurity:
         return bool(self._mechanisms)
 
     def principal_of(self, certificate: bytes | None) -> str:
-        """The principal of a DER certificate, or anonymous without one. Raises ``NoRuleError``."""
-        return ANONYMOUS if certificate is None else f"User:{self._rules.apply(subject_of(certificate))}"
+        """Return the principal of a DER certificate, or the anonymous principal. Raises ``NoRuleError``."""
+        if certificate is None:
+            return ANONYMOUS
+        user = self._principal_rules.apply(subject_of(certificate))
+        return f"User:{user}"
 
     def mechanisms(self, in_log: KeysInLog) -> Mapping[str, Mechanism]:
-        """The enabled SASL mechanisms."""
-        return {name: Mechanism(partial(make, in_log), ms) for name, (make, ms) in self._mechanisms.items()}
+        """Return the enabled SASL mechanisms by name. ``in_log`` looks up SCRAM credentials in the metadata log."""
+        return {
+            name: Mechanism(partial(enabled.create_exchange, in_log), enabled.session_ms)
+            for name, enabled in self._mechanisms.items()
+        }
 
-    def _enabled(self) -> Mapping[str, tuple[Callable[[KeysInLog], Exchange], int]]:
-        found = {}
-        for name in [
-            entry.strip() for entry in self.settings.get(ENABLED_MECHANISMS, "GSSAPI").split(",") if entry.strip()
-        ]:
-            prefix = f"{name.lower()}."
-            own = {key.removeprefix(prefix): value for key, value in self.settings.items() if key.startswith(prefix)}
-            settings = {**self.settings, **own}
-            found[name] = self._start(name, settings), _number(settings, _SESSION_MS, 0)
-        return found
+    def _configure_mechanisms(self) -> Mapping[str, _EnabledMechanism]:
+        mechanisms = {}
+        for entry in self.settings.get(ENABLED_MECHANISMS, "GSSAPI").split(","):
+            name = entry.strip()
+            if not name:
+                continue
+            settings = self._merge_mechanism_settings(name)
+            mechanisms[name] = _EnabledMechanism(
+                create_exchange=self._build_exchange_factory(name, settings),
+                session_ms=_parse_int_setting(settings, _MAX_REAUTH_MS_SETTING, default=0),
+            )
+        return mechanisms
 
-    def _start(self, name: str, settings: Mapping[str, str]) -> Callable[[KeysInLog], Exchange]:
-        """The factory of exchanges for that mechanism."""
-        if name == OAUTHBEARER:
-            rules = TokenRules.of(settings)
-            return lambda _: BearerExchange(rules.verify)
-        if name != PLAIN and name not in MECHANISMS:
+    def _merge_mechanism_settings(self, mechanism: str) -> Mapping[str, str]:
+        """Return the listener's settings, overridden by the settings that have the mechanism's prefix."""
+        prefix = f"{mechanism.lower()}."
+        overrides = {key.removeprefix(prefix): value for key, value in self.settings.items() if key.startswith(prefix)}
+        return {**self.settings, **overrides}
+
+    def _build_exchange_factory(self, mechanism: str, settings: Mapping[str, str]) -> _ExchangeFactory:
+        """Validate the mechanism's settings, fill in its ``passwords``, and return the factory of its exchanges."""
+        if mechanism == OAUTHBEARER:
+            token_rules = TokenRules.of(settings)
+            return lambda _: BearerExchange(token_rules.verify)
+        if mechanism != PLAIN and mechanism not in MECHANISMS:
             raise ConfigError(ENABLED_MECHANISMS, f"must have {PLAIN}, {', '.join(MECHANISMS)} or {OAUTHBEARER}")
         if settings.get(HANDLER):
             raise ConfigError(HANDLER, "names a Java class, which cannot be used here")
-        passwords = self.passwords[name] = {**self._passwords_in_jaas(name, settings), **self._users}
-        if name != PLAIN:
-            return lambda in_log: ScramExchange(name, partial(self._keys_of, in_log, passwords, MECHANISMS[name]))
-        if not passwords:
-            raise ConfigError(self._jaas_name(name), "is missing, or defines no users as user_NAME=…")
-        return lambda _: PlainExchange(passwords)
 
-    def _passwords_in_jaas(self, name: str, settings: Mapping[str, str]) -> Mapping[str, str]:
+        passwords = {**self._read_jaas_passwords(mechanism, settings), **self._users}
+        self.passwords[mechanism] = passwords
+        if mechanism == PLAIN:
+            if not passwords:
+                raise ConfigError(
+                    self._build_jaas_setting_name(PLAIN), "is missing, or defines no users as user_NAME=…"
+                )
+            return lambda _: PlainExchange(passwords)
+
+        # SCRAM needs no configured passwords, since its credentials may be in the log.
+        def create_scram_exchange(in_log: KeysInLog) -> Exchange:
+            find_keys = partial(self._find_scram_keys, in_log, passwords, MECHANISMS[mechanism])
+            return ScramExchange(mechanism, find_keys)
+
+        return create_scram_exchange
+
+    def _read_jaas_passwords(self, mechanism: str, settings: Mapping[str, str]) -> Mapping[str, str]:
+        """Return the passwords of the ``user_NAME`` options in the mechanism's JAAS config, by user."""
         if JAAS in self.settings:
-            raise ConfigError(JAAS, f"must name listener and mechanism, as {self._jaas_name(name)}")
-        text = settings.get(JAAS)
-        if not text and name == PLAIN and not self._users:
-            text = jaas_from_environment([f"{self._listener.lower()}.KafkaServer", "KafkaServer"], name)
-        options = parse_jaas(text).options if text else {}
+            raise ConfigError(JAAS, f"must name listener and mechanism, as {self._build_jaas_setting_name(mechanism)}")
+
+        jaas_text = settings.get(JAAS)
+        if not jaas_text and mechanism == PLAIN and not self._users:
+            section_names = [f"{self._listener_name.lower()}.KafkaServer", "KafkaServer"]
+            jaas_text = jaas_from_environment(section_names, mechanism)
+        if not jaas_text:
+            return {}
+
+        options = parse_jaas(jaas_text).options
         return {key.removeprefix("user_"): value for key, value in options.items() if key.startswith("user_")}
 
-    def _jaas_name(self, mechanism: str) -> str:
-        return f"{build_config_prefix(self._listener)}{mechanism.lower()}.{JAAS}"
+    def _build_jaas_setting_name(self, mechanism: str) -> str:
+        return f"{build_config_prefix(self._listener_name)}{mechanism.lower()}.{JAAS}"
 
-    def _keys_of(self, in_log: KeysInLog, passwords: Mapping[str, str], mechanism: int, user: str) -> ScramKeys | None:
-        """Credentials in the log take precedence, since clients can change them."""
-        found = in_log(user, mechanism) or self._keys.get((user, mechanism))
-        if found is None and user in passwords:
-            found = self._keys[user, mechanism] = ScramKeys.of_password(passwords[user], mechanism)
-        return found
+    def _find_scram_keys(
+        self, in_log: KeysInLog, passwords: Mapping[str, str], mechanism_code: int, user: str
+    ) -> ScramKeys | None:
+        """Return the user's SCRAM keys from the log or from a configured password, or ``None``.
+
+        Credentials in the log take precedence, since clients can change them.
+        """
+        keys = in_log(user, mechanism_code) or self._derived_keys.get((user, mechanism_code))
+        if keys is None and user in passwords:
+            keys = ScramKeys.of_password(passwords[user], mechanism_code)
+            self._derived_keys[user, mechanism_code] = keys
+        return keys
 
 
-def _check_names(settings: Mapping[str, str]) -> None:
+def _reject_unsupported_settings(settings: Mapping[str, str]) -> None:
+    """Raise ``ConfigError`` for an unknown setting, and for an unsupported setting that differs from its default."""
     for name, value in settings.items():
-        found = _OF_A_MECHANISM.fullmatch(name)
-        general = found[1] if found else name
-        if not _OBEYED.fullmatch(general) and not _WITHOUT_EFFECT.fullmatch(general):
-            facts = config_facts("broker").get(general)
-            if facts is None:
-                raise ConfigError(name, "Kafka has no such setting")
-            if value != (facts["default"] or ""):
-                raise ConfigError(name, "is not supported here")
+        match = _MECHANISM_SETTING.fullmatch(name)
+        unprefixed_name = match[1] if match else name
+        if _SUPPORTED_SETTINGS.fullmatch(unprefixed_name) or _IGNORED_SETTINGS.fullmatch(unprefixed_name):
+            continue
+
+        facts = config_facts("broker").get(unprefixed_name)
+        if facts is None:
+            raise ConfigError(name, "Kafka has no such setting")
+        if value != (facts["default"] or ""):
+            raise ConfigError(name, "is not supported here")
 
 
-def _tls(settings: Mapping[str, str]) -> SSLContext:
+def _create_tls_context(settings: Mapping[str, str]) -> SSLContext:
     from kafkaproto.security.stores import ssl_context
 
     return ssl_context(settings, server_side=True)
 
 
-def _number(settings: Mapping[str, str], name: str, default: int) -> int:
-    text = settings.get(name) or str(default)
+def _parse_int_setting(settings: Mapping[str, str], name: str, default: int) -> int:
+    text = settings.get(name)
+    if not text:
+        return default
     if not text.isdecimal():
         raise ConfigError(name, "must be an integer")
     return int(text)

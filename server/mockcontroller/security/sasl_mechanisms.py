@@ -1,6 +1,6 @@
 """The server's side of SASL's mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER.
 
-An exchange maps the client's messages to responses, and sets ``proved`` on success. It knows no Kafka frames.
+An exchange maps the client's messages to responses, and sets ``proved`` on success. It does not handle Kafka frames.
 """
 
 from __future__ import annotations
@@ -12,20 +12,25 @@ from typing import NamedTuple, Protocol
 
 from kafkaproto.protocol.scram import ScramKeys
 
-_PARTS_OF_PLAIN = 3
-_BEARER = re.compile(
-    r"n,(?:a=(?P<wanted>[^,]+))?,\x01(?:[A-Za-z]+=[^\x01]*\x01)*?auth=(?i:bearer) +(?P<token>[-\w.]+)\x01"
+_PLAIN_FIELD_COUNT = 3
+
+_BEARER_MESSAGE = re.compile(
+    r"n,(?:a=(?P<authorization_id>[^,]+))?,\x01"
+    r"(?:[A-Za-z]+=[^\x01]*\x01)*?"
+    r"auth=(?i:bearer) +(?P<token>[-\w.]+)\x01"
     r"(?:[A-Za-z]+=[^\x01]*\x01)*\x01",
     re.ASCII,
 )
-_BAD_TOKEN = '{"status":"invalid_token"}'
+"""The client's first message (RFC 7628): a header, and the token among other pairs of keys and values."""
+
+_INVALID_TOKEN_CHALLENGE = '{"status":"invalid_token"}'
 """The error challenge of RFC 7628. The client is rejected after it acknowledges this."""
 
 
 class InvalidCredentialsError(Exception):
-    """Authentication failed. The message is for the log, and ``told`` for the client.
+    """Authentication failed. ``reason`` is the message for the log, and ``told`` is the message for the client.
 
-    The client never hears whether the user exists.
+    The client never learns whether the user exists.
     """
 
     def __init__(self, reason: str, told: str = "the user name or password is invalid") -> None:
@@ -41,51 +46,56 @@ class Authenticated(NamedTuple):
 
 
 class Exchange(Protocol):
-    """One SASL exchange."""
+    """The server's side of one SASL exchange. ``proved`` is set once the client is authenticated."""
 
     proved: Authenticated | None
 
     def take(self, data: bytes) -> bytes:
-        """The response to the client's message. Raises `InvalidCredentialsError`."""
+        """Process the client's message, and return the response. Raises `InvalidCredentialsError`."""
         ...
 
 
 class PlainExchange:
-    """The client sends its password."""
+    """The PLAIN mechanism (RFC 4616), in which the client sends its password."""
 
     def __init__(self, passwords: Mapping[str, str]) -> None:
         self.proved: Authenticated | None = None
         self._passwords = passwords
 
     def take(self, data: bytes) -> bytes:
-        parts = data.decode("utf-8", "replace").split("\0")
-        if len(parts) != _PARTS_OF_PLAIN:
-            raise _malformed()
-        wanted, user, password = parts
-        known = self._passwords.get(user)
-        # Always compared, so that timing does not reveal whether the user exists.
-        is_right = hmac.compare_digest(password.encode(), (known or "").encode())
-        if known is None or not password:
-            raise InvalidCredentialsError(
-                f"there is no user {user!r}" if known is None else f"{user!r} gave no password"
-            )
-        if not is_right:
+        fields = data.decode("utf-8", "replace").split("\0")
+        if len(fields) != _PLAIN_FIELD_COUNT:
+            raise _build_malformed_error()
+        authorization_id, user, password = fields
+
+        expected_password = self._passwords.get(user)
+        # The comparison always runs, so that timing does not reveal whether the user exists.
+        is_password_valid = hmac.compare_digest(password.encode(), (expected_password or "").encode())
+        if expected_password is None:
+            raise InvalidCredentialsError(f"there is no user {user!r}")
+        if not password:
+            raise InvalidCredentialsError(f"{user!r} gave no password")
+        if not is_password_valid:
             raise InvalidCredentialsError(f"{user!r} sent an invalid password")
-        _check_wanted(wanted, user)
+
+        _check_authorization_id(authorization_id, user)
         self.proved = Authenticated(user)
         return b""
 
 
 class ScramExchange:
-    """The client proves that it knows its password, and so does the server."""
+    """The SCRAM mechanisms (RFC 5802), in which client and server each prove that they know the password.
+
+    ``keys_of`` returns a user's stored keys, or ``None`` for an unknown user.
+    """
 
     def __init__(self, mechanism: str, keys_of: Callable[[str], ScramKeys | None]) -> None:
-        # Imported at the first authentication.
+        # Imported at the first authentication, to keep it out of start-up.
         from scramp import ScramMechanism
 
         self.proved: Authenticated | None = None
-        self._keys_of = keys_of
-        self._server = ScramMechanism(mechanism).make_server(self._find)
+        self._find_keys = keys_of
+        self._server = ScramMechanism(mechanism).make_server(self._look_up_user)
         self._user = ""
 
     def take(self, data: bytes) -> bytes:
@@ -93,24 +103,27 @@ class ScramExchange:
 
         try:
             text = data.decode()
+            # The user is known once the client's first message has been processed.
             if not self._user:
                 self._server.set_client_first(text)
-                first: str = self._server.get_server_first()
-                return first.encode()
+                server_first: str = self._server.get_server_first()
+                return server_first.encode()
             self._server.set_client_final(text)
-            final: str = self._server.get_server_final()
+            server_final: str = self._server.get_server_final()
         except ScramException as error:
-            raise self._rejection(error) from None
+            raise self._translate_error(error) from None
         except UnicodeDecodeError:
-            raise _malformed() from None
+            raise _build_malformed_error() from None
+
         self.proved = Authenticated(self._user)
-        return final.encode()
+        return server_final.encode()
 
-    def _find(self, user: str) -> ScramKeys | None:
+    def _look_up_user(self, user: str) -> ScramKeys | None:
+        """Record the user that the client's first message names, and return the user's keys."""
         self._user = user
-        return self._keys_of(user)
+        return self._find_keys(user)
 
-    def _rejection(self, error: Exception) -> InvalidCredentialsError:
+    def _translate_error(self, error: Exception) -> InvalidCredentialsError:
         from scramp.core import ServerError
 
         code = getattr(error, "server_error", None)
@@ -122,38 +135,44 @@ class ScramExchange:
 
 
 class BearerExchange:
-    """The client sends a bearer token (RFC 7628)."""
+    """The OAUTHBEARER mechanism (RFC 7628), in which the client sends a bearer token.
+
+    ``verify`` returns the token's user, or raises `InvalidCredentialsError`.
+    """
 
     def __init__(self, verify: Callable[[str], Authenticated]) -> None:
-        """``verify`` returns the token's user, or raises `InvalidCredentialsError`."""
         self.proved: Authenticated | None = None
         self._verify = verify
         self._rejection: InvalidCredentialsError | None = None
 
     def take(self, data: bytes) -> bytes:
         if self._rejection is not None:
+            # This message acknowledges the error challenge.
             raise self._rejection
-        found = _BEARER.fullmatch(data.decode("utf-8", "replace"))
-        if found is None:
-            raise _malformed()
+
+        match = _BEARER_MESSAGE.fullmatch(data.decode("utf-8", "replace"))
+        if match is None:
+            raise _build_malformed_error()
+
         try:
-            proved = self._verify(found["token"])
-        except InvalidCredentialsError as refusal:
-            refusal.told = _BAD_TOKEN
-            self._rejection = refusal
-            return _BAD_TOKEN.encode()
-        _check_wanted(found["wanted"] or "", proved.user)
-        self.proved = proved
+            authenticated = self._verify(match["token"])
+        except InvalidCredentialsError as error:
+            error.told = _INVALID_TOKEN_CHALLENGE
+            self._rejection = error
+            return _INVALID_TOKEN_CHALLENGE.encode()
+
+        _check_authorization_id(match["authorization_id"] or "", authenticated.user)
+        self.proved = authenticated
         return b""
 
 
-def _check_wanted(wanted: str, user: str) -> None:
-    """SASL lets a user act as another one. Kafka doesn't."""
-    if wanted and wanted != user:
-        text = "wants to act as another user"
-        raise InvalidCredentialsError(f"{user!r} {text}", f"the client {text}")
+def _check_authorization_id(authorization_id: str, user: str) -> None:
+    """Reject a client that wants to act as another user, which SASL allows but Kafka does not."""
+    if authorization_id and authorization_id != user:
+        problem = "wants to act as another user"
+        raise InvalidCredentialsError(f"{user!r} {problem}", told=f"the client {problem}")
 
 
-def _malformed() -> InvalidCredentialsError:
-    text = "the client's SASL message is malformed"
-    return InvalidCredentialsError(text, text)
+def _build_malformed_error() -> InvalidCredentialsError:
+    message = "the client's SASL message is malformed"
+    return InvalidCredentialsError(message, told=message)

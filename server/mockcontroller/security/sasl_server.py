@@ -47,7 +47,10 @@ class Session(NamedTuple):
 
 
 class AuthenticationFailedError(Exception):
-    """The connection has to be closed, after ``answer`` if there is one. The text is for the log."""
+    """Authentication failed, so the connection must be closed.
+
+    ``reason`` is the message for the log. ``answer`` is the response to send first, if there is one.
+    """
 
     def __init__(self, reason: str, answer: Message | None = None) -> None:
         super().__init__(reason)
@@ -59,7 +62,12 @@ class NotAuthenticatedError(Exception):
 
 
 class SaslServer:
-    """`session` is set once the client is authenticated. The object must not be used after that."""
+    """Runs one SASL authentication, from the handshake to the last token.
+
+    ``clock`` returns the seconds since 1970. ``before`` is the current session of a client that re-authenticates.
+
+    `session` is set once the client is authenticated. The object must not be used after that.
+    """
 
     def __init__(
         self,
@@ -69,17 +77,16 @@ class SaslServer:
         *,
         before: Session | None = None,
     ) -> None:
-        """``clock`` gives seconds since 1970. ``before`` is the current session of a client that re-authenticates."""
         self.session: Session | None = None
         self._mechanisms = mechanisms
         self._schema_set = schema_set
         self._clock = clock
-        self._before = before
-        self._name = ""
+        self._previous_session = before
+        self._mechanism_name = ""
         self._exchange: Exchange | None = None
-        self._in_requests = True
-        """Whether the mechanism's bytes come in requests."""
-        self._knows_versions = False
+        self._uses_authenticate_requests = True
+        """Whether the client's tokens arrive in SaslAuthenticate requests, and not as raw frames."""
+        self._has_sent_api_versions = False
 
     @property
     def has_begun(self) -> bool:
@@ -88,79 +95,106 @@ class SaslServer:
 
     @property
     def takes_token(self) -> bool:
-        """Whether the next frame has nothing but the mechanism's own bytes, and is for `answer_token`."""
-        return self._exchange is not None and not self._in_requests
+        """Whether the next frame is a raw token, which goes to `answer_token`."""
+        return self._exchange is not None and not self._uses_authenticate_requests
 
     def check(self, api_key: int) -> None:
-        """Raise `NotAuthenticatedError` if any request of that API ends the connection. Then it needn't be read."""
+        """Raise `NotAuthenticatedError` if a request of this API is not allowed at this point.
+
+        The API key alone decides, so the caller need not read the rest of such a request.
+        """
         if self._exchange is not None or api_key == ApiKey.SASL_HANDSHAKE:
             return
         if api_key != ApiKey.API_VERSIONS:
             raise NotAuthenticatedError(f"it sent {format_api(api_key)} before authenticating")
-        if self._knows_versions:
+        if self._has_sent_api_versions:
             raise NotAuthenticatedError("it sent ApiVersions twice before authenticating")
 
     def versions_told(self) -> None:
         """Record a successful ApiVersions response."""
-        self._knows_versions = True
+        self._has_sent_api_versions = True
 
     def answer(self, request: Request) -> Message:
-        """The response to any request but the ApiVersions that `check` allows. Raises `AuthenticationFailedError`."""
+        """Return the response to any request but the ApiVersions that `check` allows.
+
+        Raises `AuthenticationFailedError` if the connection must be closed.
+        """
         body = request.body
         if self._exchange is None:
             assert isinstance(body, SaslHandshakeRequest)
-            return self._begin(body.mechanism, request.api_version)
-        if not self._in_requests:
+            return self._handle_handshake(body.mechanism, request.api_version)
+
+        if not self._uses_authenticate_requests:
             raise AuthenticationFailedError("it tried to re-authenticate with another mechanism")
         if not isinstance(body, SaslAuthenticateRequest):
-            text = f"{format_api(request.api_key)} arrived during authentication"
-            rejection = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
-            raise AuthenticationFailedError(text, rejection)
+            reason = f"{format_api(request.api_key)} arrived during authentication"
+            rejection = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, reason)
+            raise AuthenticationFailedError(reason, rejection)
+
         try:
-            data = self._take(self._exchange, body.auth_bytes)
+            response_token = self._process_token(self._exchange, body.auth_bytes)
         except InvalidCredentialsError as error:
             code = int(ErrorCode.SASL_AUTHENTICATION_FAILED)
             response = SaslAuthenticateResponse(error_code=code, error_message=error.told)
-            raise AuthenticationFailedError(self._failure(error), response) from None
-        seconds = None if self.session is None else self.session.seconds
-        return SaslAuthenticateResponse(auth_bytes=data, session_lifetime_ms=int((seconds or 0) * 1000))
+            raise AuthenticationFailedError(self._describe_failure(error), response) from None
+
+        lifetime_ms = 0
+        if self.session is not None and self.session.seconds is not None:
+            lifetime_ms = int(self.session.seconds * 1000)
+        return SaslAuthenticateResponse(auth_bytes=response_token, session_lifetime_ms=lifetime_ms)
 
     def answer_token(self, token: bytes) -> bytes:
-        """Like `answer`, for raw tokens. A failure has no response."""
+        """Return the response to a raw token. Raises `AuthenticationFailedError`, which then has no response."""
         assert self._exchange is not None
         try:
-            return self._take(self._exchange, token)
+            return self._process_token(self._exchange, token)
         except InvalidCredentialsError as error:
-            raise AuthenticationFailedError(self._failure(error)) from None
+            raise AuthenticationFailedError(self._describe_failure(error)) from None
 
-    def _begin(self, name: str, version: int) -> Message:
+    def _handle_handshake(self, name: str, version: int) -> Message:
         response = SaslHandshakeResponse(mechanisms=list(self._mechanisms))
         mechanism = self._mechanisms.get(name)
         if mechanism is None:
             response.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
             reason = f"it requested the SASL mechanism {name!r}; enabled: {', '.join(self._mechanisms)}"
-            raise AuthenticationFailedError(reason, None if self._before else response)
-        self._name, self._exchange = name, mechanism.start()
-        # A client can't change its mechanism. It hears of that only afterwards.
-        self._in_requests = version > 0 and (self._before is None or self._before.mechanism == name)
+            if self._previous_session is not None:
+                # A client that re-authenticates is disconnected without a response.
+                raise AuthenticationFailedError(reason)
+            raise AuthenticationFailedError(reason, response)
+
+        self._exchange = mechanism.start()
+        self._mechanism_name = name
+        # A client can't change its mechanism. Its handshake succeeds, and `answer` rejects its next request.
+        changes_mechanism = self._previous_session is not None and self._previous_session.mechanism != name
+        self._uses_authenticate_requests = version > 0 and not changes_mechanism
         return response
 
-    def _take(self, exchange: Exchange, data: bytes) -> bytes:
-        response = exchange.take(data)
+    def _process_token(self, exchange: Exchange, token: bytes) -> bytes:
+        """Pass a token to the exchange, and return its response. Sets `session` if that completes the exchange."""
+        response_token = exchange.take(token)
         if exchange.proved is None:
-            return response
-        principal = f"User:{exchange.proved.user}"
-        if self._before is not None and self._before.principal != principal:
-            text = "re-authentication cannot change the principal"
-            raise InvalidCredentialsError(
-                f"{text}: it was {self._before.principal}, and gave the password of {principal}", text
-            )
-        session_ms, expires = self._mechanisms[self._name].session_ms, exchange.proved.expires
-        limits = [session_ms / 1000] if session_ms > 0 else []
-        if expires is not None:
-            limits.append(max(0.0, expires - self._clock()))
-        self.session = Session(principal, self._name, min(limits, default=None))
-        return response
+            return response_token
 
-    def _failure(self, error: InvalidCredentialsError) -> str:
-        return f"its {self._name} authentication failed: {error}"
+        principal = f"User:{exchange.proved.user}"
+        previous_session = self._previous_session
+        if previous_session is not None and previous_session.principal != principal:
+            message = "re-authentication cannot change the principal"
+            raise InvalidCredentialsError(
+                f"{message}: it was {previous_session.principal}, and gave the password of {principal}", told=message
+            )
+
+        self.session = Session(principal, self._mechanism_name, self._compute_lifetime_s(exchange.proved.expires))
+        return response_token
+
+    def _compute_lifetime_s(self, credential_expiry: float | None) -> float | None:
+        """Return the shorter of the configured session lifetime and the credential's, or ``None`` without a limit."""
+        limits_s = []
+        session_ms = self._mechanisms[self._mechanism_name].session_ms
+        if session_ms > 0:
+            limits_s.append(session_ms / 1000)
+        if credential_expiry is not None:
+            limits_s.append(max(0.0, credential_expiry - self._clock()))
+        return min(limits_s, default=None)
+
+    def _describe_failure(self, error: InvalidCredentialsError) -> str:
+        return f"its {self._mechanism_name} authentication failed: {error}"
