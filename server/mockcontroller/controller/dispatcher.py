@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger("mockcontroller.controller")
 
-
 _NO_VOTER_CHANGE = -1
 """The value of ``NodeState.voter_change_epoch`` while no voter change is in progress."""
 
@@ -235,7 +234,11 @@ class RequestDispatcher:
         reply = Reply(result.body, context.request.header.request_api_version)
         if batches:
             self._pipeline.append(batches)
-            reply.records = tuple(record.message for draft in batches for record in draft.records)
+            messages = []
+            for batch in batches:
+                for record in batch.records:
+                    messages.append(record.message)
+            reply.records = tuple(messages)
 
         # Only the active node has commits to wait for.
         if result.waits and self._state.is_active:

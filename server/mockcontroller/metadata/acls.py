@@ -75,13 +75,8 @@ class Acl(NamedTuple):
     @classmethod
     def of(cls, record: AccessControlEntryRecord) -> Acl:
         """Create an ACL from its record."""
-        return cls(
-            pattern=AclPattern(record.resource_type, record.resource_name, record.pattern_type),
-            principal=record.principal,
-            host=record.host,
-            operation=record.operation,
-            permission=record.permission_type,
-        )
+        pattern = AclPattern(record.resource_type, record.resource_name, record.pattern_type)
+        return cls(pattern, record.principal, record.host, record.operation, record.permission_type)
 
     def record(self, acl_id: uuid.UUID) -> AccessControlEntryRecord:
         """Build the record that adds this ACL under ``acl_id``."""

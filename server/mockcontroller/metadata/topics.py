@@ -193,7 +193,7 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
     def add_topic(self, record: TopicRecord) -> str | None:
         """Add the record's topic. Returns a conflict if its name is taken."""
         name = record.name
-        topic = self._topics.writable(record.topic_id.int, default=Topic(name, record.topic_id, partitions={}))
+        topic = self._topics.writable(record.topic_id.int, default=Topic(name, record.topic_id, {}))
         # In a damaged log the id may already exist, under another name or none.
         topic.name = name
 
