@@ -53,7 +53,7 @@ class EffectiveOptions:
 
         voters = voters_of(directory, loaded)
         default_node_id = _choose_node_id(directory, voters)
-        preferred_ids = (default_node_id, *voters) if default_node_id else voters
+        preferred_ids = (default_node_id, *voters) if default_node_id is not None else voters
         return cls(
             directory=directory,
             image=loaded.image,

@@ -391,6 +391,13 @@ def test_a_copys_listener_is_the_clusters(tmp_path: Path) -> None:
         assert store.config.listener_name == "CTRL"
 
 
+def test_copy_of_node_0_prefers_that_nodes_listener_name(tmp_path):
+    source = cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[registered(0, listener="OWN")])
+
+    with opened(source=source) as store:
+        assert store.config.listener_name == "OWN"
+
+
 def test_options_that_a_copy_contradicts(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path, level=33)
     for option, value in (("metadata_version", 15), ("quorum", "static"), ("voters", "1"), ("register", ["5=4.0"])):
