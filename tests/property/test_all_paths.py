@@ -185,11 +185,11 @@ def test_frames_of_header_and_body_in_one_and_in_parts() -> None:
         with named(name, version, number, message):
             if schema.kind is MessageKind.REQUEST:
                 frame = BUNDLED.encode_request(message, version, correlation_id=correlation, client_id=client)
-                assert frame == BUNDLED._request_from_parts(message, version, correlation, client)
+                assert frame == BUNDLED._encode_request_in_parts(message, version, correlation, client)
                 given: tuple[object, ...] = (correlation, client)
             else:
                 frame = BUNDLED.encode_response(message, version, correlation_id=correlation)
-                assert frame == BUNDLED._response_from_parts(message, version, correlation)
+                assert frame == BUNDLED._encode_response_in_parts(message, version, correlation)
                 given = (correlation,)
             if not any(one.unknown_tagged_fields for _, one in structs(message)):
                 written = BUNDLED._frame_writers[type(message), version](message, *given)
@@ -211,13 +211,13 @@ def _read_frame(frame: bytes, key: int, version: int, kind: MessageKind) -> Requ
     one: Request | Response | None
     parts: Request | Response | None
     if kind is MessageKind.REQUEST:
-        read = BUNDLED._request_readers.get(frame[4:8]) or BUNDLED._request_reader(frame)
+        read = BUNDLED._request_readers.get(frame[4:8]) or BUNDLED._cache_request_reader(frame)
         one = _caught(lambda: read(frame))
-        parts = _caught(lambda: BUNDLED._request_in_parts(frame))
+        parts = _caught(lambda: BUNDLED._decode_request_in_parts(frame))
     else:
-        reader = BUNDLED._response_readers.get((key, version)) or BUNDLED._response_reader(frame, key, version)
+        reader = BUNDLED._response_readers.get((key, version)) or BUNDLED._cache_response_reader(frame, key, version)
         one = _caught(lambda: reader(frame))
-        parts = _caught(lambda: BUNDLED._response_in_parts(frame, key, version))
+        parts = _caught(lambda: BUNDLED._decode_response_in_parts(frame, key, version))
     if one is None:
         # The one function leaves headers to the other two whose tag section is more than a zero; nothing else.
         if parts is not None and not parts.header.unknown_tagged_fields:

@@ -26,7 +26,7 @@ def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> I
     elif isinstance(value, Partitions):
         for layout in value.layouts:
             for inner_path, changed in hide_each_fact(layout, path=f"{path}[{value.list_topics([layout])[0]}]"):
-                yield inner_path, value.change({layout: changed})
+                yield inner_path, value.replace_layouts({layout: changed})
     elif isinstance(value, Mapping):
         for alternative in alternatives:
             if get_origin(alternative) is Mapping:

@@ -233,10 +233,10 @@ def test_frames_that_are_one_segment(tmp_path: Path, kinds: list[str]) -> None:
         if "[]int32" in kinds:
             request.field0 = response.field0 = [1, 2, 3]  # type: ignore[attr-defined]
         asked = sample.encode_request(request, version, correlation_id=5, client_id="é")
-        assert asked == sample._request_from_parts(request, version, 5, "é")
+        assert asked == sample._encode_request_in_parts(request, version, 5, "é")
         assert sample._frame_writers[type(request), version](request, 5, "é") == asked
         answered = sample.encode_response(response, version, correlation_id=5)
-        assert answered == sample._response_from_parts(response, version, 5)
+        assert answered == sample._encode_response_in_parts(response, version, 5)
         assert sample._frame_writers[type(response), version](response, 5) == answered
         assert sample.decode_request(asked).body == request
         assert sample.decode_response(answered, 901, version).body == response
@@ -281,7 +281,7 @@ def test_names_of_fields_do_not_clash_with_the_names_in_the_source(tmp_path: Pat
         assert codec.compiled_write(message) == data
         assert codec.read(data, 0) == (message, len(data))
         frame = sample.encode_request(message, version, correlation_id=5, client_id="me")
-        assert sample._request_reader(frame)(frame).body == message
+        assert sample._cache_request_reader(frame)(frame).body == message
         writer = sample._frame_writers[which, version]
         assert writer(message, 5, "me") == frame
 

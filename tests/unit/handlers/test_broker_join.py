@@ -9,7 +9,8 @@ import pytest
 import kafkaproto
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse, RegisterBrokerRecord
 from kafkaproto.protocol.api_keys import ApiKey
-from tests.unit.controller.harness import running
+from mockcontroller.exchange.requests import Client, RequestContext
+from tests.unit.controller.harness import dispatch_request, running
 
 from .broker_requests import CLUSTER_OPTIONS
 
@@ -34,6 +35,16 @@ def read_exchanges(scenarios):
             yield request.body, version, response.body
 
 
+async def send_as_stock_broker(peer, request, version):
+    """Send a request and decode its response with Kafka's own definitions, whichever overlay the controller has."""
+    schema_set = peer.controller.schema_set
+    request_frame = kafkaproto.encode_request(request, version, client_id="broker")
+    context = RequestContext(schema_set.decode_request(request_frame), Client("broker:1"))
+    reply = await dispatch_request(peer.controller, context)
+    response_frame = schema_set.encode_response(reply.body, reply.version, correlation_id=0)
+    return kafkaproto.decode_response(response_frame, request.schema().api_key, version).body
+
+
 async def replay(peer, exchanges):
     """Send the recorded requests, and return the responses that differ from the recorded ones.
 
@@ -45,7 +56,7 @@ async def replay(peer, exchanges):
         if isinstance(request, BrokerHeartbeatRequest):
             request.broker_epoch += offset_shift
             request.current_metadata_offset += offset_shift
-        response = await peer.ask(type(recorded), request, version)
+        response = await send_as_stock_broker(peer, request, version)
         if isinstance(recorded, BrokerRegistrationResponse):
             offset_shift = response.broker_epoch - recorded.broker_epoch
             recorded.broker_epoch = response.broker_epoch

@@ -1,277 +1,310 @@
-"""Fetch, key 1: the metadata log as real nodes get it (N1, N3; kafka-behaviour, §8)."""
-
-from __future__ import annotations
-
-from typing import Any
+"""Fetch of the metadata log, as real nodes send it (N1, N3; kafka-behaviour, §8)."""
 
 import pytest
 import trio
 import trio.testing
 
-from kafkaproto.messages import FetchRequest, FetchResponse
+from kafkaproto.messages import FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
-from kafkaproto.messages.fetch_response import PartitionData
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import read_entries
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.fetching import build_fetch_request, catch_up, decode_batches, fetch
-from tests.unit.controller.harness import HOST, PORT, Peer, build_controller_registration, running
+from tests.unit.controller.harness import HOST, PORT, build_controller_registration, running
 from tests.unit.controller.quorums import running_quorum
 
-WAITS = {"max_wait_ms": 500}
+LEADER = 3000
+FOLLOWER = 3001
+MAX_WAIT_MS = 500
 
 
-async def register(peer: Peer, node_id: int) -> None:
-    """Write one record."""
-    await peer.reply(build_controller_registration(node_id))
+async def write_one_record(peer):
+    await peer.reply(build_controller_registration(1))
 
 
-async def test_a_node_that_knows_nothing_is_told_who_leads() -> None:
-    async with running() as peer:
-        answer = await peer.ask(FetchResponse, build_fetch_request(0), 18)
-        assert [(one.node_id, one.host, one.port) for one in answer.node_endpoints] == [(3000, HOST, PORT)]
-        (found,) = answer.responses[0].partitions
-        assert found.error_code == ErrorCode.FENCED_LEADER_EPOCH
-        assert found.high_watermark == -1
-        assert found.log_start_offset == 0
-        assert found.records == b""
-        assert found.current_leader.leader_id == 3000
-        assert found.current_leader.leader_epoch == 1
-
-
-async def test_the_whole_log_is_fetched() -> None:
-    """Byte for byte what Kafka's readers take, and no record is missing."""
-    async with running() as peer:
-        found = await fetch(peer, 1)
-        batches = decode_batches(found)
-        assert [entry.message for batch in batches for entry in read_entries(batch)] == peer.records
-        assert [batch.is_valid for batch in batches] == [True] * len(batches)
-        assert found.high_watermark == batches[-1].last_offset + 1 == peer.controller.log.end_offset
-        assert found.last_stable_offset == -1
-        assert found.preferred_read_replica == -1
-        assert found.aborted_transactions == []
-
-
-async def led_twice(peer: Peer) -> int:
-    """Let epoch 2 begin, with records in both. Returns the offset where epoch 1 ended."""
-    end = peer.controller.log.end_offset
+async def lead_again_in_epoch_3(peer):
+    """Resign and lead again, so that epochs 1 and 3 have records and epoch 2 has none. Return where epoch 1 ends."""
+    end_of_epoch_1 = peer.controller.log.end_offset
+    peer.controller.resign()
     await peer.controller.lead()
-    if peer.controller.state.epoch == 1:
-        peer.controller.resign()
-        await peer.controller.lead()
-    return end
+    assert peer.controller.state.epoch == 3
+    return end_of_epoch_1
+
+
+class LongPoll:
+    """A fetch in the background, by a node of epoch 1 that has the whole log and its high watermark."""
+
+    def __init__(self, nursery, peer):
+        self.partition = None
+        """The result, once there is one."""
+        self.waited_s = None
+        nursery.start_soon(self._run, peer, peer.controller.log.end_offset)
+
+    async def _run(self, peer, end):
+        start = trio.current_time()
+        self.partition = await fetch(
+            peer, epoch=1, offset=end, last_epoch=1, high_watermark=end, max_wait_ms=MAX_WAIT_MS
+        )
+        self.waited_s = trio.current_time() - start
+
+
+async def test_new_node_learns_the_leader_its_epoch_and_its_endpoint():
+    async with running() as peer:
+        response = await peer.ask(FetchResponse, build_fetch_request(epoch=0), version=18)
+
+    assert [(node.node_id, node.host, node.port) for node in response.node_endpoints] == [(LEADER, HOST, PORT)]
+    (partition,) = response.responses[0].partitions
+    assert partition.error_code == ErrorCode.FENCED_LEADER_EPOCH
+    assert partition.high_watermark == -1
+    assert partition.log_start_offset == 0
+    assert partition.records == b""
+    assert partition.current_leader.leader_id == LEADER
+    assert partition.current_leader.leader_epoch == 1
+
+
+async def test_fetch_from_offset_0_returns_every_record_in_valid_batches():
+    async with running() as peer:
+        partition = await fetch(peer, epoch=1)
+
+    batches = decode_batches(partition)
+    fetched_records = []
+    for batch in batches:
+        assert batch.is_valid
+        fetched_records += [entry.message for entry in read_entries(batch)]
+    assert fetched_records == peer.records
+    assert partition.high_watermark == peer.controller.log.end_offset
+    assert partition.high_watermark == batches[-1].last_offset + 1
+    assert partition.last_stable_offset == -1
+    assert partition.preferred_read_replica == -1
+    assert partition.aborted_transactions == []
 
 
 @pytest.mark.parametrize(
-    ("epoch", "offset", "last_epoch", "error"),
+    ("epoch", "offset", "last_epoch", "expected_error"),
     [
-        pytest.param(2, 5, 1, 74, id="an older epoch"),
-        pytest.param(4, 5, 1, 75, id="a newer epoch"),
-        pytest.param(3, 5, 4, 42, id="a last epoch that never was"),
-        pytest.param(3, -1, 1, 42, id="a negative offset"),
-        pytest.param(3, 5, -1, 42, id="a negative last epoch"),
-        pytest.param(-1, 5, 1, 42, id="a negative epoch"),
+        pytest.param(2, 5, 1, ErrorCode.FENCED_LEADER_EPOCH, id="older epoch"),
+        pytest.param(4, 5, 1, ErrorCode.UNKNOWN_LEADER_EPOCH, id="newer epoch"),
+        pytest.param(3, 5, 4, ErrorCode.INVALID_REQUEST, id="last epoch in the future"),
+        pytest.param(3, -1, 1, ErrorCode.INVALID_REQUEST, id="negative offset"),
+        pytest.param(3, 5, -1, ErrorCode.INVALID_REQUEST, id="negative last epoch"),
+        pytest.param(-1, 5, 1, ErrorCode.INVALID_REQUEST, id="negative epoch"),
     ],
 )
-async def test_refusals(epoch: int, offset: int, last_epoch: int, error: int) -> None:
+async def test_invalid_epoch_or_offset_is_rejected(epoch, offset, last_epoch, expected_error):
     async with running() as peer:
-        await led_twice(peer)
-        assert peer.controller.state.epoch == 3
-        found = await fetch(peer, epoch, offset, last_epoch, **WAITS)
-        assert found.error_code == error
-        assert found.high_watermark == -1
-        assert found.records == b""
+        await lead_again_in_epoch_3(peer)
+
+        partition = await fetch(peer, epoch, offset, last_epoch, max_wait_ms=MAX_WAIT_MS)
+
+    assert partition.error_code == expected_error
+    assert partition.high_watermark == -1
+    assert partition.records == b""
 
 
-async def test_a_log_that_is_no_beginning_of_this_one() -> None:
+async def test_diverging_node_learns_the_last_common_epoch_and_its_end():
     async with running() as peer:
-        first_end = await led_twice(peer)
-        end = peer.controller.log.end_offset
+        end_of_epoch_1 = await lead_again_in_epoch_3(peer)
+        log_end = peer.controller.log.end_offset
 
-        async def diverging(offset: int, last_epoch: int) -> tuple[int, int]:
-            found = await fetch(peer, 3, offset, last_epoch, **WAITS)
-            assert found.error_code == ErrorCode.NONE
-            assert found.high_watermark == end
-            assert found.records == b""
-            return found.diverging_epoch.epoch, found.diverging_epoch.end_offset
+        async def fetch_diverging_epoch(*, offset, last_epoch):
+            partition = await fetch(peer, epoch=3, offset=offset, last_epoch=last_epoch, max_wait_ms=MAX_WAIT_MS)
+            assert partition.error_code == ErrorCode.NONE
+            assert partition.high_watermark == log_end
+            assert partition.records == b""
+            return partition.diverging_epoch.epoch, partition.diverging_epoch.end_offset
 
-        assert await diverging(first_end + 1, 1) == (1, first_end)
-        assert await diverging(end + 100, 3) == (3, end)
-        assert await diverging(5, 0) == (0, 0)
-        # No record was written in epoch 2, since nobody led in it.
-        assert await diverging(first_end + 1, 2) == (1, first_end)
-        assert decode_batches(await fetch(peer, 3, first_end, 1))[0].base_offset == first_end
+        assert await fetch_diverging_epoch(offset=end_of_epoch_1 + 1, last_epoch=1) == (1, end_of_epoch_1)
+        assert await fetch_diverging_epoch(offset=end_of_epoch_1 + 1, last_epoch=2) == (1, end_of_epoch_1)
+        assert await fetch_diverging_epoch(offset=log_end + 100, last_epoch=3) == (3, log_end)
+        assert await fetch_diverging_epoch(offset=5, last_epoch=0) == (0, 0)
 
 
-async def test_a_node_that_starts_with_a_lost_log_gets_a_snapshot() -> None:
-    """After a diverging epoch it would drop its log too, and never learn who the voters are (§ 8)."""
+async def test_node_at_the_end_of_an_earlier_epoch_gets_the_following_records():
+    async with running() as peer:
+        end_of_epoch_1 = await lead_again_in_epoch_3(peer)
+
+        partition = await fetch(peer, epoch=3, offset=end_of_epoch_1, last_epoch=1)
+
+    assert decode_batches(partition)[0].base_offset == end_of_epoch_1
+
+
+# The mock's log begins in epoch 100. The fetching node has records of an earlier log of this cluster, which is lost.
+LOST_LOG_FETCH = {"epoch": 100, "offset": 500, "last_epoch": 50}
+
+
+async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
+    """After a diverging epoch it would drop its log too, but never learn who the voters are (§ 8)."""
     async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
-        end = peer.controller.log.end_offset
-        found = await fetch(peer, 100, 500, 50)
-        assert found.snapshot_id.end_offset == end
-        assert found.snapshot_id.epoch == 100
-        assert found.records == b""
-        await register(peer, 1)
-        assert (await fetch(peer, 100, 500, 50)).snapshot_id.end_offset == end + 1
-        assert decode_batches(await fetch(peer, 100, end, 100))[0].base_offset == end
-        # One that runs can't go back, and ends.
-        assert (await fetch(peer, 100, 500, 50, high_watermark=400)).diverging_epoch.end_offset == 0
+        log_end = peer.controller.log.end_offset
+
+        partition = await fetch(peer, **LOST_LOG_FETCH)
+        assert partition.snapshot_id.end_offset == log_end
+        assert partition.snapshot_id.epoch == 100
+        assert partition.records == b""
+
+        # A later fetch gets a later snapshot, and the log continues after the first one.
+        await write_one_record(peer)
+        partition = await fetch(peer, **LOST_LOG_FETCH)
+        assert partition.snapshot_id.end_offset == log_end + 1
+        partition = await fetch(peer, epoch=100, offset=log_end, last_epoch=100)
+        assert decode_batches(partition)[0].base_offset == log_end
 
 
-async def test_a_node_that_knows_a_lost_log_is_told_of_in_the_log(caplog: pytest.LogCaptureFixture) -> None:
-    """Its process ends over the answer, and its own log doesn't say why."""
+async def test_running_node_with_a_lost_log_gets_a_diverging_epoch():
+    """It has a high watermark, below which it cannot go back to a snapshot."""
+    async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
+        partition = await fetch(peer, **LOST_LOG_FETCH, high_watermark=400)
+
+    assert partition.diverging_epoch.end_offset == 0
+
+
+async def test_mock_warns_about_a_node_that_has_committed_records_it_lacks(caplog):
+    """That node exits when it gets the response, and its own log does not say why."""
     async with running() as peer:
-        await fetch(peer, 1, 100, 0, high_watermark=90)
-        assert "node 9991 has committed records that this log lacks" in caplog.text
-        caplog.clear()
-        await fetch(peer, 1, 100, 0)
-        assert caplog.text == ""
+        await fetch(peer, epoch=1, offset=100, high_watermark=90)
+
+    assert "node 9991 has committed records that this log lacks" in caplog.text
+
+
+async def test_mock_does_not_warn_about_a_diverging_node_without_a_high_watermark(caplog):
+    async with running() as peer:
+        await fetch(peer, epoch=1, offset=100)
+
+    assert caplog.text == ""
 
 
 @pytest.mark.parametrize(
-    ("fields", "error"),
+    ("fields", "expected_error"),
     [
-        ({"cluster_id": "another"}, 104),
-        ({"topics": []}, 42),
-        ({"topics": [FetchTopic(partitions=[FetchPartition()])]}, 42),
+        ({"cluster_id": "another"}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"topics": []}, ErrorCode.INVALID_REQUEST),
+        ({"topics": [FetchTopic(partitions=[FetchPartition()])]}, ErrorCode.INVALID_REQUEST),
     ],
 )
-async def test_refusals_of_the_whole_request(fields: dict[str, Any], error: int) -> None:
+async def test_fetch_of_another_cluster_or_topic_fails_as_a_whole(fields, expected_error):
     async with running() as peer:
-        answer = await peer.ask(FetchResponse, build_fetch_request(1, **fields), 18)
-        assert answer.error_code == error
-        assert answer.responses == []
+        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1, **fields), version=18)
+
+    assert response.error_code == expected_error
+    assert response.responses == []
 
 
-async def test_without_the_right_it_is_refused() -> None:
+async def test_fetch_without_permission_is_rejected():
     async with running(authorizer=lambda principal, operation: False) as peer:
-        assert (
-            await peer.ask(FetchResponse, build_fetch_request(1), 18)
-        ).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1), version=18)
+
+    assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
-async def test_an_offset_within_a_batch_and_too_few_bytes_get_the_whole_batch() -> None:
+async def test_offset_within_a_batch_gets_the_whole_batch_even_above_max_bytes():
     async with running() as peer:
-        second = list(peer.controller.log)[1]
-        assert len(second.records) > 1
-        (batch,) = decode_batches(await fetch(peer, 1, second.last_offset, 1, max_bytes=1))
-        assert batch.base_offset == second.base_offset
-        assert batch.last_offset == second.last_offset
+        stored_batch = list(peer.controller.log)[1]
+        assert len(stored_batch.records) > 1
+
+        partition = await fetch(peer, epoch=1, offset=stored_batch.last_offset, last_epoch=1, max_bytes=1)
+
+    (fetched_batch,) = decode_batches(partition)
+    assert fetched_batch.base_offset == stored_batch.base_offset
+    assert fetched_batch.last_offset == stored_batch.last_offset
 
 
-class Fetching:
-    """One fetch that waits."""
-
-    def __init__(self, nursery: trio.Nursery, peer: Peer, *args: int, **fields: int) -> None:
-        self.found: PartitionData | None = None
-        self.seconds = 0.0
-
-        async def run() -> None:
-            began = trio.current_time()
-            self.found = await fetch(peer, *args, **fields)
-            self.seconds = trio.current_time() - began
-
-        nursery.start_soon(run)
-
-
-async def test_a_node_that_has_everything_waits(autojump_clock: trio.testing.MockClock) -> None:
-    """For as long as it allows, and no longer than until something new is there."""
+async def test_caught_up_node_waits_for_max_wait_ms(autojump_clock):
     async with running() as peer, trio.open_nursery() as nursery:
-        end = peer.controller.log.end_offset
-        known = {"high_watermark": end, **WAITS}
-        idle = Fetching(nursery, peer, 1, end, 1, **known)
-        await trio.sleep(1)
-        assert idle.found is not None
-        assert idle.seconds == 0.5
-        assert idle.found.records == b""
-        woken = Fetching(nursery, peer, 1, end, 1, **known)
-        await trio.testing.wait_all_tasks_blocked()
-        await register(peer, 1)
-        await trio.testing.wait_all_tasks_blocked()
-        assert woken.found is not None
-        assert woken.seconds == 0
-        assert woken.found.high_watermark == end + 1
-        assert [one.base_offset for one in decode_batches(woken.found)] == [end]
+        poll = LongPoll(nursery, peer)
+
+    assert poll.waited_s == MAX_WAIT_MS / 1000
+    assert poll.partition.records == b""
 
 
-async def test_nobody_waits_for_ever(autojump_clock: trio.testing.MockClock) -> None:
-    """Or clients that are gone would take up all connections of an idle mock."""
+@pytest.mark.parametrize("poll_count", [1, 200])
+async def test_new_record_ends_every_wait_at_once(autojump_clock, poll_count):
+    async with running() as peer, trio.open_nursery() as nursery:
+        log_end = peer.controller.log.end_offset
+        polls = [LongPoll(nursery, peer) for _ in range(poll_count)]
+        await trio.testing.wait_all_tasks_blocked()
+
+        await write_one_record(peer)
+
+    assert len({poll.partition.records for poll in polls}) == 1
+    for poll in polls:
+        assert poll.waited_s == 0
+        assert poll.partition.high_watermark == log_end + 1
+        assert [batch.base_offset for batch in decode_batches(poll.partition)] == [log_end]
+
+
+async def test_wait_is_capped_below_a_minute(autojump_clock):
+    """Otherwise clients that are gone would occupy all connections of an idle mock."""
     async with running() as peer:
         end = peer.controller.log.end_offset
-        began = trio.current_time()
-        assert (await fetch(peer, 1, end, 1, high_watermark=end, max_wait_ms=2**31 - 1)).records == b""
-        assert trio.current_time() - began < 60
+        start = trio.current_time()
+
+        partition = await fetch(peer, epoch=1, offset=end, last_epoch=1, high_watermark=end, max_wait_ms=2**31 - 1)
+
+        assert partition.records == b""
+        assert trio.current_time() - start < 60
 
 
-async def test_a_newer_high_watermark_is_told_at_once(autojump_clock: trio.testing.MockClock) -> None:
+async def test_node_with_an_older_high_watermark_does_not_wait(autojump_clock):
     """KIP-1166, from version 18 on."""
     async with running() as peer:
         end = peer.controller.log.end_offset
-        began = trio.current_time()
-        assert (await fetch(peer, 1, end, 1, high_watermark=end - 1, **WAITS)).high_watermark == end
-        assert trio.current_time() == began
+        start = trio.current_time()
+
+        partition = await fetch(
+            peer, epoch=1, offset=end, last_epoch=1, high_watermark=end - 1, max_wait_ms=MAX_WAIT_MS
+        )
+
+        assert partition.high_watermark == end
+        assert trio.current_time() == start
 
 
-async def test_whoever_waits_hears_of_a_new_leader(autojump_clock: trio.testing.MockClock) -> None:
-    """A leader that resigned goes on naming itself, until the next epoch begins."""
+async def test_resignation_ends_a_wait_at_once(autojump_clock):
     async with running() as peer, trio.open_nursery() as nursery:
-        end = peer.controller.log.end_offset
-        waiting = Fetching(nursery, peer, 1, end, 1, high_watermark=end, **WAITS)
+        poll = LongPoll(nursery, peer)
         await trio.testing.wait_all_tasks_blocked()
+
         peer.controller.state.raft.vacate()
-        await trio.testing.wait_all_tasks_blocked()
-        assert waiting.found is not None
-        assert waiting.seconds == 0
-        assert waiting.found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        leader = waiting.found.current_leader
-        assert leader.leader_id == 3000
-        assert leader.leader_epoch == 1
+
+    assert poll.waited_s == 0
+    assert poll.partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    # A leader that has resigned keeps naming itself until the next epoch begins.
+    assert poll.partition.current_leader.leader_id == LEADER
+    assert poll.partition.current_leader.leader_epoch == 1
 
 
-async def test_a_follower_names_the_leader() -> None:
-    async with running_quorum("3000=4.4,3001=4.4") as quorum:
-        found = await fetch(quorum[3001], 1)
-        assert found.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert found.current_leader.leader_id == 3000
-        assert found.current_leader.leader_epoch == 1
+async def test_follower_rejects_a_fetch_and_names_the_leader():
+    async with running_quorum(f"{LEADER}=4.4,{FOLLOWER}=4.4") as quorum:
+        partition = await fetch(quorum[FOLLOWER], epoch=1)
+
+    assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+    assert partition.current_leader.leader_id == LEADER
+    assert partition.current_leader.leader_epoch == 1
 
 
-async def test_the_high_watermark_never_falls() -> None:
-    """Neither while a commit is held nor when it fails; and what fails was never sent."""
+async def test_records_of_a_failed_commit_are_never_sent_and_the_high_watermark_never_falls():
     committer = HeldCommitter(holding=False)
     async with running(committer=committer) as peer, trio.open_nursery() as nursery:
-        end = await catch_up(peer)
+        committed_end = await catch_up(peer)
         committer.hold()
-        nursery.start_soon(register, peer, 1)
+        nursery.start_soon(write_one_record, peer)
         await committer.held()
-        found = await fetch(peer, 1, end, 1)
-        assert found.records == b""
-        assert found.high_watermark == end
+
+        partition = await fetch(peer, epoch=1, offset=committed_end, last_epoch=1)
+        assert partition.records == b""
+        assert partition.high_watermark == committed_end
+
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
-        epoch = peer.controller.state.epoch
-        assert epoch == 2
-        found = await fetch(peer, epoch, end, 1)
-        assert found.high_watermark > end
-        assert [one.leader_epoch for one in decode_batches(found)] == [epoch] * len(decode_batches(found))
+        assert peer.controller.state.epoch == 2
+
+        partition = await fetch(peer, epoch=2, offset=committed_end, last_epoch=1)
+        assert partition.high_watermark > committed_end
+        assert {batch.leader_epoch for batch in decode_batches(partition)} == {2}
 
 
-async def test_many_may_wait_and_each_is_answered(autojump_clock: trio.testing.MockClock) -> None:
-    """Records are encoded once for all of them, and nobody else waits for them."""
-    async with running() as peer, trio.open_nursery() as nursery:
-        end = peer.controller.log.end_offset
-        waiting = [Fetching(nursery, peer, 1, end, 1, high_watermark=end, **WAITS) for _ in range(200)]
-        await trio.testing.wait_all_tasks_blocked()
-        await register(peer, 1)
-        await trio.testing.wait_all_tasks_blocked()
-        assert all(one.found is not None and one.seconds == 0 for one in waiting)
-        assert len({one.found.records for one in waiting if one.found is not None}) == 1
-
-
-async def test_nodes_of_4_0_ask_in_an_earlier_version() -> None:
+async def test_version_17_of_kafka_4_0_gets_records_too():
     async with running() as peer:
-        request = build_fetch_request(1)
-        assert isinstance(request, FetchRequest)
-        answer = await peer.ask(FetchResponse, request, 17)
-        assert decode_batches(answer.responses[0].partitions[0])
+        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1), version=17)
+
+    assert decode_batches(response.responses[0].partitions[0])

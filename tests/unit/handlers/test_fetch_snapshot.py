@@ -1,14 +1,10 @@
-"""FetchSnapshot, key 59: what came before the log, from a disk and from memory (N1, N3)."""
+"""FetchSnapshot of a copied cluster, whose snapshot is on disk or in memory (N1, N3)."""
 
-from __future__ import annotations
-
-from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from pathlib import Path
-from typing import Any
 
 import pytest
 
+from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, SnapshotId, TopicSnapshot
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -16,112 +12,141 @@ from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.controller.fetching import decode_batches, fetch
-from tests.unit.controller.harness import HOST, Peer, running
+from tests.unit.controller.harness import HOST, running
 from tests.unit.storage.samples import PARTITION, cluster_directory
 
-LOG_END = 9
-"""Of the log in the sample directory, whose last epoch is 3; 5 is the last that began."""
+# The log of the sample directory ends at this offset and epoch, and so does the snapshot of its copy.
+SNAPSHOT_END = 9
+SNAPSHOT_EPOCH = 3
+LEADER_EPOCH = 6
+"""The epoch in which the mock leads the copy. The sample's quorum state has epoch 5."""
+CHUNK_BYTES = 100
 
 
 @asynccontextmanager
-async def copied(tmp_path: Path, *, onto_disk: bool) -> AsyncIterator[Peer]:
-    """A node that leads a copy of another cluster's metadata in epoch 6."""
-    target = tmp_path / "copy" if onto_disk else None
-    options = StorageOptions(target, cluster_directory(tmp_path / "source"))
-    store = open_store({}, options)
+async def run_copy(tmp_path, *, on_disk):
+    """Run node 1 as the leader of a copy of the sample directory."""
+    data_dir = tmp_path / "copy" if on_disk else None
+    store = open_store({}, StorageOptions(data_dir=data_dir, source=cluster_directory(tmp_path / "source")))
     try:
-        config = {"node_id": 1, "voters": (1, 2, 3), "cluster_id": store.config.cluster_id}
-        async with running(config, raft=store.raft, committer=store.committer()) as peer:
+        options = {"node_id": 1, "voters": (1, 2, 3), "cluster_id": store.config.cluster_id}
+        async with running(options, raft=store.raft, committer=store.committer()) as peer:
             yield peer
     finally:
         store.close()
 
 
-def request(epoch: int = 6, position: int = 0, **fields: Any) -> FetchSnapshotRequest:
-    wanted = SnapshotId(end_offset=fields.pop("end_offset", LOG_END), epoch=fields.pop("snapshot_epoch", 3))
-    partition = PartitionSnapshot(current_leader_epoch=epoch, snapshot_id=wanted, position=position)
-    topics = [TopicSnapshot(name=fields.pop("topic", "__cluster_metadata"), partitions=[partition])]
-    return FetchSnapshotRequest(**{"max_bytes": 1_048_576, "topics": topics, **fields})
+async def fetch_snapshot(
+    peer,
+    *,
+    epoch=LEADER_EPOCH,
+    position=0,
+    end_offset=SNAPSHOT_END,
+    snapshot_epoch=SNAPSHOT_EPOCH,
+    topic=METADATA_TOPIC,
+    **fields,
+):
+    """Send FetchSnapshot, and return the response. ``fields`` override those of the request."""
+    snapshot_id = SnapshotId(end_offset=end_offset, epoch=snapshot_epoch)
+    partition = PartitionSnapshot(current_leader_epoch=epoch, snapshot_id=snapshot_id, position=position)
+    default_fields = {"max_bytes": 1_048_576, "topics": [TopicSnapshot(name=topic, partitions=[partition])]}
+    return await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(**(default_fields | fields)), version=1)
 
 
-@pytest.mark.parametrize("onto_disk", [False, True])
-async def test_a_copied_cluster_is_fetched(tmp_path: Path, onto_disk: bool) -> None:
-    """First the snapshot, in pieces that are cut anywhere, then the log from its end on. No address of the copied
-    cluster is in either.
-    """
-    async with copied(tmp_path, onto_disk=onto_disk) as peer:
-        found = await fetch(peer, 6)
-        assert found.snapshot_id.end_offset == LOG_END
-        assert found.snapshot_id.epoch == 3
-        assert found.records == b""
-        data = b""
-        while True:
-            answer = await peer.ask(FetchSnapshotResponse, request(position=len(data), max_bytes=100), 1)
-            (part,) = answer.topics[0].partitions
-            assert answer.error_code == ErrorCode.NONE
-            assert part.error_code == ErrorCode.NONE
-            assert part.position == len(data)
-            assert part.current_leader.leader_id == 1
-            assert answer.node_endpoints[0].host == HOST
-            data += part.unaligned_records or b""
-            if len(data) == part.size:
-                break
-        path = tmp_path / f"{LOG_END:020d}-0000000003.checkpoint"
-        path.write_bytes(data)
-        with SnapshotReader(path) as reader:
-            assert [one.message.NAME for one in reader if one.message][:3] == [
-                "SnapshotHeaderRecord", "KRaftVersionRecord", "VotersRecord"
-            ]  # fmt: skip
-        assert b"there.example" not in data
-        following = decode_batches(await fetch(peer, 6, LOG_END, 3))
-        assert following[0].base_offset == LOG_END
-        assert following[0].leader_epoch == 6
+async def download_in_chunks(peer):
+    """Return the snapshot's bytes, and check that each chunk continues the last and names the leader."""
+    data = b""
+    while True:
+        response = await fetch_snapshot(peer, position=len(data), max_bytes=CHUNK_BYTES)
+        (chunk,) = response.topics[0].partitions
+        assert response.error_code == ErrorCode.NONE
+        assert response.node_endpoints[0].host == HOST
+        assert chunk.error_code == ErrorCode.NONE
+        assert chunk.position == len(data)
+        assert chunk.current_leader.leader_id == 1
+        data += chunk.unaligned_records
+        if len(data) == chunk.size:
+            return data
 
 
-async def test_who_ended_before_the_log_begins_gets_the_snapshot(tmp_path: Path) -> None:
-    async with copied(tmp_path, onto_disk=False) as peer:
-        for offset, last_epoch in ((1, 1), (LOG_END - 1, 3), (LOG_END, 2)):
-            assert (await fetch(peer, 6, offset, last_epoch)).snapshot_id.end_offset == LOG_END
-
-
-@pytest.mark.parametrize("onto_disk", [False, True])
+@pytest.mark.parametrize("on_disk", [False, True])
 @pytest.mark.parametrize(
-    "wrong",
+    ("offset", "last_epoch"), [(0, 0), (1, 1), (SNAPSHOT_END - 1, SNAPSHOT_EPOCH), (SNAPSHOT_END, SNAPSHOT_EPOCH - 1)]
+)
+async def test_fetch_before_the_start_of_the_log_gets_the_snapshot_id(tmp_path, offset, last_epoch, on_disk):
+    async with run_copy(tmp_path, on_disk=on_disk) as peer:
+        partition = await fetch(peer, LEADER_EPOCH, offset, last_epoch)
+
+    assert partition.snapshot_id.end_offset == SNAPSHOT_END
+    assert partition.snapshot_id.epoch == SNAPSHOT_EPOCH
+    assert partition.records == b""
+
+
+@pytest.mark.parametrize("on_disk", [False, True])
+async def test_chunks_form_a_valid_snapshot_without_the_originals_addresses(tmp_path, on_disk):
+    async with run_copy(tmp_path, on_disk=on_disk) as peer:
+        data = await download_in_chunks(peer)
+
+    path = tmp_path / f"{SNAPSHOT_END:020d}-{SNAPSHOT_EPOCH:010d}.checkpoint"
+    path.write_bytes(data)
+    with SnapshotReader(path) as reader:
+        record_names = [entry.message.NAME for entry in reader if entry.message]
+    assert record_names[:3] == ["SnapshotHeaderRecord", "KRaftVersionRecord", "VotersRecord"]
+    assert b"there.example" not in data
+
+
+@pytest.mark.parametrize("on_disk", [False, True])
+async def test_log_continues_at_the_end_of_the_snapshot(tmp_path, on_disk):
+    async with run_copy(tmp_path, on_disk=on_disk) as peer:
+        partition = await fetch(peer, LEADER_EPOCH, SNAPSHOT_END, SNAPSHOT_EPOCH)
+
+    first_batch = decode_batches(partition)[0]
+    assert first_batch.base_offset == SNAPSHOT_END
+    assert first_batch.leader_epoch == LEADER_EPOCH
+
+
+@pytest.mark.parametrize("on_disk", [False, True])
+@pytest.mark.parametrize(
+    "fields",
     [
-        {"epoch": 5},
-        {"epoch": 7},
+        {"epoch": LEADER_EPOCH - 1},
+        {"epoch": LEADER_EPOCH + 1},
         {"position": -1},
         {"position": 1_000_000},
-        {"end_offset": LOG_END + 1},
+        {"end_offset": SNAPSHOT_END + 1},
         {"end_offset": -1, "snapshot_epoch": -1},
-        {"snapshot_epoch": 2},
+        {"snapshot_epoch": SNAPSHOT_EPOCH - 1},
         {"topic": "another"},
         {"topics": []},
     ],
     ids=str,
 )
-async def test_refusals(tmp_path: Path, wrong: dict[str, Any], onto_disk: bool) -> None:
-    """All as real controllers of 4.2.1 and 4.4.0 answer them."""
-    async with copied(tmp_path, onto_disk=onto_disk) as peer:
-        answer = await peer.ask(FetchSnapshotResponse, request(**wrong), 1)
-        assert answer.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-        assert answer.topics == []
+async def test_invalid_request_gets_unknown_server_error_as_in_kafka(tmp_path, fields, on_disk):
+    """Measured on real 4.2.1 and 4.4.0 controllers."""
+    async with run_copy(tmp_path, on_disk=on_disk) as peer:
+        response = await fetch_snapshot(peer, **fields)
+
+    assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
+    assert response.topics == []
 
 
-async def test_another_cluster(tmp_path: Path) -> None:
-    async with copied(tmp_path, onto_disk=False) as peer:
-        answer = await peer.ask(FetchSnapshotResponse, request(cluster_id="another"), 1)
-        assert answer.error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
-        assert answer.topics == []
+async def test_another_cluster_id_is_rejected(tmp_path):
+    async with run_copy(tmp_path, on_disk=False) as peer:
+        response = await fetch_snapshot(peer, cluster_id="another")
+
+    assert response.error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
+    assert response.topics == []
 
 
-async def test_a_snapshot_is_read_to_its_end_although_it_is_removed(tmp_path: Path) -> None:
+async def test_snapshot_can_be_read_to_its_end_after_its_file_is_removed(tmp_path):
     """Newer snapshots replace old ones while a slow node still reads."""
-    async with copied(tmp_path, onto_disk=True) as peer:
-        first = await peer.ask(FetchSnapshotResponse, request(max_bytes=100), 1)
+    async with run_copy(tmp_path, on_disk=True) as peer:
+        first_response = await fetch_snapshot(peer, max_bytes=CHUNK_BYTES)
         (path,) = (tmp_path / "copy" / PARTITION).glob("*.checkpoint")
-        whole = path.read_bytes()
+        expected_data = path.read_bytes()
         path.unlink()
-        rest = await peer.ask(FetchSnapshotResponse, request(position=100), 1)
-        parts = [one.topics[0].partitions[0].unaligned_records or b"" for one in (first, rest)]
-        assert b"".join(parts) == whole
+
+        second_response = await fetch_snapshot(peer, position=CHUNK_BYTES)
+
+    chunks = [response.topics[0].partitions[0].unaligned_records for response in (first_response, second_response)]
+    assert b"".join(chunks) == expected_data

@@ -76,7 +76,7 @@ async def list_versions(peer, api):
 
 
 async def send_in_each_version(peer, request):
-    """The responses by version. Fetch without topic ids never reaches the log, and has its own test."""
+    """Return the responses by version. Fetch without topic ids never reaches the log, and has its own test."""
     api = request.schema().api_key
     versions = await list_versions(peer, api)
     if api == ApiKey.FETCH:

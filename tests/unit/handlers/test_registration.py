@@ -12,8 +12,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration, running
 
+SELF = 3000
+FIRST_INCARNATION = uuid.UUID(int=1)
+UNKNOWN_PROTOCOL = 9
 
-async def _register(peer: Peer, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
+
+async def register(peer: Peer, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
     return await peer.ask(ControllerRegistrationResponse, request)
 
 
@@ -28,88 +32,100 @@ async def _register(peer: Peer, request: ControllerRegistrationRequest) -> Contr
         pytest.param([], id="none"),
     ],
 )
-async def test_features_are_taken_as_they_come(features: list[tuple[str, int, int]]) -> None:
-    """E2, E8, F1: and they come back from the image byte for byte."""
+async def test_f1_any_features_are_accepted_and_stored_unchanged(features):
     async with running() as peer:
-        response = await _register(peer, build_controller_registration(STALE, *features))
-        assert response.error_code == ErrorCode.NONE
-        assert response.error_message == ""
-        found = peer.registration(STALE).features
-        assert [(one.name, one.min_supported_version, one.max_supported_version) for one in found] == features
+        response = await register(peer, build_controller_registration(STALE, *features))
+
+        stored = peer.registration(STALE).features
+
+    assert response.error_code == ErrorCode.NONE
+    assert response.error_message == ""
+    assert [
+        (feature.name, feature.min_supported_version, feature.max_supported_version) for feature in stored
+    ] == features
 
 
-async def test_without_a_listener_it_is_not_listed_but_registered() -> None:
+@pytest.mark.parametrize("listener", [None, "OTHER"])
+async def test_controller_without_the_requests_listener_is_not_listed_but_counts(listener):
     async with running() as peer:
-        await _register(peer, build_controller_registration(STALE, ("metadata.version", 7, 30), listener=None))
-        await _register(peer, build_controller_registration(9991, ("metadata.version", 7, 30), listener="OTHER"))
-        assert await peer.list_controller_ids() == [3000]
+        await register(peer, build_controller_registration(STALE, ("metadata.version", 7, 30), listener=listener))
+
+        assert await peer.list_controller_ids() == [SELF]
         assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
-        assert await peer.retire_code(STALE) == 0
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
 
 
-@pytest.mark.parametrize("fresh", [True, False])
-async def test_d3_whoever_registers_anew_counts_again(fresh: bool) -> None:
-    """D3: marker and permissive ranges are gone, with a new incarnation or the same one."""
-    first = uuid.UUID(int=1)
-    second = uuid.UUID(int=2 if fresh else 1)
+@pytest.mark.parametrize("next_incarnation", [uuid.UUID(int=2), FIRST_INCARNATION], ids=["new incarnation", "same"])
+async def test_d3_registering_again_removes_the_marker_and_the_widened_ranges(next_incarnation):
+    request = build_controller_registration(STALE, ("metadata.version", 7, 25))
+    request.incarnation_id = FIRST_INCARNATION
     async with running(release="4.2") as peer:
-        request = build_controller_registration(STALE, ("metadata.version", 7, 25))
-        request.incarnation_id = first
-        await _register(peer, request)
+        await register(peer, request)
         await peer.retire(STALE)
+        # These are the seven features of 4.2, and the marker.
         assert len(peer.feature_names(STALE)) == 8
-        request.incarnation_id = second
-        before = len(peer.records)
-        await _register(peer, request)
-        assert isinstance(peer.records[before], RegisterControllerRecord)
+        record_count = len(peer.records)
+
+        request.incarnation_id = next_incarnation
+        await register(peer, request)
+
+        assert isinstance(peer.records[record_count], RegisterControllerRecord)
         assert peer.feature_names(STALE) == ["metadata.version"]
-        assert peer.registration(STALE).incarnation_id == second
+        assert peer.registration(STALE).incarnation_id == next_incarnation
 
 
-async def test_zk_migration_ready_is_kept() -> None:
+async def test_zk_migration_ready_is_stored():
     async with running() as peer:
-        await _register(peer, ControllerRegistrationRequest(controller_id=STALE, zk_migration_ready=True))
+        await register(peer, ControllerRegistrationRequest(controller_id=STALE, zk_migration_ready=True))
+
         assert peer.registration(STALE).zk_migration_ready
 
 
-async def test_a_listener_named_twice_has_the_later_address() -> None:
-    """As Kafka's map of listeners keeps it: the place of the first, the address of the last."""
+async def test_repeated_listener_keeps_its_first_position_and_its_last_address():
     listeners = [
         Listener(name=name, host=host, port=1) for name, host in (("CONTROLLER", "a"), ("B", "b"), ("CONTROLLER", "c"))
     ]
     async with running() as peer:
-        await _register(peer, ControllerRegistrationRequest(controller_id=STALE, listeners=listeners))
-        assert [(one.name, one.host) for one in peer.registration(STALE).end_points] == [
-            ("CONTROLLER", "c"),
-            ("B", "b"),
-        ]
+        await register(peer, ControllerRegistrationRequest(controller_id=STALE, listeners=listeners))
+
+        endpoints = peer.registration(STALE).end_points
+
+    assert [(endpoint.name, endpoint.host) for endpoint in endpoints] == [("CONTROLLER", "c"), ("B", "b")]
 
 
 @pytest.mark.parametrize("security_protocol", [-1, 4, 32767])
-async def test_a_security_protocol_that_is_none(security_protocol: int) -> None:
-    """-1, and this node stays active."""
+async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(security_protocol):
     async with running() as peer:
-        before = len(peer.records)
-        response = await _register(peer, build_controller_registration(STALE, security_protocol=security_protocol))
+        record_count = len(peer.records)
+
+        response = await register(peer, build_controller_registration(STALE, security_protocol=security_protocol))
+
         assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-        assert len(peer.records) == before
+        assert len(peer.records) == record_count
         assert peer.controller.state.is_active
 
 
-async def test_refusals_in_their_order() -> None:
-    """31, then 41, then 35 below level 15."""
-    request = build_controller_registration(STALE, security_protocol=9)
-    async with running(release="4.0", metadata_version=14) as peer:
-        assert (await _register(peer, request)).error_code == ErrorCode.UNSUPPORTED_VERSION
-        peer.controller.resign()
-        assert (await _register(peer, request)).error_code == ErrorCode.NOT_CONTROLLER
-    async with running(authorizer=lambda principal, operation: False) as peer:
-        peer.controller.resign()
-        assert (await _register(peer, request)).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+@pytest.mark.parametrize(
+    ("is_allowed", "is_active", "expected_error"),
+    [
+        (False, False, ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+        (True, False, ErrorCode.NOT_CONTROLLER),
+        (True, True, ErrorCode.UNSUPPORTED_VERSION),
+    ],
+)
+async def test_permission_leadership_and_level_are_checked_in_this_order(is_allowed, is_active, expected_error):
+    async with running(release="4.0", metadata_version=14, authorizer=lambda principal, operation: is_allowed) as peer:
+        if not is_active:
+            peer.controller.resign()
+
+        response = await register(peer, build_controller_registration(STALE, security_protocol=UNKNOWN_PROTOCOL))
+
+    assert response.error_code == expected_error
 
 
-async def test_d17_what_is_marked_is_still_found() -> None:
-    """D17: an unpatched reader that looks for the registration of a static voter finds it."""
+async def test_d17_marked_controller_keeps_a_registration():
+    """An unpatched node looks up the registration of every static voter."""
     async with running(release="4.2", register=[STALE_4_0]) as peer:
         await peer.retire(STALE)
+
         assert STALE in peer.controller.state.committed.registrations
