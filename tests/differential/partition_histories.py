@@ -197,7 +197,7 @@ class History:
         more = adding.CreatePartitionsTopic(name=name, count=len(known) + 1, assignments=[place])
         self._take(3, CreatePartitionsRequest(topics=[more], timeout_ms=30_000))
 
-    def _tell_isr(self) -> None:
+    def _alter_isr(self) -> None:
         found = [one for one in self._partitions() if one[1].leader != NO_LEADER]
         if not found:
             return
