@@ -1,8 +1,12 @@
-"""CreateTopics (19), DeleteTopics (20), ``--topic``: codes of a real 4.4.0 controller, records, configs."""
+"""Tests CreateTopics (key 19), DeleteTopics (key 20) and the ``--topic`` option.
+
+The expected error codes and records are those of a real 4.4.0 controller.
+"""
 
 from __future__ import annotations
 
 import uuid
+from collections import Counter
 
 import pytest
 
@@ -16,7 +20,9 @@ from kafkaproto.messages import (
     RemoveTopicRecord,
     TopicRecord,
 )
+from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import OptionError
@@ -24,216 +30,319 @@ from tests.unit.controller.harness import Peer, running
 from tests.unit.handlers.broker_requests import (
     CLUSTER_OPTIONS,
     build_broker_registration,
+    draw_uuid,
     register_broker,
     send_heartbeat,
 )
 from tests.unit.handlers.config_requests import TOPIC
 from tests.unit.handlers.topic_requests import build_assigned_topic, build_topic, create_topics
 
-NONE = 0
-UNKNOWN = 3
-INVALID_TOPIC = 17
-DENIED = 29
-EXISTS = 36
-PARTITIONS = 37
-REPLICATION = 38
-ASSIGNMENT = 39
-INVALID_CONFIG = 40
-NOT_CONTROLLER = 41
-INVALID_REQUEST = 42
-UNKNOWN_ID = 100
-POLICY = 44
-TIMED_OUT = 7
-NOBODY = uuid.UUID(int=0)
+UNKNOWN_TOPIC_ID = uuid.UUID(int=7)
+UNASSIGNED_DIRECTORY = uuid.UUID(int=1)
+METADATA_TOPIC = build_topic("__cluster_metadata")
+DUPLICATES = (build_topic("d"), build_topic("d"))
+
+# The config sources of a CreateTopics response.
+TOPIC_CONFIG = 1
+CLUSTER_DEFAULT_CONFIG = 3
+DEFAULT_CONFIG = 5
 
 
-async def delete(
-    peer: Peer, *topics: str | uuid.UUID | None, version: int = 6, timeout_ms: int = 30_000, **more: object
+def build_delete_entry(topic: str | uuid.UUID | None) -> DeleteTopicState:
+    if isinstance(topic, uuid.UUID):
+        return DeleteTopicState(name=None, topic_id=topic)
+    return DeleteTopicState(name=topic)
+
+
+async def delete_topics(
+    peer: Peer, *topics: str | uuid.UUID | None, version: int = 6, timeout_ms: int = 30_000, **context_options: object
 ) -> list[int]:
-    states = [
-        DeleteTopicState(name=None, topic_id=one) if isinstance(one, uuid.UUID) else DeleteTopicState(name=one)
-        for one in topics
-    ]
-    names = [one for one in topics if isinstance(one, str)]
-    body = DeleteTopicsRequest(topics=states) if version >= 6 else DeleteTopicsRequest(topic_names=names)
-    body.timeout_ms = timeout_ms
-    return [one.error_code for one in (await peer.ask(DeleteTopicsResponse, body, version, **more)).responses]
+    """Send DeleteTopics, and return each topic's error code. ``None`` is an entry with neither name nor id."""
+    if version >= 6:
+        body = DeleteTopicsRequest(topics=[build_delete_entry(topic) for topic in topics], timeout_ms=timeout_ms)
+    else:
+        body = DeleteTopicsRequest(topic_names=list(topics), timeout_ms=timeout_ms)
+    response = await peer.ask(DeleteTopicsResponse, body, version, **context_options)
+    return [result.error_code for result in response.responses]
 
 
-async def add_broker(peer: Peer, broker_id: int, *, fenced: bool = False) -> uuid.UUID:
-    body = build_broker_registration(broker_id)
-    _, epoch = await register_broker(peer, body)
+async def add_broker(
+    peer: Peer, broker_id: int, *, fenced: bool = False, cordoned: bool = False, **registration_fields: object
+) -> uuid.UUID:
+    """Register a broker, unfence it unless ``fenced`` is set, and return the id of its first log directory."""
+    registration = build_broker_registration(broker_id, **registration_fields)
+    _, epoch = await register_broker(peer, registration)
     if not fenced:
-        assert (await send_heartbeat(peer, broker_id, epoch))[0] == NONE
-    return body.log_dirs[0]
+        heartbeat_fields = {"cordoned_log_dirs": list(registration.log_dirs)} if cordoned else {}
+        heartbeat = await send_heartbeat(peer, broker_id, epoch, **heartbeat_fields)
+        assert heartbeat.error_code == ErrorCode.NONE
+    return registration.log_dirs[0]
 
 
-async def test_refusals() -> None:
-    """One broker, unfenced: codes in the order in which a real controller checks."""
+def list_partition_records(peer: Peer) -> list[PartitionRecord]:
+    return [record for record in peer.records if isinstance(record, PartitionRecord)]
+
+
+async def test_create_without_brokers_is_rejected() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        assert await create_topics(peer, build_topic("t")) == [REPLICATION]
-        await add_broker(peer, 1)
-        for one, code in (
-            (build_topic("a.b"), NONE),
-            (build_topic("a_b"), INVALID_TOPIC),
-            (build_topic("a.b"), EXISTS),
-            (build_topic("t", -1, -1), NONE),
-            (build_topic("t3", 1, 3), REPLICATION),
-            (build_topic("t4", 0, 1), PARTITIONS),
-            (build_topic("t14", 1, 0), REPLICATION),
-            (build_topic("a b"), INVALID_TOPIC),
-            (build_topic(""), INVALID_TOPIC),
-            (build_topic("x" * 250), INVALID_TOPIC),
-            (build_topic("t5", retention_ms="abc"), INVALID_CONFIG),
-            (build_topic("t6", no_such="1"), INVALID_CONFIG),
-            (build_topic("t7", retention_ms=None), INVALID_CONFIG),
-            (build_topic("__cluster_metadata"), INVALID_REQUEST),
-            (build_assigned_topic("t8", [1], [1]), NONE),
-            (build_assigned_topic("t9", [2]), ASSIGNMENT),
-            (build_assigned_topic("t11", [1], start=1), 39),
-            (build_assigned_topic("t10", [1], partitions=3), INVALID_REQUEST),
-            (build_assigned_topic("t12", []), ASSIGNMENT),
-            (build_assigned_topic("t13", [1, 1]), ASSIGNMENT),
-            (build_topic("big", 10_001), POLICY),
-        ):
-            assert await create_topics(peer, one) == [code], one.name
-        assert await create_topics(peer, build_topic("d"), build_topic("d"), build_topic("e")) == [
-            INVALID_REQUEST,
-            NONE,
-        ]
-        before = len(peer.records)
-        assert await create_topics(peer, build_topic("v"), validate_only=True) == [NONE]
-        assert len(peer.records) == before
-
-
-async def test_what_refuses_the_whole_request() -> None:
-    """7, 41 and 44 are for all topics, each as often as it stands there, where one of them is to be looked at."""
-    twice = (build_topic("d"), build_topic("d"))
-    async with running(CLUSTER_OPTIONS, topic="t") as peer:
-        await add_broker(peer, 1)
-        assert await create_topics(peer, build_topic("big", 10_000), build_topic("u"), *twice) == [POLICY] * 4
-        assert await create_topics(peer, build_topic("big", 10_001), build_topic("u", -9)) == [POLICY] * 2
-        assert await create_topics(peer, build_topic("u"), *twice, timeout_ms=0) == [TIMED_OUT] * 3
-        assert await create_topics(peer, *twice, timeout_ms=0) == [INVALID_REQUEST]
-        assert await delete(peer, "t", None, "nope", "nope", timeout_ms=-1) == [TIMED_OUT] * 4
-        assert await delete(peer, None, None, timeout_ms=0) == [INVALID_REQUEST] * 2
-        peer.controller.resign()
-        assert (
-            await create_topics(peer, build_topic("w"), build_topic("__cluster_metadata"), *twice)
-            == [NOT_CONTROLLER] * 4
-        )
-        assert await create_topics(peer, *twice, build_topic("__cluster_metadata")) == [INVALID_REQUEST] * 2
-        assert await delete(peer, "t", None, "nope", "nope") == [NOT_CONTROLLER] * 4
-        assert await delete(peer, "nope", uuid.UUID(int=7)) == [UNKNOWN, UNKNOWN_ID]
-
-
-async def test_cordoned_brokers() -> None:
-    """KIP-1066: a broker all of whose directories are cordoned takes no replica, assigned or not."""
-    async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        body = build_broker_registration(2)
-        _, epoch = await register_broker(peer, body)
-        assert (await send_heartbeat(peer, 2, epoch, cordoned_log_dirs=list(body.log_dirs)))[0] == NONE
-        assert await create_topics(peer, build_topic("t", 1, 2), build_assigned_topic("u", [2])) == [
-            REPLICATION,
-            ASSIGNMENT,
-        ]
-        assert await create_topics(peer, build_topic("t", 3, 1)) == [NONE]
-        found = [one.replicas for one in peer.records if isinstance(one, PartitionRecord)]
-        assert found == [[1], [1], [1]]
-
-
-async def test_topics_of_one_request_do_not_collide() -> None:
-    """Names that differ by dots and underscores alone are held against topics that are there, as Kafka does it."""
-    async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        assert await create_topics(peer, build_topic("a.b"), build_topic("a_b")) == [NONE, NONE]
-        assert await create_topics(peer, build_topic("a.b"), build_topic("a-b"), build_topic("a_b")) == [
-            EXISTS,
-            NONE,
-            EXISTS,
-        ]
-
-
-async def test_records() -> None:
-    """Topic, configs, partitions; replicas on unfenced brokers first, in their one directory, which leads."""
-    async with running(CLUSTER_OPTIONS) as peer:
-        directories = {one: await add_broker(peer, one, fenced=one == 3) for one in (1, 2, 3)}
-        before = len(peer.records)
-        assert await create_topics(peer, build_topic("t", 2, 2, retention_ms="5000")) == [NONE]
-        created, config, *partitions = peer.records[before:]
-        assert isinstance(created, TopicRecord)
-        assert isinstance(config, ConfigRecord)
-        assert config.resource_type == 2
-        assert config.resource_name == "t"
-        assert config.name == "retention.ms"
-        assert config.value == "5000"
-        found = [one for one in partitions if isinstance(one, PartitionRecord)]
-        assert [(one.replicas, one.isr, one.leader) for one in found] == [([1, 2], [1, 2], 1), ([2, 1], [2, 1], 2)]
-        assert found[0].directories == [directories[1], directories[2]]
-        before = len(peer.records)
-        assert await create_topics(peer, build_topic("u", 1, 3), build_assigned_topic("w", [3])) == [NONE, ASSIGNMENT]
-        partition = peer.records[before + 1]
-        assert isinstance(partition, PartitionRecord)
-        assert partition.replicas == [1, 2, 3]
-        assert partition.isr == [1, 2]
-
-
-async def test_the_answer_lists_configs() -> None:
-    """KIP-525: all 37 of a 4.4.0 topic, with their source."""
-    async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        body = CreateTopicsRequest(topics=[build_topic("t", 3, 1, retention_ms="5000")])
-        (found,) = (await peer.ask(CreateTopicsResponse, body, 7)).topics
-        assert found.num_partitions == 3
-        assert found.replication_factor == 1
-        assert len(found.configs or ()) == 37
-        sources = {one.name: (one.value, one.config_source) for one in found.configs or ()}
-        assert sources["retention.ms"] == ("5000", 1)
-        assert sources["min.insync.replicas"] == ("1", 3)
-        assert sources["segment.bytes"] == ("1073741824", 5)
-
-
-async def test_deleting() -> None:
-    """By name, by id; its configs go along."""
-    async with running(topic=["t", "u", "v", "w"]) as peer:
-        topics = peer.controller.state.committed.topics
-        by_id = topics.id_of("u")
-        assert by_id is not None
-        state = peer.controller.state
-        found = await delete(peer, "t", "nope", uuid.UUID(int=7), "v", "v", None, by_id)
-        assert sorted(found) == [NONE, NONE, UNKNOWN, INVALID_REQUEST, INVALID_REQUEST, UNKNOWN_ID]
-        assert sorted(state.committed.topics.names()) == ["v", "w"]
-        assert isinstance(peer.records[-1], RemoveTopicRecord)
-        assert await delete(peer, "w", "nope", version=5) == [NONE, UNKNOWN]
-        assert Resource(TOPIC, "t") not in state.committed.configs
-
-
-async def test_who_may() -> None:
-    """CREATE and DELETE, on CLUSTER or the topic."""
-    async with running(topic="t", authorizer=lambda principal, _: principal == "User:admin") as peer:
-        assert await create_topics(peer, build_topic("x")) == [DENIED]
-        assert await delete(peer, "t", "nope") == [DENIED, DENIED]
-        assert await delete(peer, "t", principal="User:admin") == [NONE]
-
-
-async def test_topics_of_the_start() -> None:
-    """``--topic``: no replicas, as many partitions as were said, once only."""
-    async with running(topic=["t:3", "u"]) as peer:
-        found = [one for one in peer.records if isinstance(one, PartitionRecord)]
-        assert [(one.partition_id, one.replicas, one.leader) for one in found] == [
-            (0, [], -1),
-            (1, [], -1),
-            (2, [], -1),
-            (0, [], -1),
-        ]
-        peer.controller.resign()
-        await peer.controller.lead()
-        assert len([one for one in peer.records if isinstance(one, TopicRecord)]) == 2
+        assert await create_topics(peer, build_topic("t")) == [ErrorCode.INVALID_REPLICATION_FACTOR]
 
 
 @pytest.mark.parametrize(
-    ("options", "what"),
+    ("topic", "error_code"),
+    [
+        pytest.param(build_topic("t", partitions=-1, replicas=-1), ErrorCode.NONE, id="default-counts"),
+        pytest.param(build_assigned_topic("t", [1], [1]), ErrorCode.NONE, id="manual-assignment"),
+        pytest.param(build_topic("a.b"), ErrorCode.TOPIC_ALREADY_EXISTS, id="existing-name"),
+        pytest.param(build_topic("a_b"), ErrorCode.INVALID_TOPIC_EXCEPTION, id="colliding-name"),
+        pytest.param(build_topic("a b"), ErrorCode.INVALID_TOPIC_EXCEPTION, id="invalid-character"),
+        pytest.param(build_topic(""), ErrorCode.INVALID_TOPIC_EXCEPTION, id="empty-name"),
+        pytest.param(build_topic("x" * 250), ErrorCode.INVALID_TOPIC_EXCEPTION, id="long-name"),
+        pytest.param(METADATA_TOPIC, ErrorCode.INVALID_REQUEST, id="reserved-name"),
+        pytest.param(build_topic("t", replicas=3), ErrorCode.INVALID_REPLICATION_FACTOR, id="too-many-replicas"),
+        pytest.param(build_topic("t", replicas=0), ErrorCode.INVALID_REPLICATION_FACTOR, id="no-replicas"),
+        pytest.param(build_topic("t", partitions=0), ErrorCode.INVALID_PARTITIONS, id="no-partitions"),
+        pytest.param(build_topic("t", partitions=10_001), ErrorCode.POLICY_VIOLATION, id="too-many-partitions"),
+        pytest.param(build_topic("t", retention_ms="abc"), ErrorCode.INVALID_CONFIG, id="invalid-config-value"),
+        pytest.param(build_topic("t", retention_ms=None), ErrorCode.INVALID_CONFIG, id="null-config-value"),
+        pytest.param(build_topic("t", no_such="1"), ErrorCode.INVALID_CONFIG, id="unknown-config"),
+        pytest.param(
+            build_assigned_topic("t", [1], partitions=3), ErrorCode.INVALID_REQUEST, id="assignment-and-count"
+        ),
+        pytest.param(build_assigned_topic("t", [2]), ErrorCode.INVALID_REPLICA_ASSIGNMENT, id="unknown-broker"),
+        pytest.param(
+            build_assigned_topic("t", [1], start=1), ErrorCode.INVALID_REPLICA_ASSIGNMENT, id="no-partition-0"
+        ),
+        pytest.param(build_assigned_topic("t", []), ErrorCode.INVALID_REPLICA_ASSIGNMENT, id="empty-assignment"),
+        pytest.param(build_assigned_topic("t", [1, 1]), ErrorCode.INVALID_REPLICA_ASSIGNMENT, id="repeated-broker"),
+    ],
+)
+async def test_create_validates_the_topic(topic: CreatableTopic, error_code: int) -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        assert await create_topics(peer, build_topic("a.b")) == [ErrorCode.NONE]
+
+        assert await create_topics(peer, topic) == [error_code]
+
+
+async def test_create_rejects_a_duplicate_name_once_and_creates_the_other_topics() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+
+        assert await create_topics(peer, *DUPLICATES, build_topic("e")) == [ErrorCode.INVALID_REQUEST, ErrorCode.NONE]
+
+
+async def test_validate_only_writes_nothing() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        records_before = peer.records
+
+        assert await create_topics(peer, build_topic("t"), validate_only=True) == [ErrorCode.NONE]
+        assert peer.records == records_before
+
+
+@pytest.mark.parametrize(
+    "topics",
+    [
+        [build_topic("big", partitions=10_000), build_topic("u"), *DUPLICATES],
+        [build_topic("big", partitions=10_001), build_topic("u", partitions=-9)],
+    ],
+    ids=["sum-exceeds-limit", "negative-count-does-not-reduce-sum"],
+)
+async def test_exceeding_the_partition_limit_fails_every_entry(topics: list[CreatableTopic]) -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+
+        assert await create_topics(peer, *topics) == [ErrorCode.POLICY_VIOLATION] * len(topics)
+
+
+async def test_expired_timeout_fails_every_entry() -> None:
+    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+        await add_broker(peer, 1)
+
+        create_errors = await create_topics(peer, build_topic("u"), *DUPLICATES, timeout_ms=0)
+        delete_errors = await delete_topics(peer, "t", None, "nope", "nope", timeout_ms=-1)
+
+    assert create_errors == [ErrorCode.REQUEST_TIMED_OUT] * 3
+    assert delete_errors == [ErrorCode.REQUEST_TIMED_OUT] * 4
+
+
+async def test_request_without_valid_entries_does_not_time_out() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        assert await create_topics(peer, *DUPLICATES, timeout_ms=0) == [ErrorCode.INVALID_REQUEST]
+        assert await delete_topics(peer, None, None, timeout_ms=0) == [ErrorCode.INVALID_REQUEST] * 2
+
+
+async def test_inactive_controller_fails_every_entry() -> None:
+    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+        peer.controller.resign()
+
+        create_errors = await create_topics(peer, build_topic("w"), METADATA_TOPIC, *DUPLICATES)
+        delete_errors = await delete_topics(peer, "t", None, "nope", "nope")
+
+    assert create_errors == [ErrorCode.NOT_CONTROLLER] * 4
+    assert delete_errors == [ErrorCode.NOT_CONTROLLER] * 4
+
+
+async def test_inactive_controller_reports_entry_errors_if_there_is_nothing_to_write() -> None:
+    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+        peer.controller.resign()
+
+        create_errors = await create_topics(peer, *DUPLICATES, METADATA_TOPIC)
+        delete_errors = await delete_topics(peer, "nope", UNKNOWN_TOPIC_ID)
+
+    assert create_errors == [ErrorCode.INVALID_REQUEST] * 2
+    assert delete_errors == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID]
+
+
+async def test_broker_with_only_cordoned_directories_gets_no_replicas() -> None:
+    """KIP-1066 applies to automatic and manual assignments."""
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        await add_broker(peer, 2, cordoned=True)
+
+        assert await create_topics(peer, build_topic("t", replicas=2)) == [ErrorCode.INVALID_REPLICATION_FACTOR]
+        assert await create_topics(peer, build_assigned_topic("u", [2])) == [ErrorCode.INVALID_REPLICA_ASSIGNMENT]
+
+        assert await create_topics(peer, build_topic("t", partitions=3)) == [ErrorCode.NONE]
+        assert [partition.replicas for partition in list_partition_records(peer)] == [[1], [1], [1]]
+
+
+async def test_colliding_names_in_one_request_are_both_created() -> None:
+    """Kafka checks for dot and underscore collisions only against the topics that already exist."""
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+
+        first_errors = await create_topics(peer, build_topic("a.b"), build_topic("a_b"))
+        second_errors = await create_topics(peer, build_topic("a.b"), build_topic("a-b"), build_topic("a_b"))
+
+    assert first_errors == [ErrorCode.NONE, ErrorCode.NONE]
+    assert second_errors == [ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS]
+
+
+async def test_create_writes_topic_then_configs_then_partitions_on_unfenced_brokers() -> None:
+    topic = build_topic("t", partitions=2, replicas=2, retention_ms="5000")
+    async with running(CLUSTER_OPTIONS) as peer:
+        directories = [await add_broker(peer, 1), await add_broker(peer, 2)]
+        await add_broker(peer, 3, fenced=True)
+        record_count = len(peer.records)
+
+        assert await create_topics(peer, topic) == [ErrorCode.NONE]
+
+        topic_record, config_record, *partitions = peer.records[record_count:]
+
+    assert isinstance(topic_record, TopicRecord)
+    assert config_record == ConfigRecord(resource_type=TOPIC, resource_name="t", name="retention.ms", value="5000")
+    assert [partition.replicas for partition in partitions] == [[1, 2], [2, 1]]
+    assert [partition.isr for partition in partitions] == [[1, 2], [2, 1]]
+    assert [partition.leader for partition in partitions] == [1, 2]
+    assert partitions[0].directories == directories
+
+
+async def test_fenced_broker_is_last_replica_and_outside_the_isr() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        await add_broker(peer, 2)
+        await add_broker(peer, 3, fenced=True)
+
+        assert await create_topics(peer, build_topic("t", replicas=3)) == [ErrorCode.NONE]
+
+        (partition,) = list_partition_records(peer)
+
+    assert partition.replicas == [1, 2, 3]
+    assert partition.isr == [1, 2]
+
+
+async def test_assignment_to_only_fenced_brokers_is_rejected() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        await add_broker(peer, 3, fenced=True)
+
+        assert await create_topics(peer, build_assigned_topic("t", [3])) == [ErrorCode.INVALID_REPLICA_ASSIGNMENT]
+
+
+async def test_create_response_lists_all_configs_with_their_source() -> None:
+    """KIP-525 adds the list. A topic of release 4.4.0 has 37 configs."""
+    request = CreateTopicsRequest(topics=[build_topic("t", partitions=3, retention_ms="5000")])
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+
+        response = await peer.ask(CreateTopicsResponse, request, version=7)
+
+    (topic,) = response.topics
+    assert topic.num_partitions == 3
+    assert topic.replication_factor == 1
+    assert len(topic.configs) == 37
+
+    configs = {config.name: (config.value, config.config_source) for config in topic.configs}
+    assert configs["retention.ms"] == ("5000", TOPIC_CONFIG)
+    assert configs["min.insync.replicas"] == ("1", CLUSTER_DEFAULT_CONFIG)
+    assert configs["segment.bytes"] == ("1073741824", DEFAULT_CONFIG)
+
+
+async def test_delete_removes_topics_by_name_and_id_despite_invalid_entries() -> None:
+    async with running(topic=["by-name", "by-id", "twice", "untouched"]) as peer:
+        state = peer.controller.state
+        topic_id = state.committed.topics.id_of("by-id")
+        assert topic_id is not None
+
+        error_codes = await delete_topics(peer, "by-name", "nope", UNKNOWN_TOPIC_ID, "twice", "twice", None, topic_id)
+
+        assert Counter(error_codes) == {
+            ErrorCode.NONE: 2,
+            ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: 1,
+            ErrorCode.UNKNOWN_TOPIC_ID: 1,
+            ErrorCode.INVALID_REQUEST: 2,  # One for the duplicate name, and one for the empty entry.
+        }
+        assert sorted(state.committed.topics.names()) == ["twice", "untouched"]
+        assert isinstance(peer.records[-1], RemoveTopicRecord)
+
+
+async def test_delete_version_5_takes_a_list_of_names() -> None:
+    async with running(topic="t") as peer:
+        error_codes = await delete_topics(peer, "t", "nope", version=5)
+
+    assert error_codes == [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+
+
+async def test_delete_removes_the_topics_configs() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        state = peer.controller.state
+        await add_broker(peer, 1)
+        await create_topics(peer, build_topic("t", retention_ms="5000"))
+        assert Resource(TOPIC, "t") in state.committed.configs
+
+        assert await delete_topics(peer, "t") == [ErrorCode.NONE]
+
+        assert Resource(TOPIC, "t") not in state.committed.configs
+
+
+async def test_create_and_delete_need_authorization() -> None:
+    async with running(topic="t", authorizer=lambda principal, _: principal == "User:admin") as peer:
+        assert await create_topics(peer, build_topic("x")) == [ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+        assert await delete_topics(peer, "t", "nope") == [ErrorCode.TOPIC_AUTHORIZATION_FAILED] * 2
+        assert await delete_topics(peer, "t", principal="User:admin") == [ErrorCode.NONE]
+
+
+async def test_topic_option_creates_partitions_without_replicas() -> None:
+    async with running(topic=["t:3", "u"]) as peer:
+        partitions = list_partition_records(peer)
+
+    assert [partition.partition_id for partition in partitions] == [0, 1, 2, 0]
+    assert all(partition.replicas == [] for partition in partitions)
+    assert all(partition.leader == -1 for partition in partitions)
+
+
+async def test_topic_option_does_not_create_topics_again_after_an_election() -> None:
+    async with running(topic=["t:3", "u"]) as peer:
+        peer.controller.resign()
+        await peer.controller.lead()
+
+        assert [record.name for record in peer.records if isinstance(record, TopicRecord)] == ["t", "u"]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
     [
         ({"topic": ["a b"]}, "--topic a b"),
         ({"topic": ["t:0"]}, "--topic t:0"),
@@ -243,39 +352,65 @@ async def test_topics_of_the_start() -> None:
         ({"config_constraints": "x.toml", "config_validation": "off"}, "--config-constraints"),
     ],
 )
-def test_options_that_make_no_node(options: dict[str, object], what: str) -> None:
-    with pytest.raises(OptionError, match=what):
-        NodeConfig.of(**options)  # type: ignore[arg-type]
+def test_invalid_topic_or_config_option_raises_option_error(options: dict[str, object], message: str) -> None:
+    with pytest.raises(OptionError, match=message):
+        NodeConfig.of(**options)
 
 
-async def test_partitions_are_as_real_brokers_need_them() -> None:
-    """Epochs 0, a directory of the broker or the id for one to be chosen; what partitions remember of leaders is void
-    with another min.insync.replicas (KIP-966). Records and their order are those of a real 4.4.0 controller.
-    """
-    async with running(CLUSTER_OPTIONS, topic="first") as peer:
-        one = await add_broker(peer, 1)
-        body = build_broker_registration(2)
-        body.log_dirs = [uuid.UUID(int=2**90 + one) for one in (1, 2)]
-        _, epoch = await register_broker(peer, body)
-        assert (await send_heartbeat(peer, 2, epoch))[0] == NONE
-        before = len(peer.records)
-        topics = build_assigned_topic("t", [1, 2]), build_topic("u", min_insync_replicas="1", retention_ms="5")
-        assert await create_topics(peer, *topics) == [NONE, NONE]
-        made = peer.records[before:]
-    kinds = ["TopicRecord", "PartitionRecord", "TopicRecord", "ConfigRecord", "ConfigRecord", "ClearElrRecord"]
-    assert [record.NAME for record in made] == [*kinds, "PartitionRecord"]
-    partitions = [record for record in peer.records if isinstance(record, PartitionRecord)]
-    assert {(record.leader_epoch, record.partition_epoch) for record in partitions} == {(0, 0)}
-    assert partitions[1].directories == [one, uuid.UUID(int=1)]
+async def test_setting_min_insync_replicas_writes_clear_elr_record() -> None:
+    """Eligible leader replicas (KIP-966) are valid only for the min.insync.replicas that they were chosen under."""
+    topics = [build_topic("t"), build_topic("u", min_insync_replicas="1", retention_ms="5")]
+    async with running(CLUSTER_OPTIONS) as peer:
+        await add_broker(peer, 1)
+        record_count = len(peer.records)
+
+        assert await create_topics(peer, *topics) == [ErrorCode.NONE, ErrorCode.NONE]
+
+        record_names = [record.NAME for record in peer.records[record_count:]]
+
+    assert record_names[:2] == ["TopicRecord", "PartitionRecord"]
+    assert record_names[2:] == ["TopicRecord", "ConfigRecord", "ConfigRecord", "ClearElrRecord", "PartitionRecord"]
 
 
-@pytest.mark.parametrize(("release", "code"), [("4.2", INVALID_CONFIG), ("4.4", NONE)])
-async def test_topics_have_the_configs_of_the_release(release: str, code: int) -> None:
+async def test_new_partitions_start_at_epoch_0() -> None:
+    async with running(CLUSTER_OPTIONS, topic="from-option") as peer:
+        await add_broker(peer, 1)
+
+        await create_topics(peer, build_assigned_topic("assigned", [1]), build_topic("placed"))
+
+        partitions = list_partition_records(peer)
+
+    assert [partition.leader_epoch for partition in partitions] == [0, 0, 0]
+    assert [partition.partition_epoch for partition in partitions] == [0, 0, 0]
+
+
+async def test_replica_directory_is_unassigned_if_the_broker_has_several() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        only_directory = await add_broker(peer, 1)
+        await add_broker(peer, 2, log_dirs=[draw_uuid(), draw_uuid()])
+
+        assert await create_topics(peer, build_assigned_topic("t", [1, 2])) == [ErrorCode.NONE]
+
+        (partition,) = list_partition_records(peer)
+
+    assert partition.directories == [only_directory, UNASSIGNED_DIRECTORY]
+
+
+@pytest.mark.parametrize(("release", "error_code"), [("4.2", ErrorCode.INVALID_CONFIG), ("4.4", ErrorCode.NONE)])
+async def test_create_accepts_only_configs_of_the_release(release: str, error_code: int) -> None:
     async with running(CLUSTER_OPTIONS, release=release) as peer:
         await add_broker(peer, 1)
-        assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [code]
-        answer = await peer.ask(
-            CreateTopicsResponse, CreateTopicsRequest(topics=[build_topic("u")], timeout_ms=1000), 7
-        )
-        names = {one.name for one in answer.topics[0].configs or []}
-        assert ("remote.copy.lag.ms" in names) == (release == "4.4")
+
+        assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [error_code]
+
+
+@pytest.mark.parametrize(("release", "is_listed"), [("4.2", False), ("4.4", True)])
+async def test_create_response_lists_only_configs_of_the_release(release: str, is_listed: bool) -> None:
+    request = CreateTopicsRequest(topics=[build_topic("t")], timeout_ms=1000)
+    async with running(CLUSTER_OPTIONS, release=release) as peer:
+        await add_broker(peer, 1)
+
+        response = await peer.ask(CreateTopicsResponse, request, version=7)
+
+    config_names = {config.name for config in response.topics[0].configs}
+    assert ("remote.copy.lag.ms" in config_names) == is_listed

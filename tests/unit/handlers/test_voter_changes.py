@@ -1,13 +1,13 @@
-"""AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter: codes, their order, records, and what waits for what (§ 6, D10, U4).
+"""Tests AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (kafka-behaviour §6, D10, U4).
 
-Every code and the order of the checks as real 4.4.0 and 4.0.2 answered (tests/interop/test_quorum_frames.py asks them).
+The error codes and the order of the checks are those of real 4.4.0 and 4.0.2 controllers, which
+tests/interop/test_quorum_frames.py compares with the mock.
 """
 
 from __future__ import annotations
 
 import uuid
 from collections.abc import Awaitable, Callable
-from typing import Any
 
 import pytest
 import trio
@@ -20,7 +20,7 @@ from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import running
 from tests.unit.controller.quorums import (
     NEW_VOTER,
     NEW_VOTER_ADDRESS,
@@ -36,50 +36,59 @@ from tests.unit.controller.quorums import (
 
 SELF = 3000
 OTHER = 3001
-NOBODY = uuid.UUID(int=0)
-TWO: dict[str, Any] = {"behaviour": "vanilla", "voters": (SELF, OTHER), "register": [f"{OTHER}=4.4"]}
-STATIC: dict[str, Any] = {**TWO, "quorum": "static"}
+ZERO_UUID = uuid.UUID(int=0)
+NON_VOTER = 9990
+DYNAMIC_QUORUM = {"behaviour": "vanilla", "voters": (SELF, OTHER), "register": [f"{OTHER}=4.4"]}
+STATIC_QUORUM = {**DYNAMIC_QUORUM, "quorum": "static"}
 
 
-class Codes:
-    """Requests on their way, and the codes of the answers, in their order."""
+class BackgroundRequests:
+    """Sends requests without waiting for their responses, and collects the error codes in order of arrival."""
 
     def __init__(self, nursery: trio.Nursery) -> None:
         self._nursery = nursery
-        self.seen: list[int] = []
+        self.error_codes: list[int] = []
 
-    async def send(self, request: Callable[..., Awaitable[int]], *args: Any, **fields: Any) -> None:
-        """Send, and wait until nothing moves."""
+    async def start(self, send_request: Callable[..., Awaitable[int]], *args: object, **fields: object) -> None:
+        """Start a request, and return once it has completed or is blocked."""
 
-        async def one() -> None:
-            self.seen.append(await request(*args, **fields))
+        async def record_error_code() -> None:
+            error_code = await send_request(*args, **fields)
+            self.error_codes.append(error_code)
 
-        self._nursery.start_soon(one)
+        self._nursery.start_soon(record_error_code)
         await trio.testing.wait_all_tasks_blocked()
 
 
-async def test_add_writes_the_larger_set() -> None:
-    async with running(TWO, dial=build_probe(0, 1)) as peer:
-        before = peer.controller.log.end_offset
-        assert await add_voter(peer) == 0
+def build_version_range(lowest: int, highest: int) -> KRaftVersionFeature:
+    return KRaftVersionFeature(min_supported_version=lowest, max_supported_version=highest)
+
+
+async def test_add_commits_one_control_record_with_all_voters() -> None:
+    async with running(DYNAMIC_QUORUM, dial=build_probe(0, 1)) as peer:
+        offset_before = peer.controller.log.end_offset
+
+        assert await add_voter(peer) == ErrorCode.NONE
+
         batch = list(peer.controller.log)[-1]
         assert batch.control is True
-        assert batch.base_offset == before
+        assert batch.base_offset == offset_before
         assert len(batch.records) == 1
-        record = batch.records[0].message
-        assert isinstance(record, VotersRecord)
-        assert [one.voter_id for one in record.voters] == [SELF, OTHER, NEW_VOTER]
-        new = record.voters[-1]
-        assert (new.voter_directory_id, new.endpoints[0].host, new.endpoints[0].port) == (
-            NEW_VOTER_DIRECTORY,
-            *NEW_VOTER_ADDRESS,
-        )
-        assert new.kraft_version_feature.max_supported_version == 1
         assert peer.controller.committed_batches()[-1] is batch
 
+        record = batch.records[0].message
+        assert isinstance(record, VotersRecord)
+        assert [voter.voter_id for voter in record.voters] == [SELF, OTHER, NEW_VOTER]
 
-async def test_listener_names_are_told_apart_in_capitals_only() -> None:
-    """As Kafka normalises them: of one given twice the later address is dialled, and recorded."""
+        new_voter = record.voters[-1]
+        endpoint = new_voter.endpoints[0]
+        assert new_voter.voter_directory_id == NEW_VOTER_DIRECTORY
+        assert (endpoint.host, endpoint.port) == NEW_VOTER_ADDRESS
+        assert new_voter.kraft_version_feature.max_supported_version == 1
+
+
+async def test_add_uses_the_last_of_listener_names_that_differ_only_in_case() -> None:
+    """Kafka normalizes listener names to upper case."""
     dialled: list[tuple[str, int]] = []
 
     async def dial(host: str, port: int, _seconds: float) -> ApiVersionsResponse | None:
@@ -87,308 +96,380 @@ async def test_listener_names_are_told_apart_in_capitals_only() -> None:
         dialled.append((host, port))
         return None
 
-    async with running(TWO, dial=dial) as peer:
-        twice = [Listener(name="CONTROLLER", host="a", port=1), Listener(name="Controller", host="b", port=2)]
-        assert await add_voter(peer, listeners=twice) == 7
-        assert dialled == [("b", 2)]
+    listeners = [Listener(name="CONTROLLER", host="a", port=1), Listener(name="Controller", host="b", port=2)]
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+        assert await add_voter(peer, listeners=listeners) == ErrorCode.REQUEST_TIMED_OUT
+
+    assert dialled == [("b", 2)]
 
 
 @pytest.mark.parametrize(
-    ("fields", "code"),
+    ("fields", "error_code"),
     [
-        ({"cluster_id": "x"}, 104),
-        ({"cluster_id": ""}, 104),
-        ({"cluster_id": "x", "voter_id": -1}, 104),
-        ({"voter_id": -1, "listeners": []}, 42),
-        ({"voter_directory_id": NOBODY}, 42),
-        ({"voter_id": OTHER, "listeners": []}, 42),
-        ({"voter_id": OTHER}, 126),
-        ({"voter_id": SELF, "voter_directory_id": NEW_VOTER_DIRECTORY}, 126),
+        ({"cluster_id": "x"}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"cluster_id": ""}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"cluster_id": "x", "voter_id": -1}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"voter_id": -1, "listeners": []}, ErrorCode.INVALID_REQUEST),
+        ({"voter_directory_id": ZERO_UUID}, ErrorCode.INVALID_REQUEST),
+        ({"voter_id": OTHER, "listeners": []}, ErrorCode.INVALID_REQUEST),
+        ({"voter_id": OTHER}, ErrorCode.DUPLICATE_VOTER),
+        ({"voter_id": SELF, "voter_directory_id": NEW_VOTER_DIRECTORY}, ErrorCode.DUPLICATE_VOTER),
     ],
 )
-async def test_add_is_refused_before_anybody_is_dialled(fields: dict[str, Any], code: int) -> None:
+async def test_invalid_add_is_rejected_without_contacting_the_new_voter(fields: dict, error_code: int) -> None:
     async def dial(_host: str, _port: int, _seconds: float) -> None:
-        raise AssertionError
+        raise AssertionError("the new voter must not be contacted")
 
-    async with running(TWO, dial=dial) as peer:
-        before = list(peer.controller.log)
-        assert await add_voter(peer, **fields) == code
-        assert list(peer.controller.log) == before
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+        log_before = list(peer.controller.log)
+
+        assert await add_voter(peer, **fields) == error_code
+        assert list(peer.controller.log) == log_before
 
 
-async def test_nobody_there_is_a_time_out(autojump_clock: trio.testing.MockClock) -> None:
-    """7 after the request's own time, or the quorum's 2 s where that is less; meanwhile the queue goes on (U1)."""
-    asked: list[tuple[str, int, float]] = []
+async def test_add_of_silent_voter_blocks_only_voter_changes_until_it_times_out(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    """The controller's event queue keeps running while the new voter is contacted (U1)."""
 
-    async def dial(host: str, port: int, seconds: float) -> None:
-        asked.append((host, port, seconds))
+    async def dial(_host: str, _port: int, seconds: float) -> None:
         await trio.sleep(seconds)
 
-    async with running(TWO, dial=dial) as peer, trio.open_nursery() as nursery:
-        start = trio.current_time()
-        codes = Codes(nursery)
-        await codes.send(add_voter, peer, timeout_ms=500)
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
+        requests = BackgroundRequests(nursery)
+        await requests.start(add_voter, peer, timeout_ms=500)
+
         assert await peer.list_controller_ids() == [SELF, OTHER]
-        assert await add_voter(peer) == 7, "one change at a time"
-        assert await remove_voter(peer, OTHER) == 7
+        assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
+        assert await remove_voter(peer, OTHER) == ErrorCode.REQUEST_TIMED_OUT
         assert (await update_voter(peer, OTHER)).error_code == ErrorCode.REQUEST_TIMED_OUT
-        assert codes.seen == []
+        assert requests.error_codes == []
+
         await trio.sleep(1)
-        assert codes.seen == [7]
-        assert await add_voter(peer, timeout_ms=60_000) == 7
-        assert asked == [(*NEW_VOTER_ADDRESS, 0.5), (*NEW_VOTER_ADDRESS, 2.0)]
-        assert trio.current_time() - start == pytest.approx(3)
-        assert await remove_voter(peer, OTHER) == 0, "nothing is left of it"
+
+        assert requests.error_codes == [ErrorCode.REQUEST_TIMED_OUT]
+        assert await remove_voter(peer, OTHER) == ErrorCode.NONE
 
 
-async def test_a_dial_that_fails_answers_minus_1(caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize(("timeout_ms", "expected_seconds"), [(500, 0.5), (60_000, 2.0)])
+async def test_add_waits_for_request_timeout_but_at_most_two_seconds(
+    timeout_ms: int, expected_seconds: float, autojump_clock: trio.testing.MockClock
+) -> None:
+    dialled: list[tuple[str, int, float]] = []
+
+    async def dial(host: str, port: int, seconds: float) -> None:
+        dialled.append((host, port, seconds))
+        await trio.sleep(seconds)
+
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+        start_time = trio.current_time()
+
+        assert await add_voter(peer, timeout_ms=timeout_ms) == ErrorCode.REQUEST_TIMED_OUT
+
+        assert dialled == [(*NEW_VOTER_ADDRESS, expected_seconds)]
+        assert trio.current_time() - start_time == pytest.approx(expected_seconds)
+
+
+async def test_exception_while_contacting_new_voter_fails_only_that_request(caplog: pytest.LogCaptureFixture) -> None:
     async def dial(_host: str, _port: int, _seconds: float) -> None:
         raise ZeroDivisionError
 
-    async with running(TWO, dial=dial) as peer:
-        assert await add_voter(peer) == -1
-        assert await remove_voter(peer, OTHER) == 0
-    caplog.clear()
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+        assert await add_voter(peer) == ErrorCode.UNKNOWN_SERVER_ERROR
+        assert await remove_voter(peer, OTHER) == ErrorCode.NONE
+
+    caplog.clear()  # The logged exception is expected.
 
 
-async def test_the_new_voter_must_run_the_finalized_kraft_version() -> None:
-    async with running(TWO, dial=build_probe(0, 0)) as peer:
-        assert await add_voter(peer) == 42
+async def test_add_rejects_voter_that_does_not_support_the_finalized_kraft_version() -> None:
+    async with running(DYNAMIC_QUORUM, dial=build_probe(0, 0)) as peer:
+        assert await add_voter(peer) == ErrorCode.INVALID_REQUEST
         assert list_voter_ids(peer) == [SELF, OTHER]
 
 
-async def test_version_1_may_answer_before_the_commit() -> None:
-    """KIP-1186: AckWhenCommitted false."""
+async def test_add_without_ack_when_committed_responds_before_the_commit() -> None:
+    """KIP-1186 adds the flag. Further changes still wait for the commit."""
     committer = HeldCommitter(holding=False)
-    async with running(TWO, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
-        codes = Codes(nursery)
+    async with running(DYNAMIC_QUORUM, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
+        requests = BackgroundRequests(nursery)
         committer.hold()
-        await codes.send(add_voter, peer, ack_when_committed=False)
-        assert codes.seen == [0]
-        assert await add_voter(peer) == 7
+
+        await requests.start(add_voter, peer, ack_when_committed=False)
+
+        assert requests.error_codes == [ErrorCode.NONE]
+        assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
         committer.release()
 
 
-async def test_remove_waits_for_its_commit_and_an_uncommitted_removal_frees() -> None:
-    """U4, D10: before the commit nobody is answered, another change gets 7, and the id counts as removed."""
+async def test_uncommitted_removal_allows_decommissioning_but_no_other_voter_change() -> None:
+    """The removal and the decommissioning both respond only after the commit (U4, D10)."""
     committer = HeldCommitter(holding=False)
-    patched = {**TWO, "behaviour": "patched", "release": "4.2", "register": [f"{OTHER}=4.2"]}
-    async with running(patched, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
-        assert await peer.retire_code(OTHER) == 42
-        codes = Codes(nursery)
-        directory = get_directory_id(peer, OTHER)
+    fork = {**DYNAMIC_QUORUM, "behaviour": "patched", "release": "4.2", "register": [f"{OTHER}=4.2"]}
+    async with running(fork, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
+        assert await peer.retire_code(OTHER) == ErrorCode.INVALID_REQUEST
+        requests = BackgroundRequests(nursery)
+        directory_id = get_directory_id(peer, OTHER)
+
         committer.hold()
-        await codes.send(remove_voter, peer, OTHER)
-        await codes.send(peer.retire_code, OTHER)
-        assert codes.seen == []
-        assert await remove_voter(peer, SELF) == 7
-        assert await add_voter(peer) == 7
+        await requests.start(remove_voter, peer, OTHER)
+        await requests.start(peer.retire_code, OTHER)
+        assert requests.error_codes == []
+        assert await remove_voter(peer, SELF) == ErrorCode.REQUEST_TIMED_OUT
+        assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
+
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
-        assert sorted(codes.seen) == [0, 0]
-        assert await remove_voter(peer, OTHER, directory) == 127
+        assert requests.error_codes == [ErrorCode.NONE, ErrorCode.NONE]
+        assert await remove_voter(peer, OTHER, directory_id) == ErrorCode.VOTER_NOT_FOUND
 
 
-async def test_an_uncommitted_addition_counts() -> None:
-    """D10: the guard sees the voter before the commit, and no more after a commit that failed."""
+async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fails() -> None:
+    """Decommissioning rejects a voter (D10)."""
     committer = HeldCommitter(holding=False)
     async with (
         running(release="4.2", register=[f"{NEW_VOTER}=4.2"], dial=build_probe(), committer=committer) as peer,
         trio.open_nursery() as nursery,
     ):
-        codes = Codes(nursery)
+        requests = BackgroundRequests(nursery)
+
         committer.hold()
-        await codes.send(add_voter, peer)
-        code, text = await peer.retire(NEW_VOTER)
-        assert code == 42
-        assert "remove-controller" in (text or "")
+        await requests.start(add_voter, peer)
+        error_code, error_message = await peer.retire(NEW_VOTER)
+        assert error_code == ErrorCode.INVALID_REQUEST
+        assert "remove-controller" in error_message
+
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
-        assert codes.seen == [6], "leadership was lost"
+        assert requests.error_codes == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
         assert list_voter_ids(peer) == [SELF]
-        assert await peer.retire_code(NEW_VOTER) == 0
+        assert await peer.retire_code(NEW_VOTER) == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
-    ("voter_id", "directory_id", "cluster_id", "code"),
+    ("voter_id", "directory_id", "cluster_id", "error_code"),
     [
-        (OTHER, NOBODY, "x", 104),
-        (OTHER, NOBODY, None, 42),
-        (-1, NEW_VOTER_DIRECTORY, None, 42),
-        (OTHER, NEW_VOTER_DIRECTORY, None, 127),
-        (9990, NEW_VOTER_DIRECTORY, None, 127),
+        (OTHER, ZERO_UUID, "x", ErrorCode.INCONSISTENT_CLUSTER_ID),
+        (OTHER, ZERO_UUID, None, ErrorCode.INVALID_REQUEST),
+        (-1, NEW_VOTER_DIRECTORY, None, ErrorCode.INVALID_REQUEST),
+        (OTHER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND),
+        (NON_VOTER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND),
     ],
 )
-async def test_remove_is_refused(voter_id: int, directory_id: uuid.UUID, cluster_id: str | None, code: int) -> None:
-    async with running(TWO) as peer:
-        before = list(peer.controller.log)
-        assert await remove_voter(peer, voter_id, directory_id, cluster_id) == code
-        assert list(peer.controller.log) == before
+async def test_invalid_remove_is_rejected_and_writes_nothing(
+    voter_id: int, directory_id: uuid.UUID, cluster_id: str | None, error_code: int
+) -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
+        log_before = list(peer.controller.log)
+
+        assert await remove_voter(peer, voter_id, directory_id, cluster_id) == error_code
+        assert list(peer.controller.log) == log_before
 
 
-async def test_the_only_voter_stays() -> None:
+async def test_only_voter_cannot_be_removed() -> None:
     async with running() as peer:
-        assert await remove_voter(peer, SELF) == 127
+        assert await remove_voter(peer, SELF) == ErrorCode.VOTER_NOT_FOUND
 
 
-async def test_a_static_quorum_has_no_such_changes() -> None:
-    """35, after the checks of the request itself; an update is taken from 4.1 on, and writes nothing."""
-    async with running(STATIC, dial=build_probe()) as peer:
-        before = list(peer.controller.log)
-        assert await add_voter(peer) == 35
-        assert await add_voter(peer, voter_id=OTHER) == 35
-        assert await add_voter(peer, listeners=[]) == 42
-        assert await remove_voter(peer, OTHER, NEW_VOTER_DIRECTORY) == 35
-        assert await remove_voter(peer, OTHER, NOBODY) == 42
-        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == ErrorCode.NONE
-        assert (
-            await update_voter(peer, 9990, voter_directory_id=NEW_VOTER_DIRECTORY)
-        ).error_code == ErrorCode.VOTER_NOT_FOUND
-        assert list(peer.controller.log) == before
-    async with running({**STATIC, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
-        assert (
-            await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)
-        ).error_code == ErrorCode.UNSUPPORTED_VERSION
+async def test_static_quorum_rejects_add_and_remove_after_validating_the_request() -> None:
+    async with running(STATIC_QUORUM, dial=build_probe()) as peer:
+        log_before = list(peer.controller.log)
+
+        assert await add_voter(peer) == ErrorCode.UNSUPPORTED_VERSION
+        assert await add_voter(peer, voter_id=OTHER) == ErrorCode.UNSUPPORTED_VERSION
+        assert await add_voter(peer, listeners=[]) == ErrorCode.INVALID_REQUEST
+        assert await remove_voter(peer, OTHER, NEW_VOTER_DIRECTORY) == ErrorCode.UNSUPPORTED_VERSION
+        assert await remove_voter(peer, OTHER, ZERO_UUID) == ErrorCode.INVALID_REQUEST
+        assert list(peer.controller.log) == log_before
 
 
-async def test_update_replaces_endpoints_and_range() -> None:
+@pytest.mark.parametrize(("voter_id", "error_code"), [(OTHER, ErrorCode.NONE), (NON_VOTER, ErrorCode.VOTER_NOT_FOUND)])
+async def test_static_quorum_handles_update_without_writing(voter_id: int, error_code: int) -> None:
+    async with running(STATIC_QUORUM) as peer:
+        log_before = list(peer.controller.log)
+
+        response = await update_voter(peer, voter_id, voter_directory_id=NEW_VOTER_DIRECTORY)
+
+        assert response.error_code == error_code
+        assert list(peer.controller.log) == log_before
+
+
+async def test_static_quorum_rejects_update_before_release_4_1() -> None:
+    async with running({**STATIC_QUORUM, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
+        response = await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)
+
+    assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
+
+
+async def test_update_responds_before_the_commit_and_blocks_further_changes() -> None:
     committer = HeldCommitter(holding=False)
-    async with running(TWO, committer=committer) as peer:
-        directory = get_directory_id(peer, OTHER)
+    async with running(DYNAMIC_QUORUM, committer=committer) as peer:
         committer.hold()
-        answer = await update_voter(peer, OTHER)
-        assert answer.error_code == ErrorCode.NONE, "before the commit"
-        leader = answer.current_leader
-        assert leader.leader_id == SELF
-        assert leader.leader_epoch == 1
-        assert leader.host == "mock.example"
-        assert leader.port == 9093
-        assert (await update_voter(peer, OTHER)).error_code == ErrorCode.REQUEST_TIMED_OUT
+        first_response = await update_voter(peer, OTHER)
+        second_response = await update_voter(peer, OTHER)
         committer.release()
+
+    assert first_response.error_code == ErrorCode.NONE
+    assert second_response.error_code == ErrorCode.REQUEST_TIMED_OUT
+
+
+async def test_update_response_names_the_leader() -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
+        response = await update_voter(peer, OTHER)
+
+    leader = response.current_leader
+    assert leader.leader_id == SELF
+    assert leader.leader_epoch == 1
+    assert leader.host == "mock.example"
+    assert leader.port == 9093
+
+
+async def test_update_replaces_the_voters_endpoints() -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
+        directory_id = get_directory_id(peer, OTHER)
+
+        await update_voter(peer, OTHER)
         await trio.testing.wait_all_tasks_blocked()
+
         record = peer.records[-1]
         assert isinstance(record, VotersRecord)
         voter = record.voters[1]
         assert voter.voter_id == OTHER
-        assert voter.voter_directory_id == directory
+        assert voter.voter_directory_id == directory_id
         assert voter.endpoints[0].host == "moved.example"
-        assert (await update_voter(peer, SELF)).error_code == ErrorCode.NONE, "where a real leader stops with a fault"
 
 
-def _range(lowest: int, highest: int) -> KRaftVersionFeature:
-    return KRaftVersionFeature(min_supported_version=lowest, max_supported_version=highest)
+async def test_update_of_the_leader_itself_is_accepted() -> None:
+    """The mock differs on purpose: this request stops a real leader with a fatal error."""
+    async with running(DYNAMIC_QUORUM) as peer:
+        response = await update_voter(peer, SELF)
+
+    assert response.error_code == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
-    ("fields", "code"),
+    ("fields", "error_code"),
     [
-        ({"cluster_id": "x", "current_leader_epoch": 0}, 104),
-        ({"cluster_id": None}, 0),
-        ({"current_leader_epoch": 0, "voter_id": -1}, 74),
-        ({"current_leader_epoch": -1}, 74),
-        ({"current_leader_epoch": 99}, 75),
-        ({"voter_id": -1}, 42),
-        ({"voter_directory_id": NOBODY}, 42),
-        ({"listeners": []}, 42),
-        ({"listeners": [UpdateListener(name="OTHER", host="x", port=1)]}, 42),
-        ({"kraft_version_feature": _range(1, 0)}, 42),
-        ({"kraft_version_feature": _range(-1, 1)}, 42),
-        ({"kraft_version_feature": _range(0, 0)}, 42),
-        ({"kraft_version_feature": _range(2, 3), "voter_directory_id": NEW_VOTER_DIRECTORY}, 42),
-        ({"voter_directory_id": NEW_VOTER_DIRECTORY}, 127),
+        ({"cluster_id": "x", "current_leader_epoch": 0}, ErrorCode.INCONSISTENT_CLUSTER_ID),
+        ({"cluster_id": None}, ErrorCode.NONE),
+        ({"current_leader_epoch": 0, "voter_id": -1}, ErrorCode.FENCED_LEADER_EPOCH),
+        ({"current_leader_epoch": -1}, ErrorCode.FENCED_LEADER_EPOCH),
+        ({"current_leader_epoch": 99}, ErrorCode.UNKNOWN_LEADER_EPOCH),
+        ({"voter_id": -1}, ErrorCode.INVALID_REQUEST),
+        ({"voter_directory_id": ZERO_UUID}, ErrorCode.INVALID_REQUEST),
+        ({"listeners": []}, ErrorCode.INVALID_REQUEST),
+        ({"listeners": [UpdateListener(name="OTHER", host="x", port=1)]}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(1, 0)}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(-1, 1)}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(0, 0)}, ErrorCode.INVALID_REQUEST),
+        (
+            {"kraft_version_feature": build_version_range(2, 3), "voter_directory_id": NEW_VOTER_DIRECTORY},
+            ErrorCode.INVALID_REQUEST,
+        ),
+        ({"voter_directory_id": NEW_VOTER_DIRECTORY}, ErrorCode.VOTER_NOT_FOUND),
     ],
 )
-async def test_update_is_refused(fields: dict[str, Any], code: int) -> None:
-    async with running(TWO) as peer:
-        given = {"voter_directory_id": get_directory_id(peer, OTHER), **fields}
-        answer = await update_voter(peer, given.pop("voter_id", OTHER), **given)
-        assert answer.error_code == code
-        assert answer.current_leader.leader_id == SELF
+async def test_update_validates_fields_in_kafkas_order(fields: dict, error_code: int) -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
+        valid_fields = {"voter_id": OTHER, "voter_directory_id": get_directory_id(peer, OTHER)}
+
+        response = await update_voter(peer, **(valid_fields | fields))
+
+    assert response.error_code == error_code
+    assert response.current_leader.leader_id == SELF
 
 
-@pytest.mark.parametrize("leader_id", [-1, OTHER])
-async def test_a_node_that_does_not_lead(leader_id: int) -> None:
-    """6 for all three, after cluster and epoch; the update names the leader, as far as it is known."""
-    async with running(TWO, dial=build_probe()) as peer:
+@pytest.mark.parametrize("leader_id", [-1, OTHER], ids=["leader-unknown", "leader-known"])
+async def test_non_leader_rejects_changes_after_checking_cluster_id_and_epoch(leader_id: int) -> None:
+    async with running(DYNAMIC_QUORUM, dial=build_probe()) as peer:
         peer.controller.resign(leader_id)
-        assert await add_voter(peer) == 6
-        assert await add_voter(peer, voter_id=-1) == 6
-        assert await add_voter(peer, cluster_id="x") == 104
-        assert await remove_voter(peer, OTHER) == 6
-        answer = await update_voter(peer, OTHER)
-        assert answer.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert answer.current_leader.leader_id == leader_id
-        assert (await update_voter(peer, OTHER, current_leader_epoch=0)).error_code == ErrorCode.FENCED_LEADER_EPOCH
+
+        assert await add_voter(peer) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert await add_voter(peer, voter_id=-1) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert await add_voter(peer, cluster_id="x") == ErrorCode.INCONSISTENT_CLUSTER_ID
+        assert await remove_voter(peer, OTHER) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+        response = await update_voter(peer, OTHER)
+        assert response.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert response.current_leader.leader_id == leader_id
+
+        stale_response = await update_voter(peer, OTHER, current_leader_epoch=0)
+        assert stale_response.error_code == ErrorCode.FENCED_LEADER_EPOCH
+
         partition, _ = await describe_quorum(peer)
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_leadership_lost_while_the_new_voter_is_dialled() -> None:
-    """6, and the next leader is not kept from changes by what its predecessor began."""
-    proceed = trio.Event()
+async def test_add_that_outlives_its_leadership_fails_and_does_not_block_the_next_epoch() -> None:
+    voter_may_respond = trio.Event()
 
-    async def dial(host: str, port: int, seconds: float) -> Any:
-        await proceed.wait()
+    async def dial(host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
+        await voter_may_respond.wait()
         return await build_probe()(host, port, seconds)
 
-    async with running(TWO, dial=dial) as peer, trio.open_nursery() as nursery:
-        codes = Codes(nursery)
-        await codes.send(add_voter, peer)
+    async with running(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
+        requests = BackgroundRequests(nursery)
+        await requests.start(add_voter, peer)
+
         peer.controller.resign()
         await peer.controller.lead()
-        assert await remove_voter(peer, OTHER) == 0
-        proceed.set()
+        assert await remove_voter(peer, OTHER) == ErrorCode.NONE
+
+        voter_may_respond.set()
         await trio.testing.wait_all_tasks_blocked()
-        assert codes.seen == [6]
+        assert requests.error_codes == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
 
 
-async def test_rights() -> None:
-    """31: ALTER on CLUSTER for 80 and 81, CLUSTER_ACTION for 82; before anything else."""
+@pytest.mark.parametrize(
+    ("granted_operation", "add_and_remove_error", "update_error"),
+    [
+        (None, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+        (AclOperation.ALTER, ErrorCode.INCONSISTENT_CLUSTER_ID, ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+        (AclOperation.CLUSTER_ACTION, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.INCONSISTENT_CLUSTER_ID),
+    ],
+)
+async def test_add_and_remove_need_alter_and_update_needs_cluster_action(
+    granted_operation: AclOperation | None, add_and_remove_error: int, update_error: int
+) -> None:
+    """Every request has an invalid cluster id, which shows that authorization is checked first."""
 
-    def only(*granted: AclOperation) -> Callable[[str, AclOperation], bool]:
-        return lambda _principal, operation: operation in granted
+    def authorize(_principal: str, operation: AclOperation) -> bool:
+        return operation == granted_operation
 
-    async def codes(peer: Peer) -> list[int]:
-        updated = await update_voter(peer, OTHER, cluster_id="x")
-        return [
-            await add_voter(peer, cluster_id="x"),
-            await remove_voter(peer, OTHER, cluster_id="x"),
-            updated.error_code,
-        ]
-
-    async with running(TWO, authorizer=only()) as peer:
-        assert await codes(peer) == [31, 31, 31]
-    async with running(TWO, authorizer=only(AclOperation.ALTER)) as peer:
-        assert await codes(peer) == [104, 104, 31]
-    async with running(TWO, authorizer=only(AclOperation.CLUSTER_ACTION)) as peer:
-        assert await codes(peer) == [31, 31, 104]
+    async with running(DYNAMIC_QUORUM, authorizer=authorize) as peer:
+        assert await add_voter(peer, cluster_id="x") == add_and_remove_error
+        assert await remove_voter(peer, OTHER, cluster_id="x") == add_and_remove_error
+        assert (await update_voter(peer, OTHER, cluster_id="x")).error_code == update_error
 
 
-async def test_the_active_controller_removes_itself(autojump_clock: trio.testing.MockClock) -> None:
-    """§ 6: 81 succeeds, 94 is refused with 42, then it resigns, stays registered, and names the voter that is left."""
-    async with running(TWO) as peer:
-        assert await remove_voter(peer, SELF) == 0
-        assert await peer.retire_code(SELF) == 42
-        assert peer.controller.state.is_active
-        await trio.sleep(1)
+async def test_leader_that_removes_itself_resigns_and_stays_registered(autojump_clock: trio.testing.MockClock) -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
         state = peer.controller.state
+
+        # The node stays active for a moment, and the active controller cannot be unregistered.
+        assert await remove_voter(peer, SELF) == ErrorCode.NONE
+        assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
+        assert state.is_active
+
+        await trio.sleep(1)
+
         assert state.is_active is False
         assert state.leader_id == OTHER
         assert await peer.list_controller_ids() == [SELF, OTHER]
-        assert await peer.retire_code(SELF) == 41
+        assert await peer.retire_code(SELF) == ErrorCode.NOT_CONTROLLER
 
 
-async def test_resigning_waits_for_the_commit(autojump_clock: trio.testing.MockClock) -> None:
-    """A removal of the leader that fails leaves it where it is."""
+async def test_leader_stays_active_if_its_own_removal_never_commits(autojump_clock: trio.testing.MockClock) -> None:
     committer = HeldCommitter(holding=False)
-    async with running(TWO, committer=committer) as peer, trio.open_nursery() as nursery:
-        codes = Codes(nursery)
+    async with running(DYNAMIC_QUORUM, committer=committer) as peer, trio.open_nursery() as nursery:
+        requests = BackgroundRequests(nursery)
+
         committer.hold()
-        await codes.send(remove_voter, peer, SELF)
+        await requests.start(remove_voter, peer, SELF)
         await trio.sleep(10)
         assert peer.controller.state.is_active
+
         committer.fail()
         await trio.sleep(10)
-        assert codes.seen == [6]
+        assert requests.error_codes == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
         assert peer.controller.state.is_active is True
         assert list_voter_ids(peer) == [SELF, OTHER]

@@ -1,8 +1,8 @@
-"""Vote, BeginQuorumEpoch and EndQuorumEpoch, keys 52 to 54, as real controllers answered them (N3)."""
+"""Tests Vote, BeginQuorumEpoch and EndQuorumEpoch (keys 52 to 54) against what real controllers return (N3)."""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import NamedTuple
 
 import pytest
 import trio
@@ -16,126 +16,211 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import HOST, PORT, Peer, running
 from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
 
-THREE: dict[str, Any] = {"voters": (SELF, OTHER, THIRD)}
+THREE_VOTERS = {"voters": (SELF, OTHER, THIRD)}
+NO_LEADER = -1
+OWN_ENDPOINTS = [(SELF, HOST, PORT)]
 
-Found = tuple[int, int, int, bool, list[tuple[int, str, int]]]
-
-
-async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found:
-    """Error, leader, its epoch, whether the vote is granted, and where the leader is."""
-    answer = await peer.ask(VoteResponse, build_vote(candidate_id, epoch, **fields), 2)
-    assert answer.error_code == ErrorCode.NONE
-    (found,) = answer.topics[0].partitions
-    at = [(one.node_id, one.host, one.port) for one in answer.node_endpoints]
-    return found.error_code, found.leader_id, found.leader_epoch, found.vote_granted, at
-
-
-async def begin(peer: Peer, leader_id: int, epoch: int) -> tuple[int, int, int, list[str]]:
-    answer = await peer.ask(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), 1)
-    (found,) = answer.topics[0].partitions
-    return found.error_code, found.leader_id, found.leader_epoch, [one.host for one in answer.node_endpoints]
-
-
-HERE = [(SELF, HOST, PORT)]
-
-
-@pytest.mark.parametrize("pre_vote", [False, True])
-async def test_a_leader_votes_for_nobody_in_its_epoch(pre_vote: bool) -> None:
-    async with running(THREE) as peer:
-        assert await ask(peer, OTHER, 1, pre_vote=pre_vote) == (0, SELF, 1, False, HERE)
-        assert await ask(peer, OTHER, 0, pre_vote=pre_vote) == (74, SELF, 1, False, HERE)
-        assert peer.controller.state.is_active
-
-
-async def test_a_later_epoch_ends_the_leadership() -> None:
-    """The first candidate with the whole log has the vote; writes get 41 then."""
-    async with running(THREE) as peer:
-        assert await ask(peer, OTHER, 5) == (0, -1, 5, True, [])
-        assert await ask(peer, OTHER, 5) == (0, -1, 5, True, [])
-        assert await ask(peer, THIRD, 5) == (0, -1, 5, False, [])
-        assert not peer.controller.state.is_active
-        assert await peer.retire_code(OTHER) == 41
-
-
-async def test_a_candidate_without_the_whole_log_has_no_vote() -> None:
-    async with running(THREE) as peer:
-        end = peer.controller.log.end_offset
-        assert await ask(peer, OTHER, 5, last_offset=end - 1) == (0, -1, 5, False, [])
-        assert await ask(peer, THIRD, 5, last_offset=end) == (0, -1, 5, True, [])
-
-
-async def test_a_pre_vote_changes_nothing() -> None:
-    """Also one for a later epoch. Who resigned grants it, and goes on naming itself."""
-    async with running(THREE) as peer:
-        assert await ask(peer, OTHER, 5, pre_vote=True) == (0, SELF, 1, False, HERE)
-        assert peer.controller.state.is_active
-        peer.controller.state.raft.vacate()
-        for candidate in (OTHER, THIRD):
-            assert await ask(peer, candidate, 1, pre_vote=True) == (0, SELF, 1, True, HERE)
-
-
-async def test_who_was_elected_is_followed() -> None:
-    async with running(THREE) as peer:
-        assert await begin(peer, OTHER, 2) == (0, OTHER, 2, ["there"])
-        assert not peer.controller.state.is_active
-        assert await begin(peer, OTHER, 2) == (0, OTHER, 2, ["there"])
-        assert await begin(peer, THIRD, 2) == (42, OTHER, 2, ["there"])
-        assert await begin(peer, THIRD, 1) == (74, OTHER, 2, ["there"])
-        assert await ask(peer, THIRD, 2) == (0, OTHER, 2, False, [(OTHER, "there", 9095)])
-
-
-async def test_nobody_is_not_followed() -> None:
-    async with running(THREE) as peer:
-        assert await begin(peer, -1, 2) == (42, SELF, 1, [HOST])
-        assert peer.controller.state.is_active
-
-
-async def test_the_last_epochs_are_left_for_elections_here() -> None:
-    """After the last one that an int32 can name, no answer of the node could be written any more."""
-    async with running(THREE) as peer:
-        last = 2**31 - 1
-        assert await ask(peer, OTHER, last) == (42, SELF, 1, False, HERE)
-        assert await begin(peer, OTHER, last) == (42, SELF, 1, [HOST])
-        assert peer.controller.state.is_active
-
-
-async def test_the_end_of_an_epoch_is_noted() -> None:
-    async with running(THREE) as peer:
-        for epoch, code in ((1, 0), (0, 74), (2, 75)):
-            answer = await peer.ask(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), 1)
-            (found,) = answer.topics[0].partitions
-            assert found.error_code == code
-            assert found.leader_id == SELF
-            assert found.leader_epoch == 1
-            assert [one.host for one in answer.node_endpoints] == [HOST]
-
-
-@pytest.mark.parametrize(
-    ("request_", "response"),
+each_election_request = pytest.mark.parametrize(
+    ("build_request", "response_class"),
     [
-        (build_vote(OTHER, 1), VoteResponse),
-        (build_begin_epoch(OTHER, 1), BeginQuorumEpochResponse),
-        (build_end_epoch(OTHER, 1), EndQuorumEpochResponse),
+        (build_vote, VoteResponse),
+        (build_begin_epoch, BeginQuorumEpochResponse),
+        (build_end_epoch, EndQuorumEpochResponse),
     ],
     ids=["vote", "begin", "end"],
 )
-async def test_refusals_of_the_whole_request(request_: Any, response: Any) -> None:
-    async with running(THREE) as peer:
-        version = 1
-        request_.cluster_id = "another"
-        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
-        request_.cluster_id = None
-        request_.topics[0].topic_name = "another"
-        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.INVALID_REQUEST
-    async with running(THREE, authorizer=lambda principal, operation: False) as peer:
-        assert (await peer.ask(response, request_, version)).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
-async def test_where_nobody_wins_the_node_leads_again(autojump_clock: trio.testing.MockClock) -> None:
-    """A stray candidate takes the leadership for a moment only."""
+class VoteResult(NamedTuple):
+    """The fields of a Vote response. An endpoint is a node id, a host and a port."""
+
+    error_code: int
+    leader_id: int
+    epoch: int
+    granted: bool
+    endpoints: list[tuple[int, str, int]]
+
+
+class BeginEpochResult(NamedTuple):
+    """The fields of a BeginQuorumEpoch response."""
+
+    error_code: int
+    leader_id: int
+    epoch: int
+    hosts: list[str]
+
+
+DENIED_BY_LEADER = VoteResult(ErrorCode.NONE, leader_id=SELF, epoch=1, granted=False, endpoints=OWN_ENDPOINTS)
+GRANTED_IN_EPOCH_5 = VoteResult(ErrorCode.NONE, leader_id=NO_LEADER, epoch=5, granted=True, endpoints=[])
+DENIED_IN_EPOCH_5 = GRANTED_IN_EPOCH_5._replace(granted=False)
+REJECTED_BY_LEADER = BeginEpochResult(ErrorCode.INVALID_REQUEST, leader_id=SELF, epoch=1, hosts=[HOST])
+FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, hosts=["there"])
+
+
+async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: object) -> VoteResult:
+    """Send a Vote request of a candidate. ``fields`` are the further arguments of ``build_vote``."""
+    response = await peer.ask(VoteResponse, build_vote(candidate_id, epoch, **fields), version=2)
+    assert response.error_code == ErrorCode.NONE
+    (partition,) = response.topics[0].partitions
+    endpoints = [(endpoint.node_id, endpoint.host, endpoint.port) for endpoint in response.node_endpoints]
+    return VoteResult(
+        partition.error_code, partition.leader_id, partition.leader_epoch, partition.vote_granted, endpoints
+    )
+
+
+async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochResult:
+    """Announce a newly elected leader with BeginQuorumEpoch."""
+    response = await peer.ask(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), version=1)
+    (partition,) = response.topics[0].partitions
+    hosts = [endpoint.host for endpoint in response.node_endpoints]
+    return BeginEpochResult(partition.error_code, partition.leader_id, partition.leader_epoch, hosts)
+
+
+@pytest.mark.parametrize("pre_vote", [False, True])
+async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool) -> None:
+    async with running(THREE_VOTERS) as peer:
+        in_own_epoch = await request_vote(peer, OTHER, epoch=1, pre_vote=pre_vote)
+        in_earlier_epoch = await request_vote(peer, OTHER, epoch=0, pre_vote=pre_vote)
+
+        assert in_own_epoch == DENIED_BY_LEADER
+        assert in_earlier_epoch == DENIED_BY_LEADER._replace(error_code=ErrorCode.FENCED_LEADER_EPOCH)
+        assert peer.controller.state.is_active
+
+
+async def test_only_first_candidate_of_an_epoch_gets_the_vote() -> None:
+    async with running(THREE_VOTERS) as peer:
+        assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
+        assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
+        assert await request_vote(peer, THIRD, epoch=5) == DENIED_IN_EPOCH_5
+
+
+async def test_vote_in_later_epoch_ends_the_leadership() -> None:
+    async with running(THREE_VOTERS) as peer:
+        await request_vote(peer, OTHER, epoch=5)
+
+        assert not peer.controller.state.is_active
+        assert await peer.retire_code(OTHER) == ErrorCode.NOT_CONTROLLER
+
+
+async def test_candidate_with_shorter_log_is_denied_the_vote() -> None:
+    async with running(THREE_VOTERS) as peer:
+        end_offset = peer.controller.log.end_offset
+
+        assert await request_vote(peer, OTHER, epoch=5, last_offset=end_offset - 1) == DENIED_IN_EPOCH_5
+        assert await request_vote(peer, THIRD, epoch=5, last_offset=end_offset) == GRANTED_IN_EPOCH_5
+
+
+async def test_pre_vote_for_later_epoch_does_not_end_the_leadership() -> None:
+    async with running(THREE_VOTERS) as peer:
+        assert await request_vote(peer, OTHER, epoch=5, pre_vote=True) == DENIED_BY_LEADER
+        assert peer.controller.state.is_active
+
+
+async def test_resigned_leader_grants_every_pre_vote_and_still_reports_itself_as_leader() -> None:
+    async with running(THREE_VOTERS) as peer:
+        peer.controller.state.raft.vacate()
+
+        for candidate_id in (OTHER, THIRD):
+            result = await request_vote(peer, candidate_id, epoch=1, pre_vote=True)
+            assert result == DENIED_BY_LEADER._replace(granted=True)
+
+
+async def test_node_follows_newly_elected_leader() -> None:
+    async with running(THREE_VOTERS) as peer:
+        assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
+        assert not peer.controller.state.is_active
+        assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
+
+
+@pytest.mark.parametrize(("epoch", "error_code"), [(2, ErrorCode.INVALID_REQUEST), (1, ErrorCode.FENCED_LEADER_EPOCH)])
+async def test_follower_rejects_another_leader_of_the_same_or_an_earlier_epoch(epoch: int, error_code: int) -> None:
+    async with running(THREE_VOTERS) as peer:
+        await begin_epoch(peer, OTHER, epoch=2)
+
+        assert await begin_epoch(peer, THIRD, epoch=epoch) == FOLLOWING_OTHER._replace(error_code=error_code)
+
+
+async def test_follower_denies_votes_and_reports_its_leader() -> None:
+    async with running(THREE_VOTERS) as peer:
+        await begin_epoch(peer, OTHER, epoch=2)
+
+        result = await request_vote(peer, THIRD, epoch=2)
+
+    leader_endpoints = [(OTHER, "there", 9095)]
+    assert result == VoteResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, granted=False, endpoints=leader_endpoints)
+
+
+async def test_begin_epoch_without_leader_is_rejected() -> None:
+    async with running(THREE_VOTERS) as peer:
+        assert await begin_epoch(peer, NO_LEADER, epoch=2) == REJECTED_BY_LEADER
+        assert peer.controller.state.is_active
+
+
+async def test_largest_int32_epoch_is_rejected() -> None:
+    """The node's next election would need a larger epoch, which no response could encode."""
+    largest_epoch = 2**31 - 1
+    async with running(THREE_VOTERS) as peer:
+        vote_result = await request_vote(peer, OTHER, epoch=largest_epoch)
+        begin_result = await begin_epoch(peer, OTHER, epoch=largest_epoch)
+
+        assert vote_result == DENIED_BY_LEADER._replace(error_code=ErrorCode.INVALID_REQUEST)
+        assert begin_result == REJECTED_BY_LEADER
+        assert peer.controller.state.is_active
+
+
+async def test_end_epoch_checks_the_epoch_and_reports_the_leader() -> None:
+    error_by_epoch = {1: ErrorCode.NONE, 0: ErrorCode.FENCED_LEADER_EPOCH, 2: ErrorCode.UNKNOWN_LEADER_EPOCH}
+    async with running(THREE_VOTERS) as peer:
+        for epoch, error_code in error_by_epoch.items():
+            response = await peer.ask(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
+
+            (partition,) = response.topics[0].partitions
+            assert partition.error_code == error_code
+            assert partition.leader_id == SELF
+            assert partition.leader_epoch == 1
+            assert [endpoint.host for endpoint in response.node_endpoints] == [HOST]
+
+
+@each_election_request
+async def test_request_for_another_cluster_is_rejected(build_request, response_class) -> None:
+    request = build_request(OTHER, epoch=1)
+    request.cluster_id = "another"
+
+    async with running(THREE_VOTERS) as peer:
+        response = await peer.ask(response_class, request, version=1)
+
+    assert response.error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
+
+
+@each_election_request
+async def test_request_for_another_topic_is_rejected(build_request, response_class) -> None:
+    request = build_request(OTHER, epoch=1)
+    request.cluster_id = None
+    request.topics[0].topic_name = "another"
+
+    async with running(THREE_VOTERS) as peer:
+        response = await peer.ask(response_class, request, version=1)
+
+    assert response.error_code == ErrorCode.INVALID_REQUEST
+
+
+@each_election_request
+async def test_authorization_is_checked_before_the_topic(build_request, response_class) -> None:
+    request = build_request(OTHER, epoch=1)
+    request.topics[0].topic_name = "another"
+
+    async with running(THREE_VOTERS, authorizer=lambda principal, operation: False) as peer:
+        response = await peer.ask(response_class, request, version=1)
+
+    assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+
+
+async def test_node_leads_again_if_no_candidate_wins(autojump_clock: trio.testing.MockClock) -> None:
+    stray_candidate_id = 9999
     async with running() as peer:
-        assert await ask(peer, 9999, 7) == (0, -1, 7, True, [])
+        assert await request_vote(peer, stray_candidate_id, epoch=7) == GRANTED_IN_EPOCH_5._replace(epoch=7)
+
         await trio.sleep(2)
-        state = peer.controller.state
-        assert state.is_active is True
-        assert state.epoch == 8
+
+        assert peer.controller.state.is_active is True
+        assert peer.controller.state.epoch == 8
