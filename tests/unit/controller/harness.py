@@ -42,7 +42,7 @@ STALE_4_0 = f"{STALE}=4.0"
 MV_3_7 = 15
 MV_4_4 = 33
 
-_CONTROLLER_ENDPOINTS = 2
+CONTROLLER_ENDPOINTS = 2
 """The endpoint type of DescribeCluster that lists controllers."""
 
 M = TypeVar("M", bound=Message)
@@ -98,7 +98,7 @@ class Peer:
 
     async def list_controller_ids(self) -> list[int]:
         """Return the ids of the controllers that DescribeCluster lists."""
-        request = DescribeClusterRequest(endpoint_type=_CONTROLLER_ENDPOINTS)
+        request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
         response = await self.ask(DescribeClusterResponse, request, version=2)
         return [node.broker_id for node in response.brokers]
 

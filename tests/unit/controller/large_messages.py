@@ -1,8 +1,8 @@
-"""Messages with many items in every array, made from their definitions.
+"""Builds messages with many items in every array, from their definitions.
 
-An array inside of items has many in the first item alone, and one in each of the others, so that ten times as many
-items make a message that is ten times as large.  No two items of an array are equal.  Texts and numbers are of types
-whose comparisons a profiler sees.
+A nested array has many items only in the first item of its parent, and one in each of the others, so ten times as many
+items make a message ten times as large. No two items of an array are equal. Strings and numbers have types whose
+comparisons a profiler sees.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from kafkaproto.layout.resolve import resolve
 
 
 class Text(str):
-    """Compares by a call of Python, which a profiler counts: one inside of ``x in a_list`` too."""
+    """A string that compares in Python, so that a profiler counts the comparisons of ``x in a_list``."""
 
     __slots__ = ()
 
@@ -27,12 +27,12 @@ class Text(str):
     def __hash__(self) -> int:
         return str.__hash__(self)
 
-    def split(self, *how: Any) -> list[str]:
-        return [Text(one) for one in super().split(*how)]
+    def split(self, *args: Any) -> list[str]:
+        return [Text(part) for part in super().split(*args)]
 
 
 class Number(int):
-    """The same for numbers."""
+    """An integer that compares in Python, for the same reason as `Text`."""
 
     __slots__ = ()
 
@@ -44,53 +44,62 @@ class Number(int):
 
 
 Plausible = Mapping[str, Callable[[int, int], object]]
-"""By attribute, or class and attribute, the value in the item at that place, and how many items an array there has."""
+"""Maps ``attribute`` or ``Class.attribute`` to a function that returns its value for an item index and array size."""
 
 
 def large_message(
     schema_set: SchemaSet,
-    which: type[Message],
+    message_class: type[Message],
     version: int,
     size: int,
-    plausible: Plausible,
+    factories: Plausible,
     *,
     nested: bool = False,
-    place: int = 0,
+    index: int = 0,
 ) -> Message:
-    """``nested`` says whether arrays inside of items have items."""
-    classes = {**which.STRUCTS, which.NAME: which}
+    """Build a message with ``size`` items in each array.
 
-    def struct(node: nodes.Struct, place: int, size: int) -> Struct:
-        made = classes[node.name]()
-        tagged = () if node.tags is None else (one.field for one in node.tags.fields)
-        for field in (*node.fields, *tagged):
-            chosen = plausible.get(f"{node.name}.{field.attribute}", plausible.get(field.attribute))
-            found = value(field.node, place, size) if chosen is None else chosen(place, size)
-            setattr(made, field.attribute, found)
-        return made
+    Nested arrays are empty unless ``nested``. Different values of ``index`` give different top-level fields.
+    """
+    classes = {**message_class.STRUCTS, message_class.NAME: message_class}
 
-    def value(node: nodes.Node, place: int, size: int) -> Any:
+    def build_struct(node: nodes.Struct, index: int, size: int) -> Struct:
+        struct = classes[node.name]()
+        fields = list(node.fields)
+        if node.tags is not None:
+            fields += [tagged.field for tagged in node.tags.fields]
+        for field in fields:
+            factory = factories.get(f"{node.name}.{field.attribute}", factories.get(field.attribute))
+            value = build_value(field.node, index, size) if factory is None else factory(index, size)
+            setattr(struct, field.attribute, value)
+        return struct
+
+    def build_value(node: nodes.Node, index: int, size: int) -> Any:
         match node:
             case nodes.Array(element=element):
-                inner = size if nested else 0
-                return [value(element, one, inner if one == 0 else min(inner, 1)) for one in range(size)]
+                items = []
+                nested_size = size if nested else 0
+                for item_index in range(size):
+                    items.append(build_value(element, item_index, nested_size))
+                    nested_size = min(nested_size, 1)
+                return items
             case nodes.Struct():
-                return struct(node, place, size)
+                return build_struct(node, index, size)
             case nodes.NullableStruct():
-                return struct(node.struct, place, size)
+                return build_struct(node.struct, index, size)
             case nodes.Text():
-                return Text(f"a{place}")
+                return Text(f"a{index}")
             case nodes.Blob():
-                return b"%d" % place
+                return b"%d" % index
             case nodes.Fixed(scalar=nodes.Scalar.UUID):
-                return uuid.UUID(int=place + 1000)
+                return uuid.UUID(int=index + 1000)
             case nodes.Fixed(scalar=nodes.Scalar.BOOL):
                 return False
             case nodes.Fixed(scalar=nodes.Scalar.INT8):
-                return place % 100
+                return index % 100
             case nodes.Fixed():
-                return Number(place % 30_000)
+                return Number(index % 30_000)
 
-    made = struct(resolve(schema_set.schema(which.NAME), version).root, place, size)
-    assert isinstance(made, Message)
-    return made
+    message = build_struct(resolve(schema_set.schema(message_class.NAME), version).root, index, size)
+    assert isinstance(message, Message)
+    return message

@@ -1,30 +1,42 @@
-"""Builds a plausible request for any API."""
+"""Field values that make a generated request of any API plausible."""
 
 from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, ConfigOperation, PatternType, UpgradeType
+from kafkaproto.constants import (
+    AclOperation,
+    AclPermission,
+    AclResourceType,
+    ConfigOperation,
+    PatternType,
+    SecurityProtocol,
+    UpgradeType,
+)
 from kafkaproto.messages.base import ZERO_UUID
 
-from .harness import Peer
+from .harness import CONTROLLER_ENDPOINTS, Peer
 from .large_messages import Plausible, Text
+
+# Topic configs whose values are lists.
+LEADER_THROTTLE = "leader.replication.throttled.replicas"
+FOLLOWER_THROTTLE = "follower.replication.throttled.replicas"
 
 
 def plausible(peer: Peer) -> Plausible:
-    """What lets a request get past the first checks, and a thing be found by it."""
+    """Return factories for values that pass the first validation and refer to resources that exist."""
     features = ["kraft.version", *peer.controller.state.pending.features]
     return {
         "cluster_id": lambda *_: peer.controller.cluster_id,
         "timeout_ms": lambda *_: 1000,
-        "endpoint_type": lambda *_: 2,
+        "endpoint_type": lambda *_: CONTROLLER_ENDPOINTS,
         "host": lambda *_: "*",
         "port": lambda *_: 9093,
-        "security_protocol": lambda *_: 0,
+        "security_protocol": lambda *_: SecurityProtocol.PLAINTEXT,
         "min_supported_version": lambda *_: 0,
         "max_supported_version": lambda *_: 2**15 - 1,
         "upgrade_type": lambda *_: UpgradeType.UPGRADE,
-        "Feature.name": lambda place, _: features[place] if place < len(features) else f"a{place}",
+        "Feature.name": lambda index, _: features[index] if index < len(features) else f"a{index}",
         # ACLs
         "resource_type": lambda *_: AclResourceType.TOPIC,
         "resource_type_filter": lambda *_: AclResourceType.TOPIC,
@@ -33,41 +45,41 @@ def plausible(peer: Peer) -> Plausible:
         "pattern_type_filter": lambda *_: PatternType.LITERAL,
         "operation": lambda *_: AclOperation.READ,
         "permission_type": lambda *_: AclPermission.ALLOW,
-        "AccessControlEntryRecord.resource_name": lambda place, _: "*" if place % 2 else Text(f"a{place}"),
+        "AccessControlEntryRecord.resource_name": lambda index, _: "*" if index % 2 else Text(f"a{index}"),
         "AccessControlEntryRecord.principal": lambda *_: "User:ANONYMOUS",
-        "AccessControlEntryRecord.host": lambda place, _: f"10.{place}.0.0/16",
-        "principal": lambda place, _: Text(f"User:{place}"),
+        "AccessControlEntryRecord.host": lambda index, _: f"10.{index}.0.0/16",
+        "principal": lambda index, _: Text(f"User:{index}"),
         "principal_filter": lambda *_: None,
         "host_filter": lambda *_: None,
         # topics and their configs
-        "CreatableTopic.name": lambda place, _: Text(f"new{place}"),
+        "CreatableTopic.name": lambda index, _: Text(f"new{index}"),
         "num_partitions": lambda *_: -1,
         "replication_factor": lambda *_: -1,
         "DeleteTopicState.topic_id": lambda *_: ZERO_UUID,
         "configuration_keys": lambda *_: None,
-        "CreatableTopicConfig.name": lambda place, _: THROTTLED[place > 0],
-        "CreatableTopicConfig.value": lambda _, size: _replicas(size, broker=1),
-        "AlterableConfig.name": lambda place, _: THROTTLED[place > 0],
+        "CreatableTopicConfig.name": _choose_throttle_config,
+        "CreatableTopicConfig.value": lambda _, size: _format_replicas(size, broker=1),
+        "AlterableConfig.name": _choose_throttle_config,
         "AlterableConfig.config_operation": lambda *_: ConfigOperation.APPEND,
-        "AlterableConfig.value": lambda _, size: _replicas(size, broker=1),
-        "ConfigRecord.name": lambda *_: THROTTLED[0],
-        "ConfigRecord.value": lambda _, size: _replicas(size, broker=2),
+        "AlterableConfig.value": lambda _, size: _format_replicas(size, broker=1),
+        "ConfigRecord.name": lambda *_: LEADER_THROTTLE,
+        "ConfigRecord.value": lambda _, size: _format_replicas(size, broker=2),
         # brokers
-        "broker_epoch": lambda place, _: place,
+        "broker_epoch": lambda index, _: index,
         "BrokerRegistrationRequest.broker_id": lambda *_: 2**31 - 1,
         "RegisterBrokerRecord.fenced": lambda *_: False,
-        "RegisterBrokerRecord.log_dirs": _directories,
-        "BrokerHeartbeatRequest.offline_log_dirs": lambda _, size: _directories(0, size),
+        "RegisterBrokerRecord.log_dirs": _build_directory_ids,
+        "BrokerHeartbeatRequest.offline_log_dirs": lambda _, size: _build_directory_ids(0, size),
     }
 
 
-THROTTLED = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
-"""Configs of topics whose values are lists."""
+def _choose_throttle_config(index: int, _size: int) -> str:
+    return LEADER_THROTTLE if index == 0 else FOLLOWER_THROTTLE
 
 
-def _replicas(count: int, broker: int) -> Text:
+def _format_replicas(count: int, broker: int) -> Text:
     return Text(",".join(f"{partition}:{broker}" for partition in range(count)))
 
 
-def _directories(broker: int, count: int) -> list[uuid.UUID]:
-    return [uuid.UUID(int=(broker + 1) * 2**64 + one) for one in range(count)]
+def _build_directory_ids(broker: int, count: int) -> list[uuid.UUID]:
+    return [uuid.UUID(int=(broker + 1) * 2**64 + index) for index in range(count)]

@@ -1,4 +1,4 @@
-"""D11, S4: who has no rights is refused with 31 and nothing is written; each refusal is one line of the log."""
+"""Tests that a request without permission is rejected, writes nothing and is logged once (D11, S4)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import logging
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,
@@ -15,109 +15,147 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_acls_request import AclCreation
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from mockcontroller.handlers.registry import handler_of
 
-from .harness import STALE, STALE_4_0, Peer, running
+from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, Peer, running
 
 OPERATIONS = {
-    17: None, 18: None, 29: "DESCRIBE", 30: "ALTER", 31: "ALTER", 55: "DESCRIBE", 57: "ALTER", 60: "ALTER",
-    62: "CLUSTER_ACTION", 63: "CLUSTER_ACTION", 64: "ALTER", 67: "CLUSTER_ACTION", 70: "CLUSTER_ACTION", 80: "ALTER",
-    81: "ALTER", 82: "CLUSTER_ACTION", 94: "ALTER",
-}  # fmt: skip
-"""By api key: what Kafka's controllers ask for on CLUSTER."""
-UNSERVED = {1: "CLUSTER_ACTION", 43: "ALTER", 46: "DESCRIBE", 49: "ALTER_CONFIGS", 58: "CLUSTER_ACTION"}
-CLOSED = {"authorizer": "standard", "super_users": "User:admin"}
-AUTHORIZATION_FAILED = 31
-ALL_OF_CLUSTER = 0b1_1111_1010_0000
+    ApiKey.SASL_HANDSHAKE: None,
+    ApiKey.API_VERSIONS: None,
+    ApiKey.DESCRIBE_ACLS: "DESCRIBE",
+    ApiKey.CREATE_ACLS: "ALTER",
+    ApiKey.DELETE_ACLS: "ALTER",
+    ApiKey.DESCRIBE_QUORUM: "DESCRIBE",
+    ApiKey.UPDATE_FEATURES: "ALTER",
+    ApiKey.DESCRIBE_CLUSTER: "ALTER",
+    ApiKey.BROKER_REGISTRATION: "CLUSTER_ACTION",
+    ApiKey.BROKER_HEARTBEAT: "CLUSTER_ACTION",
+    ApiKey.UNREGISTER_BROKER: "ALTER",
+    ApiKey.ALLOCATE_PRODUCER_IDS: "CLUSTER_ACTION",
+    ApiKey.CONTROLLER_REGISTRATION: "CLUSTER_ACTION",
+    ApiKey.ADD_RAFT_VOTER: "ALTER",
+    ApiKey.REMOVE_RAFT_VOTER: "ALTER",
+    ApiKey.UPDATE_RAFT_VOTER: "CLUSTER_ACTION",
+    ApiKey.UNREGISTER_CONTROLLER: "ALTER",
+    ApiKey.FETCH: "CLUSTER_ACTION",
+    ApiKey.ELECT_LEADERS: "ALTER",
+    ApiKey.LIST_PARTITION_REASSIGNMENTS: "DESCRIBE",
+    ApiKey.ALTER_CLIENT_QUOTAS: "ALTER_CONFIGS",
+    ApiKey.ENVELOPE: "CLUSTER_ACTION",
+}
+"""The operation on CLUSTER that Kafka's controllers require for each API."""
+APIS_WITHOUT_RESULT = (
+    ApiKey.DELETE_ACLS,
+    ApiKey.ELECT_LEADERS,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS,
+    ApiKey.ALTER_CLIENT_QUOTAS,
+)
+"""Empty requests of these APIs have no result to hold the error code."""
+ADMIN_ONLY = {"authorizer": "standard", "super_users": "User:admin"}
+AUTHORIZATION_FAILED = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+ALL_CLUSTER_OPERATIONS = 0b1_1111_1010_0000
 """CREATE 5, ALTER 7, DESCRIBE 8, CLUSTER_ACTION 9, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11, IDEMPOTENT_WRITE 12."""
 
 
-def _request(peer: Peer, key: int) -> tuple[Message, int]:
+def _build_request(peer: Peer, key: int) -> tuple[Message, int]:
+    """Return a minimal request of an API, and the API's highest version."""
     body = peer.controller.schema_set.request(key)()
-    if key == 60:
-        body = DescribeClusterRequest(endpoint_type=2)
-    if key == 30:
+    if key == ApiKey.DESCRIBE_CLUSTER:
+        body = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
+    if key == ApiKey.CREATE_ACLS:
         body = CreateAclsRequest(creations=[AclCreation(), AclCreation()])
-    return body, peer.controller.gates["controller"][key][1]
+    _, highest_version = peer.controller.gates["controller"][key]
+    return body, highest_version
+
+
+def _build_cluster_grant(principal: str, host: str, operation: int) -> CreateAclsRequest:
+    creation = AclCreation(
+        resource_type=AclResourceType.CLUSTER,
+        resource_name="kafka-cluster",
+        principal=principal,
+        host=host,
+        operation=operation,
+        permission_type=AclPermission.ALLOW,
+    )
+    return CreateAclsRequest(creations=[creation])
+
+
+def _read_authorizer_log(caplog: pytest.LogCaptureFixture) -> list[str]:
+    return [record.getMessage() for record in caplog.records if record.name == "mockcontroller.authorizer"]
 
 
 def test_every_api_of_the_table_has_a_handler() -> None:
     assert all(handler_of(key) is not None for key in OPERATIONS)
 
 
-@pytest.mark.parametrize(("key", "operation"), sorted((OPERATIONS | UNSERVED).items()))
-async def test_refusal(key: int, operation: str | None, caplog: pytest.LogCaptureFixture) -> None:
-    """In the api's own form, before everything else, on an active node and on another."""
+@pytest.mark.parametrize(("key", "operation"), sorted(OPERATIONS.items()))
+async def test_api_requires_its_cluster_operation(
+    key: int, operation: str | None, caplog: pytest.LogCaptureFixture
+) -> None:
+    """Authorization is the first check, both on the leader and after it has resigned."""
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
-    async with running(CLOSED, register=[STALE_4_0]) as peer:
-        before = peer.records
+    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+        records_before = peer.records
         for _ in range(2):
             caplog.clear()
-            reply = await peer.reply(*_request(peer, key), host="10.1.2.3")
-            lines = [one.getMessage() for one in caplog.records if one.name == "mockcontroller.authorizer"]
+            reply = await peer.reply(*_build_request(peer, key), host="10.1.2.3")
+            lines = _read_authorizer_log(caplog)
             if operation is None:
                 assert AUTHORIZATION_FAILED not in errors_of(reply.body)
                 assert lines == []
             else:
-                if key not in (31, 43, 46, 49):  # Empty requests of these have no result to hold the code.
+                if key not in APIS_WITHOUT_RESULT:
                     assert errors_of(reply.body) == [AUTHORIZATION_FAILED]
                 (line,) = lines
                 assert line.startswith(f"User:ANONYMOUS from 10.1.2.3 is denied {operation} on CLUSTER kafka-cluster ")
                 assert type(reply.body).NAME.removesuffix("Response") in line
             peer.controller.resign(3001)
-        assert peer.records == before
+        assert peer.records == records_before
 
 
-async def test_each_of_several_results_is_refused() -> None:
-    """CreateAcls has no place for one error; its results are told apart by their order alone."""
-    async with running(CLOSED) as peer:
-        response = await peer.ask(CreateAclsResponse, *_request(peer, 30))
-        assert [one.error_code for one in response.results] == [AUTHORIZATION_FAILED] * 2
+async def test_denied_create_acls_has_an_error_for_each_creation() -> None:
+    """CreateAcls has no top-level error, and its results are identified only by their order."""
+    async with running(ADMIN_ONLY) as peer:
+        response = await peer.ask(CreateAclsResponse, *_build_request(peer, ApiKey.CREATE_ACLS))
+        assert [result.error_code for result in response.results] == [AUTHORIZATION_FAILED] * 2
 
 
-async def test_a_super_user_may() -> None:
-    async with running(CLOSED, register=[STALE_4_0]) as peer:
+async def test_super_user_is_authorized() -> None:
+    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         assert await peer.retire_code(STALE, principal="User:alice") == AUTHORIZATION_FAILED
-        assert await peer.retire_code(STALE, principal="User:admin") == 0
+        assert await peer.retire_code(STALE, principal="User:admin") == ErrorCode.NONE
 
 
-async def test_an_acl_counts_once_it_is_committed() -> None:
-    """Also for the next request of the connection: the answer to CreateAcls comes after the commit."""
-    async with running(CLOSED, register=[STALE_4_0]) as peer:
-        entry = AclCreation(
-            resource_type=4, resource_name="kafka-cluster", principal="User:alice", host="10.0.0.0/8", operation=7,
-            permission_type=3,
-        )  # fmt: skip
-        made = await peer.ask(
-            CreateAclsResponse, CreateAclsRequest(creations=[entry]), 3, principal="User:admin", host="1.1.1.1"
-        )
-        assert [one.error_code for one in made.results] == [ErrorCode.NONE]
-        who = {"principal": "User:alice"}
-        assert await peer.retire_code(STALE, **who, host="11.0.0.1") == AUTHORIZATION_FAILED
-        assert await peer.retire_code(STALE, **who, host="10.0.0.1") == 0
+async def test_created_acl_applies_to_the_next_request() -> None:
+    """The response to CreateAcls is sent after the commit."""
+    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+        request = _build_cluster_grant("User:alice", "10.0.0.0/8", AclOperation.ALTER)
+        response = await peer.ask(CreateAclsResponse, request, version=3, principal="User:admin", host="1.1.1.1")
+        assert [result.error_code for result in response.results] == [ErrorCode.NONE]
+
+        assert await peer.retire_code(STALE, principal="User:alice", host="11.0.0.1") == AUTHORIZATION_FAILED
+        assert await peer.retire_code(STALE, principal="User:alice", host="10.0.0.1") == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
     ("operation", "bits"),
     [
-        (2, ALL_OF_CLUSTER),
-        (7, 1 << AclOperation.ALTER | 1 << AclOperation.DESCRIBE),
+        (AclOperation.ALL, ALL_CLUSTER_OPERATIONS),
+        (AclOperation.ALTER, 1 << AclOperation.ALTER | 1 << AclOperation.DESCRIBE),
     ],
 )
-async def test_authorized_operations_are_the_authorizers(
+async def test_describe_cluster_reports_authorized_operations_without_logging_denials(
     operation: int, bits: int, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """What DescribeCluster tells of the client's own rights is no refusal, and not logged as one."""
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
-    async with running(CLOSED) as peer:
-        entry = AclCreation(
-            resource_type=4, resource_name="kafka-cluster", principal="User:ANONYMOUS", host="*", operation=operation,
-            permission_type=3,
-        )  # fmt: skip
-        await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[entry]), 3, principal="User:admin")
-        request = DescribeClusterRequest(endpoint_type=2, include_cluster_authorized_operations=True)
-        response = await peer.ask(DescribeClusterResponse, request, 2)
+    async with running(ADMIN_ONLY) as peer:
+        grant = _build_cluster_grant("User:ANONYMOUS", "*", operation)
+        await peer.ask(CreateAclsResponse, grant, version=3, principal="User:admin")
+
+        request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS, include_cluster_authorized_operations=True)
+        response = await peer.ask(DescribeClusterResponse, request, version=2)
         assert response.cluster_authorized_operations == bits
-        assert [one for one in caplog.records if one.name == "mockcontroller.authorizer"] == []
+        assert _read_authorizer_log(caplog) == []

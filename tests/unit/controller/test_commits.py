@@ -1,4 +1,4 @@
-"""Held, released and failed commits; lost leadership (U1)."""
+"""Tests writes whose commit is held, released or failed, and the loss of leadership (U1)."""
 
 from __future__ import annotations
 
@@ -14,13 +14,11 @@ from kafkaproto.messages import (
     BrokerHeartbeatRequest,
     DescribeClusterRequest,
     DescribeClusterResponse,
-    DescribeQuorumRequest,
-    DescribeQuorumResponse,
     EndTxnMarker,
     LeaderChangeMessage,
     RegisterControllerRecord,
 )
-from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller import dispatcher
 from mockcontroller.controller.controller import Controller
@@ -33,8 +31,9 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NotLeaderError
+from mockcontroller.state.raft import NO_LEADER, NotLeaderError
 from tests.unit.controller.harness import (
+    CONTROLLER_ENDPOINTS,
     HOST,
     PORT,
     STALE,
@@ -44,12 +43,13 @@ from tests.unit.controller.harness import (
     dispatch_request,
     running,
 )
+from tests.unit.controller.quorums import describe_quorum
 
 SELF = 3000
 
 
-class Waiting:
-    """Requests on their way, and the codes of those answered, in the order of the answers."""
+class BackgroundRetirements:
+    """Retires controllers in the background. ``codes`` has each controller id and error code, in response order."""
 
     def __init__(self, peer: Peer, nursery: trio.Nursery) -> None:
         self._peer = peer
@@ -57,140 +57,158 @@ class Waiting:
         self.codes: list[tuple[int, int]] = []
 
     async def send(self, controller_id: int) -> None:
-        """Send key 94 and wait until nothing moves."""
-        self._nursery.start_soon(self._one, controller_id)
+        """Start a request, and wait until all tasks are blocked."""
+        self._nursery.start_soon(self._retire, controller_id)
         await trio.testing.wait_all_tasks_blocked()
 
-    async def _one(self, controller_id: int) -> None:
-        self.codes.append((controller_id, await self._peer.retire_code(controller_id)))
+    async def _retire(self, controller_id: int) -> None:
+        error_code = await self._peer.retire_code(controller_id)
+        self.codes.append((controller_id, error_code))
 
 
-async def test_two_under_a_held_commit_write_one_record() -> None:
-    """U1, D6: the second decides on what is pending, and its answer waits for the first one's commit."""
+async def test_duplicate_requests_under_a_held_commit_write_one_record() -> None:
+    """U1, D6: the second request sees the pending state, and its response waits for the first one's commit."""
     committer = HeldCommitter(holding=False)
     async with (
         running(release="4.2", committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting = Waiting(peer, nursery)
-        before = len(peer.records)
+        retirements = BackgroundRetirements(peer, nursery)
+        record_count = len(peer.records)
+
         committer.hold()
-        await waiting.send(STALE)
-        await waiting.send(STALE)
-        assert waiting.codes == []
-        assert [one.NAME for one in peer.records[before:]] == ["RegisterControllerRecord"]
+        await retirements.send(STALE)
+        await retirements.send(STALE)
+        assert retirements.codes == []
+        assert [record.NAME for record in peer.records[record_count:]] == ["RegisterControllerRecord"]
+
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
-        assert waiting.codes == [(STALE, 0), (STALE, 0)]
-        assert len(peer.records) == before + 1
+        assert retirements.codes == [(STALE, ErrorCode.NONE), (STALE, ErrorCode.NONE)]
+        assert len(peer.records) == record_count + 1
 
 
-async def test_reads_see_what_is_committed_and_refusals_do_not_wait() -> None:
+async def test_reads_see_committed_state_and_errors_do_not_wait() -> None:
     """U1: DescribeCluster, DescribeQuorum and ApiVersions show the committed state; writes see the pending one."""
     committer = HeldCommitter(holding=False)
     async with (
         running(behaviour="vanilla", committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting = Waiting(peer, nursery)
+        retirements = BackgroundRetirements(peer, nursery)
         high_watermark = peer.controller.log.end_offset
+
         committer.hold()
-        await waiting.send(STALE)
+        await retirements.send(STALE)
         assert await committer.held() == high_watermark + 1
         assert await peer.list_controller_ids() == [SELF, STALE]
-        assert await peer.retire_code(STALE) == 136
-        assert await peer.retire_code(SELF) == 42
+        assert await peer.retire_code(STALE) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
         assert (await peer.api_versions()).finalized_features_epoch == 11
-        topics = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]
-        quorum = await peer.ask(DescribeQuorumResponse, DescribeQuorumRequest(topics=topics), 2)
-        partition = quorum.topics[0].partitions[0]
+        partition, _ = await describe_quorum(peer)
         assert partition.high_watermark == high_watermark
         assert partition.current_voters[0].log_end_offset == high_watermark + 1
+
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
-        assert waiting.codes == [(STALE, 0)]
+        assert retirements.codes == [(STALE, ErrorCode.NONE)]
         assert await peer.list_controller_ids() == [SELF]
 
 
-async def test_a_failed_commit_leaves_no_trace() -> None:
-    """U1: 41 for all that waited, nothing in the log or the images, a new epoch, and then it works again."""
+async def test_failed_commit_leaves_no_trace() -> None:
+    """U1: waiting requests fail, the log and images are rolled back, and writes succeed in a new epoch."""
     committer = HeldCommitter(holding=False)
     async with (
         running(release="4.2", committer=committer, register=[STALE_4_0, "9991=4.1"]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting = Waiting(peer, nursery)
-        before = peer.controller.state.committed.clone()
-        log = list(peer.controller.log)
+        retirements = BackgroundRetirements(peer, nursery)
+        image_before = peer.controller.state.committed.clone()
+        log_before = list(peer.controller.log)
+
         committer.hold()
         for controller_id in (STALE, STALE, 9991):
-            await waiting.send(controller_id)
+            await retirements.send(controller_id)
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
-        assert sorted(waiting.codes) == [(STALE, 41), (STALE, 41), (9991, 41)]
+        assert sorted(retirements.codes) == [
+            (STALE, ErrorCode.NOT_CONTROLLER),
+            (STALE, ErrorCode.NOT_CONTROLLER),
+            (9991, ErrorCode.NOT_CONTROLLER),
+        ]
+
         state = peer.controller.state
         assert state.is_active is True
         assert state.epoch == 2
         assert state.leader_id == SELF
-        after = list(peer.controller.log)
-        assert after[:-1] == log
-        assert after[-1].epoch == 2
-        assert after[-1].control is True
-        assert isinstance(after[-1].records[0].message, LeaderChangeMessage)
+        *earlier_batches, last_batch = list(peer.controller.log)
+        assert earlier_batches == log_before
+        assert last_batch.epoch == 2
+        assert last_batch.control is True
+        assert isinstance(last_batch.records[0].message, LeaderChangeMessage)
         assert state.committed == state.pending
-        assert state.committed.same_content(before)
+        assert state.committed.same_content(image_before)
         assert state.committed.registrations.counts_for_upgrades(STALE)
-        await waiting.send(STALE)
-        assert waiting.codes[-1] == (STALE, 0)
+
+        await retirements.send(STALE)
+        assert retirements.codes[-1] == (STALE, ErrorCode.NONE)
         assert not state.committed.registrations.counts_for_upgrades(STALE)
 
 
-async def test_lost_leadership_under_a_held_commit() -> None:
-    """U1: what waited gets 41, and a commit that comes too late changes nothing; reads are answered all along."""
+async def test_lost_leadership_fails_waiting_requests() -> None:
+    """U1: a late commit changes nothing, and reads are served throughout."""
     committer = HeldCommitter(holding=False)
     async with (
         running(release="4.2", committer=committer, register=["3001=4.2", STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
-        waiting = Waiting(peer, nursery)
-        before = peer.controller.log.end_offset
+        retirements = BackgroundRetirements(peer, nursery)
+        end_offset = peer.controller.log.end_offset
+
         committer.hold()
-        await waiting.send(STALE)
+        await retirements.send(STALE)
         peer.controller.resign(3001)
         await trio.testing.wait_all_tasks_blocked()
-        assert waiting.codes == [(STALE, 41)]
+        assert retirements.codes == [(STALE, ErrorCode.NOT_CONTROLLER)]
+
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
-        assert peer.controller.log.end_offset == before
-        described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert described.controller_id == 3001
-        assert [one.broker_id for one in described.brokers] == [SELF, 3001, STALE]
+        assert peer.controller.log.end_offset == end_offset
+        response = await peer.ask(
+            DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
+        )
+        assert response.controller_id == 3001
+        assert [node.broker_id for node in response.brokers] == [SELF, 3001, STALE]
         with pytest.raises(NotLeaderError):
             await peer.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
+
         await peer.controller.lead()
-        assert await peer.retire_code(STALE) == 0
-        assert peer.controller.state.epoch == 3, "the other leader had one of its own"
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+        assert peer.controller.state.epoch == 3, "the other leader had epoch 2"
 
 
-async def test_no_controller_id_while_nobody_leads() -> None:
+async def test_describe_cluster_reports_no_controller_without_a_leader() -> None:
     async with running() as peer:
         peer.controller.resign()
-        described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert described.error_code == ErrorCode.NONE
-        assert described.controller_id == -1
+        response = await peer.ask(
+            DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
+        )
+        assert response.error_code == ErrorCode.NONE
+        assert response.controller_id == NO_LEADER
 
 
-async def test_a_leader_that_never_commits_does_not_spin(autojump_clock: trio.testing.MockClock) -> None:
-    """Elections that fail are held back, longer each time up to a second; the node registers once one succeeds."""
+async def test_leader_that_never_commits_does_not_spin(autojump_clock: trio.testing.MockClock) -> None:
+    """Failed elections back off for up to a second. The node registers once one succeeds."""
     committer = HeldCommitter()
     async with running(committer=committer, registered=False) as peer, trio.open_nursery() as nursery:
         nursery.start_soon(peer.controller.register_self, Endpoint("CONTROLLER", HOST, PORT))
         for _ in range(20):
             await committer.held()
-            assert await peer.retire_code(STALE) == 41
+            assert await peer.retire_code(STALE) == ErrorCode.NOT_CONTROLLER
             committer.fail(keep_holding=True)
             await trio.testing.wait_all_tasks_blocked()
         assert 10 < trio.current_time() < 25
+
         await committer.held()
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
@@ -198,8 +216,8 @@ async def test_a_leader_that_never_commits_does_not_spin(autojump_clock: trio.te
         assert await peer.list_controller_ids() == [SELF]
 
 
-async def test_a_boot_whose_commit_fails_begins_anew() -> None:
-    """Whatever of the first batches was lost is written again in the next epoch, each once."""
+async def test_bootstrap_is_repeated_after_a_failed_commit() -> None:
+    """Each lost batch is written once more, in the next epoch."""
     committer = HeldCommitter()
     async with running(committer=committer, registered=False, register=[STALE_4_0]) as peer:
         async with trio.open_nursery() as nursery:
@@ -209,73 +227,73 @@ async def test_a_boot_whose_commit_fails_begins_anew() -> None:
             await trio.testing.wait_all_tasks_blocked()
             await committer.held()
             committer.fail()
-        names = [one.NAME for one in peer.records]
+        names = [record.NAME for record in peer.records]
         assert names.count("LeaderChangeMessage") == 2
         assert names.count("EndTransactionRecord") == 1
         assert names.count("RegisterControllerRecord") == 2
         assert await peer.list_controller_ids() == [SELF, STALE]
 
 
-async def test_commits_are_asked_for_once_each() -> None:
-    """A no-op that waits does not make the committer see the same end again."""
+async def test_each_offset_is_committed_once() -> None:
+    """A waiting no-op does not pass the same end offset to the committer again."""
 
-    class Counting:
-        asked: list[int] = []  # noqa: RUF012 - one instance
+    class RecordingCommitter:
+        def __init__(self) -> None:
+            self.end_offsets: list[int] = []
 
         async def commit(self, end_offset: int) -> None:
-            self.asked.append(end_offset)
+            self.end_offsets.append(end_offset)
             await trio.lowlevel.checkpoint()
 
-    committer = Counting()
+    committer = RecordingCommitter()
     async with (
         running(release="4.2", committer=committer, register=[STALE_4_0]) as peer,
         trio.open_nursery() as nursery,
     ):
         for _ in range(5):
             nursery.start_soon(peer.retire_code, STALE)
-    assert committer.asked == sorted(set(committer.asked))
+    assert committer.end_offsets == sorted(set(committer.end_offsets))
 
 
-async def test_many_requests_at_once() -> None:
-    """A hundred tasks: each answered, one record for each id, in spite of commits that take their time."""
+async def test_concurrent_requests_with_slow_commits_write_each_record_once() -> None:
 
-    class Slow:
+    class SlowCommitter:
         async def commit(self, end_offset: int) -> None:
             for _ in range(3):
                 await trio.lowlevel.checkpoint()
 
-    async with running(committer=Slow()) as peer:
-        before = len(peer.records)
+    async with running(committer=SlowCommitter()) as peer:
+        record_count = len(peer.records)
         codes = []
 
-        async def one(controller_id: int) -> None:
+        async def register_and_retire_twice(controller_id: int) -> None:
             await peer.reply(build_controller_registration(controller_id, ("metadata.version", 7, 33)))
             codes.append(await peer.retire_code(controller_id))
             codes.append(await peer.retire_code(controller_id))
 
         async with trio.open_nursery() as nursery:
             for controller_id in range(100):
-                nursery.start_soon(one, controller_id)
-        assert sorted(codes) == [0] * 100 + [136] * 100
-        assert len(peer.records) == before + 200
+                nursery.start_soon(register_and_retire_twice, controller_id)
+        assert sorted(codes) == [ErrorCode.NONE] * 100 + [ErrorCode.CONTROLLER_ID_NOT_REGISTERED] * 100
+        assert len(peer.records) == record_count + 200
 
 
-async def test_a_handler_that_fails_answers_minus_1(
+async def test_failing_handler_returns_unknown_server_error(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """The controller survives; what is pending stays as it was."""
+    """The controller survives, and its pending state is unchanged."""
 
-    def broken(node: NodeState, context: RequestContext) -> ControllerResult:
+    def write_unknown_record(node: NodeState, context: RequestContext) -> ControllerResult:
         return ControllerResult.writes(
             context.request.body, PendingBatch.data(RegisterControllerRecord(controller_id=5), EndTxnMarker())
         )
 
-    monkeypatch.setitem(registry.HANDLERS["controller"], 63, WriteHandler(broken))
+    monkeypatch.setitem(registry.HANDLERS["controller"], ApiKey.BROKER_HEARTBEAT, WriteHandler(write_unknown_record))
     async with running() as peer:
-        before = peer.controller.state.pending.clone()
-        reply = await peer.reply(BrokerHeartbeatRequest(), 1)
+        image_before = peer.controller.state.pending.clone()
+        reply = await peer.reply(BrokerHeartbeatRequest(), version=1)
         assert reply.outcome == "UNKNOWN_SERVER_ERROR"
-        assert peer.controller.state.pending == before
+        assert peer.controller.state.pending == image_before
         with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
             await peer.controller.append(PendingBatch.data(EndTxnMarker()))
         assert await peer.list_controller_ids() == [SELF]
@@ -283,44 +301,42 @@ async def test_a_handler_that_fails_answers_minus_1(
     caplog.clear()
 
 
-async def test_an_unserved_api_is_named_in_the_log(
+async def test_api_without_handler_is_rejected_and_logged(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """35 in the api's own form."""
     monkeypatch.setattr(dispatcher, "HANDLERS", {"controller": {}})
     monkeypatch.setattr(dispatcher, "handler_of", lambda *_: None)
     async with running() as peer:
         with caplog.at_level(logging.WARNING):
-            reply = await peer.reply(BeginQuorumEpochRequest(), 1)
+            reply = await peer.reply(BeginQuorumEpochRequest(), version=1)
     assert reply.outcome == "UNSUPPORTED_VERSION"
     assert "BeginQuorumEpoch" in caplog.text
 
 
-async def test_after_the_end_nobody_waits() -> None:
-    """Requests that wait, and requests that come, get an error instead of hanging."""
+async def test_stopped_controller_fails_waiting_and_new_requests() -> None:
     committer = HeldCommitter(holding=False)
     errors: list[Exception] = []
     context: RequestContext | None = None
     controller: Controller | None = None
     async with trio.open_nursery() as outer, running(committer=committer, register=[STALE_4_0]) as peer:
         controller = peer.controller
-        context = peer.context(ApiVersionsRequest(), 0)
+        context = peer.context(ApiVersionsRequest(), version=0)
 
-        async def wait() -> None:
+        async def retire() -> None:
             try:
                 await peer.retire_code(STALE)
             except trio.ClosedResourceError as error:
                 errors.append(error)
 
         committer.hold()
-        outer.start_soon(wait)
+        outer.start_soon(retire)
         await committer.held()
     assert len(errors) == 1
     with pytest.raises(trio.ClosedResourceError):
         await dispatch_request(controller, context)
 
 
-async def test_a_commit_from_an_old_term_is_not_acknowledged():
+async def test_commit_from_an_old_term_is_not_acknowledged():
     class LateCommitter(HeldCommitter):
         async def commit(self, end_offset):
             # Like a write to disk, this completes even though leadership is lost meanwhile.
@@ -329,18 +345,20 @@ async def test_a_commit_from_an_old_term_is_not_acknowledged():
 
     committer = LateCommitter(holding=False)
     async with running(register=[STALE_4_0], committer=committer) as peer, trio.open_nursery() as nursery:
-        waiting = Waiting(peer, nursery)
+        retirements = BackgroundRetirements(peer, nursery)
         state = peer.controller.state
         high_watermark = state.committed.end_offset
         committer.hold()
-        await waiting.send(STALE)
+        await retirements.send(STALE)
         peer.controller.resign()
         nursery.start_soon(peer.controller.lead)
         await trio.testing.wait_all_tasks_blocked()
         # The new term's first record now has the offset that the old term asked to commit.
         committer.release(keep_holding=True)
         await trio.testing.wait_all_tasks_blocked()
-        offsets = state.committed.end_offset, state.pending.end_offset
+        committed_offset = state.committed.end_offset
+        pending_offset = state.pending.end_offset
         committer.release()
-    assert offsets == (high_watermark, high_watermark + 1)
-    assert waiting.codes == [(STALE, 41)]
+    assert committed_offset == high_watermark
+    assert pending_offset == high_watermark + 1
+    assert retirements.codes == [(STALE, ErrorCode.NOT_CONTROLLER)]

@@ -1,4 +1,4 @@
-"""Answers without waiting, and the order that they keep to."""
+"""Tests when the dispatcher replies without waiting, and the event queue and promise that order its work."""
 
 from __future__ import annotations
 
@@ -15,85 +15,86 @@ from mockcontroller.controller.promise import Promise
 from mockcontroller.exchange.requests import Reply
 from mockcontroller.state.committer import HeldCommitter
 
-from .harness import STALE, STALE_4_0, running
+from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, running
 
 RETIRE = UnregisterControllerRequest(controller_id=STALE)
-DESCRIBE = DescribeClusterRequest(endpoint_type=2)
+DESCRIBE = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
 
 
-async def test_what_depends_on_nothing_is_answered_at_once() -> None:
-    """A read, a refusal, and a write where commits take no time."""
+async def test_request_that_needs_no_waiting_gets_an_immediate_reply() -> None:
+    """This holds for a read, a write whose commit takes no time, and an error."""
     async with running(register=[STALE_4_0]) as peer:
-        found = [
-            peer.controller.answer(peer.context(body, version))
-            for body, version in ((DESCRIBE, 2), (RETIRE, 0), (RETIRE, 0))
-        ]
-        assert [one.outcome for one in found if isinstance(one, Reply)] == [
-            "NONE",
-            "NONE",
-            "CONTROLLER_ID_NOT_REGISTERED",
-        ]
+        for body, version, outcome in [
+            (DESCRIBE, 2, "NONE"),
+            (RETIRE, 0, "NONE"),
+            (RETIRE, 0, "CONTROLLER_ID_NOT_REGISTERED"),
+        ]:
+            reply = peer.controller.answer(peer.context(body, version))
+            assert isinstance(reply, Reply)
+            assert reply.outcome == outcome
 
 
-async def test_what_waits_for_a_commit_is_awaited() -> None:
-    """U1: the record is in the log at once, the answer leaves after its commit."""
+async def test_reply_to_a_write_waits_for_its_commit() -> None:
+    """U1: the record is appended to the log at once."""
     committer = HeldCommitter(holding=False)
     async with running(committer=committer, register=[STALE_4_0]) as peer, trio.open_nursery() as nursery:
         committer.hold()
         await trio.testing.wait_all_tasks_blocked()
-        before = len(peer.records)
-        found = peer.controller.answer(peer.context(RETIRE, 0))
-        assert inspect.isawaitable(found)
-        assert len(peer.records) == before + 1
+        record_count = len(peer.records)
+        reply = peer.controller.answer(peer.context(RETIRE, version=0))
+        assert inspect.isawaitable(reply)
+        assert len(peer.records) == record_count + 1
+
         nursery.start_soon(committer.held)
         await trio.testing.wait_all_tasks_blocked()
         committer.release()
-        assert (await found).outcome == "NONE"
+        assert (await reply).outcome == "NONE"
 
 
-async def test_nothing_overtakes_what_the_controller_has_to_do() -> None:
-    """A request after a resignation that the controller's task has yet to see: 41."""
+async def test_request_does_not_overtake_a_queued_resignation() -> None:
     async with running(register=[STALE_4_0]) as peer:
         peer.controller.resign()
-        found = peer.controller.answer(peer.context(RETIRE, 0))
-        assert inspect.isawaitable(found)
-        assert (await found).outcome == "NOT_CONTROLLER"
+        reply = peer.controller.answer(peer.context(RETIRE, version=0))
+        assert inspect.isawaitable(reply)
+        assert (await reply).outcome == "NOT_CONTROLLER"
 
 
-async def test_submit_lets_others_run() -> None:
+async def test_dispatching_a_request_is_a_checkpoint() -> None:
     async with running() as peer:
         with trio.testing.assert_checkpoints():
-            await peer.reply(DESCRIBE, 2)
+            await peer.reply(DESCRIBE, version=2)
 
 
-async def test_a_task_is_idle_only_while_it_waits_for_work() -> None:
-    done: list[int] = []
-    task = EventQueue()
+async def test_event_queue_is_idle_only_while_it_waits_for_work() -> None:
+    executed: list[int] = []
+    queue = EventQueue()
 
-    def event(number: int) -> Callable[[], None]:
-        return lambda: done.append(number)
+    def build_event(number: int) -> Callable[[], None]:
+        return lambda: executed.append(number)
 
-    assert not task.idle
-    task.put(event(1))
+    assert not queue.idle
+    queue.put(build_event(1))
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(task.run, lambda: None)
+        nursery.start_soon(queue.run, lambda: None)
         await trio.testing.wait_all_tasks_blocked()
-        assert task.idle is True
-        assert done == [1]
-        task.put(event(2))
-        task.put(event(3))
-        assert task.idle is False
-        assert done == [1]
+        assert queue.idle is True
+        assert executed == [1]
+
+        queue.put(build_event(2))
+        queue.put(build_event(3))
+        assert queue.idle is False
+        assert executed == [1]
         await trio.testing.wait_all_tasks_blocked()
-        assert task.idle is True
-        assert done == [1, 2, 3]
+        assert queue.idle is True
+        assert executed == [1, 2, 3]
         nursery.cancel_scope.cancel()
-    assert not task.idle
+
+    assert not queue.idle
     with pytest.raises(trio.ClosedResourceError):
-        task.put(event(4))
+        queue.put(build_event(4))
 
 
-async def test_a_promise_is_settled_once() -> None:
+async def test_resolved_promise_ignores_a_later_failure() -> None:
     promise: Promise[int] = Promise()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(promise.wait)
@@ -104,8 +105,11 @@ async def test_a_promise_is_settled_once() -> None:
     assert promise.settled is True
     assert promise.result == 1
     assert await promise.wait() == 1
-    failed: Promise[int] = Promise()
-    failed.fail(ValueError("no"))
-    failed.set_result(2)
+
+
+async def test_failed_promise_ignores_a_later_result() -> None:
+    promise: Promise[int] = Promise()
+    promise.fail(ValueError("no"))
+    promise.set_result(2)
     with pytest.raises(ValueError, match="no"):
-        await failed.wait()
+        await promise.wait()

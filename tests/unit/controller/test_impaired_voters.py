@@ -1,14 +1,16 @@
-"""Voters that are dead, lag or have lost their disk: what they count for, and how DescribeQuorum shows them."""
+"""Tests how dead, lagging and reformatted voters count towards a majority and appear in DescribeQuorum."""
 
 import pytest
 import trio
 
 from kafkaproto.messages import NoOpRecord
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.quorums import add_voter, describe_quorum, get_directory_id, remove_voter, running_quorum
 
-THREE = "1=4.4,2=4.4,3=4.4"
+THREE_NODES = "1=4.4,2=4.4,3=4.4"
+LAGGING_SINCE_MS = 0
 
 
 async def describe_voters(quorum):
@@ -26,9 +28,9 @@ async def reformat(quorum, node_id):
     await quorum.start(node_id)
 
 
-@pytest.mark.parametrize("form", ["static", "dynamic"])
-async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, form):
-    async with running_quorum(THREE, quorum=form) as quorum:
+@pytest.mark.parametrize("quorum_type", ["static", "dynamic"])
+async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, quorum_type):
+    async with running_quorum(THREE_NODES, quorum=quorum_type) as quorum:
         quorum.active.controller.state.clock = trio.current_time
         await write(quorum)
         await quorum.kill(3)
@@ -40,8 +42,8 @@ async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, form):
         assert after[3].last_fetch_timestamp == before[3].last_fetch_timestamp
 
 
-async def test_a_lagging_voter_fetches_without_progress(autojump_clock):
-    async with running_quorum(THREE) as quorum:
+async def test_lagging_voter_fetches_without_progress(autojump_clock):
+    async with running_quorum(THREE_NODES) as quorum:
         leader = quorum.active.controller.state
         leader.clock = trio.current_time
         end_offset = leader.committed.end_offset
@@ -60,9 +62,9 @@ async def test_a_lagging_voter_fetches_without_progress(autojump_clock):
         assert quorum[3].controller.state.committed.end_offset == end_offset + 1
 
 
-async def test_a_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
-    async with running_quorum(THREE) as quorum:
-        quorum.raft.start_lagging(2, 0)
+async def test_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
+    async with running_quorum(THREE_NODES) as quorum:
+        quorum.raft.start_lagging(2, LAGGING_SINCE_MS)
         await quorum.kill(1)
         await trio.sleep(10)
         assert quorum.raft.leader_id == NO_LEADER
@@ -71,17 +73,17 @@ async def test_a_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
         assert quorum.active.controller.state.is_active
 
 
-async def test_a_lagging_voter_is_not_elected():
-    async with running_quorum(THREE) as quorum:
-        quorum.raft.start_lagging(2, 0)
+async def test_lagging_voter_is_not_elected():
+    async with running_quorum(THREE_NODES) as quorum:
+        quorum.raft.start_lagging(2, LAGGING_SINCE_MS)
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3
-        quorum.raft.start_lagging(1, 0)
+        quorum.raft.start_lagging(1, LAGGING_SINCE_MS)
         assert quorum.raft.leader_id == NO_LEADER
 
 
-async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
-    async with running_quorum(THREE) as quorum:
+async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
+    async with running_quorum(THREE_NODES) as quorum:
         old_directory = get_directory_id(quorum.active, 3)
         await reformat(quorum, 3)
         partition, _ = await describe_quorum(quorum.active)
@@ -97,19 +99,19 @@ async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
         assert quorum.raft.leader_id == NO_LEADER
 
 
-async def test_a_reformatted_voter_counts_after_it_is_removed_and_added():
-    async with running_quorum(THREE) as quorum:
+async def test_reformatted_voter_counts_after_it_is_removed_and_added():
+    async with running_quorum(THREE_NODES) as quorum:
         await reformat(quorum, 3)
         partition, _ = await describe_quorum(quorum.active)
         new_directory = partition.observers[0].replica_directory_id
-        assert await remove_voter(quorum.active, 3) == 0
-        assert await add_voter(quorum.active, voter_id=3, voter_directory_id=new_directory) == 0
+        assert await remove_voter(quorum.active, 3) == ErrorCode.NONE
+        assert await add_voter(quorum.active, voter_id=3, voter_directory_id=new_directory) == ErrorCode.NONE
         await quorum.kill(2)
         assert quorum.raft.leader_id == 1
 
 
-async def test_a_reformatted_voter_of_a_static_quorum_still_counts():
-    async with running_quorum(THREE, quorum="static") as quorum:
+async def test_reformatted_voter_of_a_static_quorum_still_counts():
+    async with running_quorum(THREE_NODES, quorum="static") as quorum:
         await reformat(quorum, 3)
         await quorum.kill(2)
         assert quorum.raft.leader_id == 1

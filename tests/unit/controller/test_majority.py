@@ -1,54 +1,63 @@
-"""S4: who leads, in which epoch, and what happens where no majority of the voters is alive."""
+"""Tests which node leads in which epoch, and what happens without a majority of live voters (S4)."""
 
 from __future__ import annotations
+
+from typing import NamedTuple
 
 import pytest
 import trio
 import trio.testing
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
+from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import STALE, STALE_4_0
 from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
-THREE = "3000=4.4,3001=4.4,3002=4.4"
-ABSENT = 3009
-NOBODY = -1
+THREE_NODES = "3000=4.4,3001=4.4,3002=4.4"
+ABSENT_VOTER = 3009
 
 
-def told(quorum: Quorum) -> dict[int, tuple[int, int]]:
-    """Leader and epoch as each node names them."""
+class LeaderView(NamedTuple):
+    leader_id: int
+    epoch: int
+
+
+def get_leader_views(quorum: Quorum) -> dict[int, LeaderView]:
+    """Return the leader and epoch that each node reports, by node id."""
     states = {node_id: peer.controller.state for node_id, peer in quorum.peers.items()}
-    return {node_id: (one.leader_id, one.epoch) for node_id, one in states.items()}
+    return {node_id: LeaderView(state.leader_id, state.epoch) for node_id, state in states.items()}
 
 
-async def test_a_resigned_node_named_the_next_leader_in_its_own_epoch() -> None:
-    async with running_quorum(THREE) as quorum:
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3002), (3000, 1))
+async def test_all_nodes_report_the_next_leader_in_a_new_epoch() -> None:
+    async with running_quorum(THREE_NODES) as quorum:
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3000, epoch=1))
         quorum.active.controller.hand_over()
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3002), (3001, 2))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3001, epoch=2))
 
 
-async def test_without_a_majority_the_former_leader_names_itself_and_the_others_nobody() -> None:
-    """Until the next epoch begins, as real nodes do; and a node that starts brings the majority back."""
+async def test_quorum_has_no_active_leader_until_the_majority_returns() -> None:
+    """As in Kafka, the former leader reports itself as leader until the next epoch begins."""
     async with running_quorum("3000=4.4,3001=4.4,3002=4.4,3003=4.4", voters="3000,3001,3002") as quorum:
         await quorum.kill(3001)
         assert quorum.raft.leader_id == 3000
+
         await quorum.kill(3002)
-        assert told(quorum) == {3000: (3000, 1), 3003: (NOBODY, 1)}
+        assert get_leader_views(quorum) == {3000: LeaderView(3000, epoch=1), 3003: LeaderView(NO_LEADER, epoch=1)}
         assert not quorum[3000].controller.state.is_active
-        assert await quorum[3000].retire_code(STALE) == 41
+        assert await quorum[3000].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
         await quorum[3000].controller.lead()
-        assert quorum.raft.leader_id == NOBODY, "nor does a majority come about by asking for it"
+        assert quorum.raft.leader_id == NO_LEADER, "a requested election needs a majority too"
+
         await quorum.start(3001)
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3003), (3001, 2))
-        assert await quorum.active.retire_code(STALE) == 136
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3003), LeaderView(3001, epoch=2))
+        assert await quorum.active.retire_code(STALE) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
-async def test_a_killed_node_acknowledged() -> None:
-    """What waits for a commit when the majority is lost gets 41, and leaves no trace."""
+async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
     committers = {3000: HeldCommitter(holding=False)}
     async with (
-        running_quorum(THREE, committers=committers, register=[STALE_4_0]) as quorum,
+        running_quorum(THREE_NODES, committers=committers, register=[STALE_4_0]) as quorum,
         trio.open_nursery() as nursery,
     ):
         codes = []
@@ -64,68 +73,76 @@ async def test_a_killed_node_acknowledged() -> None:
         assert codes == []
         await quorum.kill(3002)
         await trio.testing.wait_all_tasks_blocked()
-        assert codes == [41]
+        assert codes == [ErrorCode.NOT_CONTROLLER]
         assert STALE in leader.controller.state.pending.registrations
 
 
-async def test_one_of_two_led(autojump_clock: trio.testing.MockClock) -> None:
+async def test_one_of_two_voters_cannot_lead(autojump_clock: trio.testing.MockClock) -> None:
     async with running_quorum("3000=4.4,3001=4.4") as quorum:
         await quorum.kill(3000)
         await trio.sleep(10)
-        assert told(quorum) == {3001: (NOBODY, 1)}
+        assert get_leader_views(quorum) == {3001: LeaderView(NO_LEADER, epoch=1)}
 
 
 @pytest.mark.parametrize("fetch_timeout_ms", [2000, 500])
-async def test_a_killed_leader_was_missed_at_once(
+async def test_killed_leader_is_replaced_after_the_fetch_timeout(
     autojump_clock: trio.testing.MockClock, fetch_timeout_ms: int
 ) -> None:
-    """P1: clients are sent to it for a while, then nobody leads, then another. One more may die meanwhile."""
+    """P1: followers report the dead leader, then no leader, then a new one. Another voter may die meanwhile."""
     async with running_quorum(
         "3000=4.4,3001=4.4,3002=4.4,3003=4.4,3004=4.4", controller_quorum_fetch_timeout_ms=fetch_timeout_ms
     ) as quorum:
         await quorum.kill(3000)
         await trio.sleep(fetch_timeout_ms / 1000 - 0.01)
-        assert told(quorum) == dict.fromkeys((3001, 3002, 3003, 3004), (3000, 1))
-        assert quorum.raft.leader_id == NOBODY
-        assert await quorum[3001].retire_code(STALE) == 41
+        assert get_leader_views(quorum) == dict.fromkeys((3001, 3002, 3003, 3004), LeaderView(3000, epoch=1))
+        assert quorum.raft.leader_id == NO_LEADER
+        assert await quorum[3001].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
+
         await quorum.kill(3001)
         await trio.sleep(0.02)
-        assert told(quorum) == dict.fromkeys((3002, 3003, 3004), (NOBODY, 1))
+        assert get_leader_views(quorum) == dict.fromkeys((3002, 3003, 3004), LeaderView(NO_LEADER, epoch=1))
+
         await trio.sleep(1)
-        assert told(quorum) == dict.fromkeys((3002, 3003, 3004), (3002, 2))
+        assert get_leader_views(quorum) == dict.fromkeys((3002, 3003, 3004), LeaderView(3002, epoch=2))
 
 
-async def test_who_starts_again_before_it_is_missed_leads(autojump_clock: trio.testing.MockClock) -> None:
-    async with running_quorum(THREE) as quorum:
+async def test_leader_that_restarts_within_the_fetch_timeout_leads_again(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    async with running_quorum(THREE_NODES) as quorum:
         await quorum.kill(3000)
         await quorum.start(3000)
         await trio.sleep(10)
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3002), (3000, 2))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3000, epoch=2))
 
 
-async def test_an_only_voter_that_resigns_leads_again() -> None:
+async def test_sole_voter_that_resigns_leads_again() -> None:
     async with running_quorum("3000=4.4,3001=4.4", voters="3000") as quorum:
         quorum.active.controller.hand_over()
-        assert told(quorum) == dict.fromkeys((3000, 3001), (3000, 2))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001), LeaderView(3000, epoch=2))
 
 
-async def test_a_voter_that_was_never_started_led_in_the_epoch_of_another() -> None:
-    """It is named only where no other voter runs, in a new epoch, and gives way to the next that starts."""
-    async with running_quorum("3000=4.4,3001=4.4", voters=(3000, ABSENT, 3001)) as quorum:
+async def test_absent_voter_leads_only_while_no_other_voter_runs() -> None:
+    """It leads in a new epoch, and gives way to the next voter that starts."""
+    async with running_quorum("3000=4.4,3001=4.4", voters=(3000, ABSENT_VOTER, 3001)) as quorum:
         quorum.active.controller.hand_over()
-        assert told(quorum) == dict.fromkeys((3000, 3001), (3001, 2)), "one that runs goes first"
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001), LeaderView(3001, epoch=2)), (
+            "a running voter is preferred"
+        )
+
         await quorum.kill(3000)
         quorum.active.controller.hand_over()
-        assert told(quorum) == {3001: (ABSENT, 3)}
+        assert get_leader_views(quorum) == {3001: LeaderView(ABSENT_VOTER, epoch=3)}
+
         await quorum.start(3000)
-        assert told(quorum) == dict.fromkeys((3000, 3001), (3000, 4))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001), LeaderView(3000, epoch=4))
 
 
-async def test_a_node_that_starts_while_nobody_leads_registers_once_somebody_does(
+async def test_node_started_without_a_leader_registers_after_the_election(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """D3, U3: starting it doesn't wait for that."""
-    async with running_quorum(",".join(f"{one}=4.4" for one in range(3000, 3005))) as quorum:
+    """D3, U3: its start does not wait for the election."""
+    async with running_quorum(",".join(f"{node_id}=4.4" for node_id in range(3000, 3005))) as quorum:
         for node_id in range(3000, 3004):
             await quorum.kill(node_id)
         await quorum.start(3000)
@@ -136,46 +153,47 @@ async def test_a_node_that_starts_while_nobody_leads_registers_once_somebody_doe
         assert state.committed.registrations[3000].incarnation_id == state.incarnation_id
 
 
-async def test_voters_that_could_never_commit_were_agreed_on() -> None:
-    """7, where a majority of those that there would be is dead; a dead one may go."""
-    async with running_quorum(THREE) as quorum:
+async def test_voter_change_times_out_if_the_new_set_has_no_live_majority() -> None:
+    """A dead voter can be removed."""
+    async with running_quorum(THREE_NODES) as quorum:
         await quorum.kill(3002)
-        assert await remove_voter(quorum.active, 3001) == 7
-        assert await remove_voter(quorum.active, 3002) == 0
+        assert await remove_voter(quorum.active, 3001) == ErrorCode.REQUEST_TIMED_OUT
+        assert await remove_voter(quorum.active, 3002) == ErrorCode.NONE
+
         await quorum.start(3002)
-        assert await remove_voter(quorum.active, 3001) == 0
+        assert await remove_voter(quorum.active, 3001) == ErrorCode.NONE
         await quorum.kill(3002)
         assert list_voter_ids(quorum.active) == [3000]
-        assert await add_voter(quorum.active, voter_id=3002) == 7
-        assert await add_voter(quorum.active, voter_id=3001) == 0
+        assert await add_voter(quorum.active, voter_id=3002) == ErrorCode.REQUEST_TIMED_OUT
+        assert await add_voter(quorum.active, voter_id=3001) == ErrorCode.NONE
 
 
-async def test_a_removed_leader_whose_commit_failed_led_on(autojump_clock: trio.testing.MockClock) -> None:
-    """It would have resigned a moment later."""
+async def test_removed_leader_is_not_reelected_after_a_failed_commit(autojump_clock: trio.testing.MockClock) -> None:
+    """The commit fails just before the leader would have resigned."""
     committers = {3000: HeldCommitter(holding=False)}
     async with (
-        running_quorum(THREE, committers=committers, register=[STALE_4_0]) as quorum,
+        running_quorum(THREE_NODES, committers=committers, register=[STALE_4_0]) as quorum,
         trio.open_nursery() as nursery,
     ):
         leader = quorum.active
-        assert await remove_voter(leader, 3000) == 0
+        assert await remove_voter(leader, 3000) == ErrorCode.NONE
         committers[3000].hold()
         nursery.start_soon(leader.retire_code, STALE)
         await committers[3000].held()
         committers[3000].fail()
         await trio.testing.wait_all_tasks_blocked()
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3002), (3001, 2))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3001, epoch=2))
 
 
-async def test_an_election_that_was_held_back_took_leadership_from_another(
+async def test_delayed_election_does_not_depose_a_newer_leader(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
     committers = {3001: HeldCommitter()}
-    async with running_quorum(THREE, committers=committers) as quorum, trio.open_nursery() as nursery:
+    async with running_quorum(THREE_NODES, committers=committers) as quorum, trio.open_nursery() as nursery:
         nursery.start_soon(quorum[3001].controller.lead)
         await committers[3001].held()
         committers[3001].fail()
         await trio.testing.wait_all_tasks_blocked()
         await quorum[3002].controller.lead()
         await trio.sleep(5)
-        assert told(quorum) == dict.fromkeys((3000, 3001, 3002), (3002, 3))
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3002, epoch=3))

@@ -1,4 +1,4 @@
-"""Several nodes over one log: followers, elections, equal images, registrations (D3, D16, D19, U1, U3, § 3)."""
+"""Tests several nodes over one log: followers, elections, images and registrations (D3, D16, D19, U1, U3)."""
 
 from __future__ import annotations
 
@@ -19,13 +19,21 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.table import OptionError
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration
+from tests.unit.controller.harness import (
+    CONTROLLER_ENDPOINTS,
+    MV_4_4,
+    STALE,
+    STALE_4_0,
+    Peer,
+    build_controller_registration,
+)
 from tests.unit.controller.quorums import (
     add_voter,
     describe_quorum,
@@ -38,84 +46,90 @@ from tests.unit.controller.quorums import (
 
 MIXED = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
 VANILLA = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
+MV_4_0 = 25
 
 
 async def _settle() -> None:
     await trio.testing.wait_all_tasks_blocked()
 
 
-async def _named_leader(peer: Peer) -> int:
-    answer = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-    return answer.controller_id
+async def _describe_leader_id(peer: Peer) -> int:
+    response = await peer.ask(
+        DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
+    )
+    return response.controller_id
 
 
-async def _code(peer: Peer, request: Message) -> int:
+async def _request_error_code(peer: Peer, request: Message) -> int:
     reply = await peer.reply(request)
     return int(reply.body.error_code)  # type: ignore[attr-defined]
 
 
-async def test_the_first_boot_of_three() -> None:
-    """One log: the first node's boot, then a registration a node, each with the ranges of its own release."""
+async def test_first_boot_registers_each_node_with_the_ranges_of_its_release() -> None:
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
-        names = [one.NAME for one in quorum[3000].records]
+        names = [record.NAME for record in quorum[3000].records]
         assert names[:3] == ["LeaderChangeMessage", "KRaftVersionRecord", "VotersRecord"]
         assert names[-4:] == ["RegisterControllerRecord"] * 4
         for peer in quorum.peers.values():
             assert await peer.list_controller_ids() == [3000, 3001, 3002, STALE]
-            assert await _named_leader(peer) == 3000
+            assert await _describe_leader_id(peer) == 3000
             assert list_voter_ids(peer) == [3000, 3001, 3002]
-            assert ("streams.version" in peer.feature_names(3000)) is True
-        ranges = {one.name: one.max_supported_version for one in quorum[3000].registration(3002).features}
-        assert ranges["metadata.version"] == 33
+            assert "streams.version" in peer.feature_names(3000)
+        ranges = {feature.name: feature.max_supported_version for feature in quorum[3000].registration(3002).features}
+        assert ranges["metadata.version"] == MV_4_4
 
 
-async def test_followers_answer_as_real_ones() -> None:
-    """§ 3: 41 for writes, 6 for the quorum's own, reads answered; only the leader takes a write."""
+async def test_follower_rejects_writes_and_quorum_requests_but_serves_reads() -> None:
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
         follower = quorum[3002]
-        before = quorum[3000].controller.log.end_offset
-        assert await follower.retire_code(STALE) == 41
-        code, text = await follower.retire(STALE)
-        assert code == 41
-        assert "3000" in (text or "")
-        assert await _code(follower, UnregisterBrokerRequest(broker_id=7)) == 41
-        assert await _code(follower, build_controller_registration(5)) == 41
-        assert await add_voter(follower) == 6
-        assert await remove_voter(follower, 3001) == 6
-        assert (await update_voter(follower, 3001)).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert (await describe_quorum(follower))[0].error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        end_offset = quorum[3000].controller.log.end_offset
+        assert await follower.retire_code(STALE) == ErrorCode.NOT_CONTROLLER
+        code, message = await follower.retire(STALE)
+        assert code == ErrorCode.NOT_CONTROLLER
+        assert "3000" in (message or "")
+        assert await _request_error_code(follower, UnregisterBrokerRequest(broker_id=7)) == ErrorCode.NOT_CONTROLLER
+        assert await _request_error_code(follower, build_controller_registration(5)) == ErrorCode.NOT_CONTROLLER
+
+        assert await add_voter(follower) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        assert await remove_voter(follower, 3001) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        response = await update_voter(follower, 3001)
+        assert response.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        partition, _ = await describe_quorum(follower)
+        assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+
         assert (await follower.api_versions()).finalized_features_epoch == 11
         with pytest.raises(NotLeaderError):
             await follower.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
-        assert quorum[3000].controller.log.end_offset == before
+        assert quorum[3000].controller.log.end_offset == end_offset
 
 
-async def test_a_follower_refuses_at_once_while_the_leader_waits_for_a_commit() -> None:
-    """It has no commits of its own. So nothing is there that its answers could wait for."""
+async def test_follower_rejects_at_once_while_the_leader_waits_for_a_commit() -> None:
+    """A follower has no commits of its own to wait for."""
     committers = {3000: HeldCommitter(holding=False), 3001: HeldCommitter(holding=False)}
     async with (
         running_quorum(VANILLA, register=[STALE_4_0], committers=committers) as quorum,
         trio.open_nursery() as nursery,
     ):
-        for one in committers.values():
-            one.hold()
+        for committer in committers.values():
+            committer.hold()
         nursery.start_soon(quorum[3000].retire_code, STALE)
         await _settle()
+
         follower = quorum[3001]
-        creatable = CreatableTopic(name="a", num_partitions=1, replication_factor=1)
-        deletable = DeleteTopicsRequest(topic_names=["a"], timeout_ms=1)
+        new_topic = CreatableTopic(name="a", num_partitions=1, replication_factor=1)
+        delete_request = DeleteTopicsRequest(topic_names=["a"], timeout_ms=1)
         with trio.fail_after(1):
-            created = await follower.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[creatable]), 5)
-            deleted = await follower.ask(DeleteTopicsResponse, deletable, 5)
-        assert [one.error_code for one in created.topics] == [ErrorCode.NOT_CONTROLLER]
-        assert [one.error_code for one in deleted.responses] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+            created = await follower.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[new_topic]), version=5)
+            deleted = await follower.ask(DeleteTopicsResponse, delete_request, version=5)
+        assert [result.error_code for result in created.topics] == [ErrorCode.NOT_CONTROLLER]
+        assert [result.error_code for result in deleted.responses] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
         assert follower.controller.state.committed.end_offset == quorum[3000].controller.state.committed.end_offset
-        for one in committers.values():
-            one.release()
+        for committer in committers.values():
+            committer.release()
 
 
-async def test_describe_quorum_shows_who_runs() -> None:
-    """Followers and observers of the mock have what is committed; a voter that doesn't run has -1."""
+async def test_describe_quorum_reports_the_offsets_of_running_nodes() -> None:
+    """Followers and observers are at the high watermark. A voter that does not run is at -1."""
     committers = {3000: HeldCommitter(holding=False)}
     async with (
         running_quorum(VANILLA, voters="3000,3001,3003", register=["3003=4.4"], committers=committers) as quorum,
@@ -124,21 +138,26 @@ async def test_describe_quorum_shows_who_runs() -> None:
         committers[3000].hold()
         nursery.start_soon(quorum[3000].retire_code, 3003)
         await _settle()
-        partition, answer = await describe_quorum(quorum[3000])
-        high = partition.high_watermark
-        assert [(one.replica_id, one.log_end_offset) for one in partition.current_voters] == [
-            (3000, high + 1), (3001, high), (3003, -1),
-        ]  # fmt: skip
-        assert [(one.replica_id, one.log_end_offset) for one in partition.observers] == [(3002, high)]
+
+        partition, response = await describe_quorum(quorum[3000])
+        high_watermark = partition.high_watermark
+        assert [(replica.replica_id, replica.log_end_offset) for replica in partition.current_voters] == [
+            (3000, high_watermark + 1),
+            (3001, high_watermark),
+            (3003, -1),
+        ]
+        assert [(replica.replica_id, replica.log_end_offset) for replica in partition.observers] == [
+            (3002, high_watermark)
+        ]
         assert partition.observers[0].last_fetch_timestamp > 0
         assert partition.current_voters[2].last_caught_up_timestamp == -1
-        assert [one.node_id for one in answer.nodes] == [3000, 3001, 3003]
+        assert [node.node_id for node in response.nodes] == [3000, 3001, 3003]
         committers[3000].release()
 
 
-async def test_an_election_on_demand() -> None:
-    """U1: what waited gets 41 and leaves no trace; the new leader begins an epoch; all tell the same."""
-    committers = {one: HeldCommitter(holding=False) for one in (3000, 3001, 3002)}
+async def test_requested_election_fails_waiting_writes_and_starts_a_new_epoch() -> None:
+    """U1: the waiting write leaves no trace, and all nodes report the new leader."""
+    committers = {node_id: HeldCommitter(holding=False) for node_id in (3000, 3001, 3002)}
     async with running_quorum(VANILLA, register=[STALE_4_0], committers=committers) as quorum:
         codes: list[int] = []
 
@@ -146,68 +165,70 @@ async def test_an_election_on_demand() -> None:
             codes.append(await quorum[3000].retire_code(STALE))
 
         async with trio.open_nursery() as nursery:
-            before = quorum[3000].controller.log.end_offset
+            end_offset = quorum[3000].controller.log.end_offset
             committers[3000].hold()
             nursery.start_soon(retire)
             await committers[3000].held()
             await quorum[3001].controller.lead()
-        assert codes == [41]
-        last = list(quorum[3001].controller.log)[-1]
-        assert last.base_offset == before
-        assert last.epoch == 2
-        assert last.control is True
-        assert isinstance(last.records[0].message, LeaderChangeMessage)
-        assert [await _named_leader(one) for one in quorum.peers.values()] == [3001] * 3
-        assert [one.controller.state.epoch for one in quorum.peers.values()] == [2] * 3
-        assert [one.controller.state.is_active for one in quorum.peers.values()] == [False, True, False]
-        assert await quorum[3000].retire_code(STALE) == 41
-        assert await quorum[3001].retire_code(STALE) == 0
+
+        assert codes == [ErrorCode.NOT_CONTROLLER]
+        last_batch = list(quorum[3001].controller.log)[-1]
+        assert last_batch.base_offset == end_offset
+        assert last_batch.epoch == 2
+        assert last_batch.control is True
+        assert isinstance(last_batch.records[0].message, LeaderChangeMessage)
+
+        assert [await _describe_leader_id(peer) for peer in quorum.peers.values()] == [3001] * 3
+        assert [peer.controller.state.epoch for peer in quorum.peers.values()] == [2] * 3
+        assert [peer.controller.state.is_active for peer in quorum.peers.values()] == [False, True, False]
+        assert await quorum[3000].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
+        assert await quorum[3001].retire_code(STALE) == ErrorCode.NONE
         assert await quorum[3002].list_controller_ids() == [3000, 3001, 3002]
 
 
-async def test_resigning_goes_round(autojump_clock: trio.testing.MockClock) -> None:
+async def test_handover_rotates_through_the_voters(autojump_clock: trio.testing.MockClock) -> None:
     async with running_quorum(MIXED) as quorum:
-        led = []
+        leader_ids = []
         for _ in range(4):
-            led.append(quorum.raft.leader_id)
+            leader_ids.append(quorum.raft.leader_id)
             quorum.active.controller.hand_over()
             await _settle()
-        assert led == [3000, 3001, 3002, 3000]
+        assert leader_ids == [3000, 3001, 3002, 3000]
 
 
-async def test_what_a_patched_leader_marks_every_node_reads() -> None:
-    """D16, D19: images of patched and unpatched nodes are equal, and so is what they would write as a snapshot."""
+async def test_every_node_reads_the_decommission_marker_of_a_patched_leader() -> None:
+    """D16, D19: patched and unpatched nodes have equal images and would write equal snapshots."""
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
-        assert await quorum[3000].retire_code(STALE) == 0
+        assert await quorum[3000].retire_code(STALE) == ErrorCode.NONE
         await quorum[3001].controller.lead()
         await quorum[3002].controller.lead()
         images = [peer.controller.state.committed for peer in quorum.peers.values()]
         assert images[0] == images[1] == images[2]
-        snapshots = [list(one.records()) for one in images]
+        snapshots = [list(image.records()) for image in images]
         assert snapshots[0] == snapshots[1] == snapshots[2]
         assert not images[1].registrations.counts_for_upgrades(STALE)
-        assert 94 not in quorum[3001].controller.gates["controller"]
-        assert await quorum[3002].retire_code(STALE) == 0, "marked already, by another node"
+        assert ApiKey.UNREGISTER_CONTROLLER not in quorum[3001].controller.gates["controller"]
+        assert await quorum[3002].retire_code(STALE) == ErrorCode.NONE, "marked already, by another node"
 
 
-async def test_the_static_list_is_the_active_nodes_own() -> None:
+async def test_only_the_leaders_static_voter_list_applies() -> None:
     """D9: another node's list does not matter, until that node leads."""
     nodes = "3000=4.2/patched,3001=4.2/patched/static-voters=3001+9990"
     async with running_quorum(nodes, register=[STALE_4_0]) as quorum:
         await quorum[3001].controller.lead()
-        code, text = await quorum[3001].retire(STALE)
-        assert code == 42
-        assert "controller.quorum.voters" in (text or "")
+        code, message = await quorum[3001].retire(STALE)
+        assert code == ErrorCode.INVALID_REQUEST
+        assert "controller.quorum.voters" in (message or "")
         await quorum[3000].controller.lead()
-        assert await quorum[3000].retire_code(STALE) == 0
+        assert await quorum[3000].retire_code(STALE) == ErrorCode.NONE
 
 
-async def test_a_node_that_runs_registers_again(autojump_clock: trio.testing.MockClock) -> None:
-    """U3: some 35 ms after its registration was deleted, with the same incarnation."""
+async def test_running_node_registers_again_after_it_is_unregistered(autojump_clock: trio.testing.MockClock) -> None:
+    """U3: it does so about 35 ms later, with the same incarnation id."""
     async with running_quorum(VANILLA) as quorum:
         incarnation = quorum[3000].registration(3001).incarnation_id
         start = trio.current_time()
-        assert await quorum[3000].retire_code(3001) == 0
+        assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
         assert await quorum[3002].list_controller_ids() == [3000, 3002]
         await trio.sleep(0.03)
         assert await quorum[3002].list_controller_ids() == [3000, 3002]
@@ -217,68 +238,74 @@ async def test_a_node_that_runs_registers_again(autojump_clock: trio.testing.Moc
         assert quorum[3000].registration(3001).incarnation_id == incarnation
 
 
-async def test_a_node_that_is_marked_stays_marked(autojump_clock: trio.testing.MockClock) -> None:
-    """D3: it sees its own incarnation.  Another's under its id it replaces."""
+async def test_decommissioned_node_does_not_register_again(autojump_clock: trio.testing.MockClock) -> None:
+    """D3: it registers again only if the registration has another incarnation id."""
     async with running_quorum("3000=4.2,3001=4.2", voters="3000") as quorum:
-        assert await quorum[3000].retire_code(3001) == 0
+        assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
         await trio.sleep(10)
         assert not quorum[3001].controller.state.committed.registrations.counts_for_upgrades(3001)
-        assert await _code(quorum[3000], build_controller_registration(3001)) == 0
+
+        assert await _request_error_code(quorum[3000], build_controller_registration(3001)) == ErrorCode.NONE
         await trio.sleep(1)
         assert quorum[3000].registration(3001).incarnation_id == quorum[3001].controller.state.incarnation_id
 
 
-async def test_the_active_controller_removes_itself_and_another_leads(
+async def test_active_controller_removes_itself_and_another_leads(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """§ 6: 42 for 94, then the next voter leads; the former leader goes on as an observer, still registered."""
+    """It cannot be unregistered while it leads. Afterwards it is an observer, and still registered."""
     async with running_quorum(VANILLA) as quorum:
-        assert await remove_voter(quorum[3000], 3000) == 0
-        assert await quorum[3000].retire_code(3000) == 42
+        assert await remove_voter(quorum[3000], 3000) == ErrorCode.NONE
+        assert await quorum[3000].retire_code(3000) == ErrorCode.INVALID_REQUEST
+
         await trio.sleep(1)
-        assert [await _named_leader(one) for one in quorum.peers.values()] == [3001] * 3
+        assert [await _describe_leader_id(peer) for peer in quorum.peers.values()] == [3001] * 3
         partition, _ = await describe_quorum(quorum[3001])
-        assert [one.replica_id for one in partition.current_voters] == [3001, 3002]
-        assert [one.replica_id for one in partition.observers] == [3000]
+        assert [replica.replica_id for replica in partition.current_voters] == [3001, 3002]
+        assert [replica.replica_id for replica in partition.observers] == [3000]
         assert await quorum[3001].list_controller_ids() == [3000, 3001, 3002]
+
         quorum.active.controller.hand_over()
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3001, "an observer is never elected"
 
 
-async def test_an_observer_becomes_a_voter_and_leads() -> None:
-    """80 for a node of the same mock; the directory is the one that DescribeQuorum told."""
+async def test_observer_becomes_a_voter_and_leads() -> None:
+    """AddRaftVoter accepts the directory id that DescribeQuorum reports for the observer."""
     async with running_quorum(VANILLA, voters="3000") as quorum:
         partition, _ = await describe_quorum(quorum[3000])
         observer = partition.observers[0]
         assert observer.replica_id == 3001
-        assert await add_voter(quorum[3000], voter_id=3001, voter_directory_id=observer.replica_directory_id) == 0
+        error_code = await add_voter(quorum[3000], voter_id=3001, voter_directory_id=observer.replica_directory_id)
+        assert error_code == ErrorCode.NONE
         assert list_voter_ids(quorum[3002]) == [3000, 3001]
+
         quorum.active.controller.hand_over()
         await _settle()
         assert quorum.raft.leader_id == 3001
         assert get_directory_id(quorum[3002], 3001) == observer.replica_directory_id
 
 
-async def test_static_quorum_of_three() -> None:
-    """kraft.version 0: elections as well, no voters in the log."""
+async def test_static_quorum_elects_leaders_but_rejects_voter_changes() -> None:
+    """At kraft.version 0 the log has no voter records."""
     async with running_quorum(VANILLA, quorum="static") as quorum:
-        assert [one.NAME for one in quorum[3000].records][:2] == ["LeaderChangeMessage", "BeginTransactionRecord"]
+        assert [record.NAME for record in quorum[3000].records][:2] == ["LeaderChangeMessage", "BeginTransactionRecord"]
         quorum.active.controller.hand_over()
         await _settle()
         partition, _ = await describe_quorum(quorum[3001])
-        assert [one.replica_id for one in partition.current_voters] == [3000, 3001, 3002]
-        assert await remove_voter(quorum[3001], 3002, partition.current_voters[2].replica_directory_id) == 42
-        assert await add_voter(quorum[3001]) == 35
+        assert [replica.replica_id for replica in partition.current_voters] == [3000, 3001, 3002]
+        error_code = await remove_voter(quorum[3001], 3002, partition.current_voters[2].replica_directory_id)
+        assert error_code == ErrorCode.INVALID_REQUEST
+        assert await add_voter(quorum[3001]) == ErrorCode.UNSUPPORTED_VERSION
 
 
-async def test_below_metadata_version_15_nodes_wait_for_registrations() -> None:
+async def test_nodes_do_not_register_below_metadata_version_15() -> None:
     async with running_quorum("3000=4.2,3001=4.2", metadata_version=14) as quorum:
         assert not quorum[3000].controller.state.committed.registrations
 
 
 @pytest.mark.parametrize(
-    ("options", "text"),
+    ("options", "message"),
     [
         ({"nodes": "3000"}, "expected ID=RELEASE"),
         ({"nodes": "3000=4.9"}, "unknown release '4.9'"),
@@ -293,21 +320,21 @@ async def test_below_metadata_version_15_nodes_wait_for_registrations() -> None:
         ({"nodes": "3000=4.2/vanilla/encoding=A"}, "vanilla"),
     ],
 )
-def test_options_that_make_no_cluster(options: dict[str, object], text: str) -> None:
-    with pytest.raises(OptionError) as found:
+def test_invalid_cluster_options_are_rejected_in_one_line(options: dict[str, object], message: str) -> None:
+    with pytest.raises(OptionError) as raised:
         node_configs(**options)  # type: ignore[arg-type]
-    assert text in str(found.value)
-    assert "\n" not in str(found.value)
+    assert message in str(raised.value)
+    assert "\n" not in str(raised.value)
 
 
-def test_lists_of_a_static_quorum_that_differ() -> None:
-    """Each node goes by its own; the first that its own names leads."""
+def test_each_static_node_uses_its_own_voter_list() -> None:
+    """The first node that is in its own list leads."""
     configs = node_configs(nodes="3000=4.2/static-voters=3001,3001=4.2", quorum="static", voters="3000,3001,9990")
-    assert [(one.node_id, one.voters) for one in configs] == [(3001, (3000, 3001, 9990)), (3000, (3001,))]
+    assert [(config.node_id, config.voters) for config in configs] == [(3001, (3000, 3001, 9990)), (3000, (3001,))]
 
 
-def test_settings_of_nodes() -> None:
-    """Each its own; those said for all go to the nodes that can have them; metadata.version is the oldest's."""
+def test_node_settings_override_shared_options() -> None:
+    """Shared options go to the nodes that support them. The oldest release sets metadata.version."""
     configs = node_configs(
         nodes="3001=4.2/vanilla,3000=4.0/patched/static-voters=3000+9990/encoding=A+G/guards=none,3002=4.4",
         voters="3000,3001",
@@ -316,13 +343,13 @@ def test_settings_of_nodes() -> None:
         seed=1,
     )
     first, second, third = configs
-    assert [one.node_id for one in configs] == [3001, 3000, 3002]
+    assert [config.node_id for config in configs] == [3001, 3000, 3002]
     assert second.static_voters == (3000, 9990)
     assert first.static_voters == ()
     assert second.behaviour.encoding == "A+G"
     assert third.behaviour.encoding == "A"
     assert first.behaviour.patched is False
     assert second.behaviour.guards == frozenset()
-    assert {one.metadata_version for one in configs} == {25}
-    assert {one.cluster_id for one in configs} == {configs[0].cluster_id}
-    assert [len(one.registrations) for one in configs] == [1, 0, 0]
+    assert {config.metadata_version for config in configs} == {MV_4_0}
+    assert {config.cluster_id for config in configs} == {configs[0].cluster_id}
+    assert [len(config.registrations) for config in configs] == [1, 0, 0]

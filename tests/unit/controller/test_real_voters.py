@@ -1,15 +1,16 @@
-"""Nodes that fetch the log over the network: how they are described, and what voters among them count for (N3)."""
+"""Tests how nodes that fetch the log are described, and how real voters count towards a commit (N3)."""
 
 from __future__ import annotations
 
 import uuid
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 import trio
 import trio.testing
 
 from kafkaproto.messages.describe_quorum_response import ReplicaState
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.fetching import FOLLOWER, FOLLOWER_DIRECTORY, catch_up, decode_batches, fetch
 from tests.unit.controller.harness import NOW_S, Peer, build_controller_registration, running
@@ -24,146 +25,165 @@ from tests.unit.controller.quorums import (
 )
 
 NOW_MS = int(NOW_S * 1000)
+OTHER_DIRECTORY = uuid.UUID(int=7)
 
-assert FOLLOWER == NEW_VOTER, "add() adds the node that fetch() plays"
-assert FOLLOWER_DIRECTORY == NEW_VOTER_DIRECTORY, "add() adds the node that fetch() plays"
+# add_voter() must add the node that fetch() simulates.
+assert FOLLOWER == NEW_VOTER
+assert FOLLOWER_DIRECTORY == NEW_VOTER_DIRECTORY
 
 
-def seen(replica: ReplicaState) -> tuple[int, int, int, int]:
-    return (
+class Progress(NamedTuple):
+    replica_id: int
+    end_offset: int
+    fetched_ms: int
+    caught_up_ms: int
+
+
+def get_progress(replica: ReplicaState) -> Progress:
+    return Progress(
         replica.replica_id, replica.log_end_offset, replica.last_fetch_timestamp, replica.last_caught_up_timestamp
-    )  # fmt: skip
+    )
 
 
-async def test_who_fetches_is_an_observer() -> None:
-    """With its real offset, and the time when it last had everything; a reader without an id isn't listed."""
+async def assert_write_succeeds(peer: Peer, controller_id: int) -> None:
+    reply = await peer.reply(build_controller_registration(controller_id))
+    assert reply.outcome == "NONE"
+
+
+async def test_fetching_node_is_listed_as_observer() -> None:
+    """A fetcher without a replica id is not listed."""
     async with running() as peer:
-        await fetch(peer, 1, 3, 1)
-        await fetch(peer, 1, 5, 1, replica_id=-1)
+        await fetch(peer, epoch=1, offset=3, last_epoch=1)
+        await fetch(peer, epoch=1, offset=5, last_epoch=1, replica_id=-1)
         partition, _ = await describe_quorum(peer)
         (observer,) = partition.observers
-        assert seen(observer) == (FOLLOWER, 3, NOW_MS, -1)
+        assert get_progress(observer) == Progress(FOLLOWER, end_offset=3, fetched_ms=NOW_MS, caught_up_ms=-1)
         assert observer.replica_directory_id == FOLLOWER_DIRECTORY
-        end = await catch_up(peer)
+
+        end_offset = await catch_up(peer)
         partition, _ = await describe_quorum(peer)
-        assert [seen(one) for one in partition.observers] == [(FOLLOWER, end, NOW_MS, NOW_MS)]
-        assert [one.replica_id for one in partition.current_voters] == [3000]
-        # A new leader knows nobody yet.
+        assert [get_progress(replica) for replica in partition.observers] == [
+            Progress(FOLLOWER, end_offset, fetched_ms=NOW_MS, caught_up_ms=NOW_MS)
+        ]
+        assert [replica.replica_id for replica in partition.current_voters] == [3000]
+
+        # A new leader knows no observers yet.
         peer.controller.resign()
         await peer.controller.lead()
-        assert (await describe_quorum(peer))[0].observers == []
+        partition, _ = await describe_quorum(peer)
+        assert partition.observers == []
 
 
-class Write:
+class BackgroundWrite:
     """A registration that waits for its commit."""
 
     def __init__(self, nursery: trio.Nursery, peer: Peer, node_id: int) -> None:
-        self._done = False
+        self._committed = False
 
         async def run() -> None:
             await peer.reply(build_controller_registration(node_id))
-            self._done = True
+            self._committed = True
 
         nursery.start_soon(run)
 
-    def done(self) -> bool:
-        return self._done
+    def is_committed(self) -> bool:
+        return self._committed
 
 
-async def with_real_voter(peer: Peer) -> int:
+async def add_real_voter(peer: Peer) -> int:
     """Let a node catch up and become a voter. Returns the end of its log."""
     await catch_up(peer)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(add_voter, peer)
         await trio.testing.wait_all_tasks_blocked()
         # The larger set of voters commits its own record.
-        end = await catch_up(peer)
+        end_offset = await catch_up(peer)
     assert list_voter_ids(peer) == [3000, NEW_VOTER]
-    return end
+    return end_offset
 
 
 @pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)], ids=["at once", "later"])
-async def test_a_real_voter_counts_by_what_it_fetched(committer: HeldCommitter | None) -> None:
-    """Two voters: nothing is committed before both have it."""
+async def test_write_is_committed_once_the_real_voter_has_fetched_it(committer: HeldCommitter | None) -> None:
     async with running(dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
-        end = await with_real_voter(peer)
-        write = Write(nursery, peer, 1)
+        end_offset = await add_real_voter(peer)
+        write = BackgroundWrite(nursery, peer, 1)
         await trio.testing.wait_all_tasks_blocked()
-        assert not write.done()
-        found = await fetch(peer, 1, end, 1)
-        assert found.high_watermark == end
-        assert [one.base_offset for one in decode_batches(found)] == [end]
-        assert not write.done()
-        await fetch(peer, 1, end + 1, 1)
+        assert not write.is_committed()
+
+        result = await fetch(peer, epoch=1, offset=end_offset, last_epoch=1)
+        assert result.high_watermark == end_offset
+        assert [batch.base_offset for batch in decode_batches(result)] == [end_offset]
+        assert not write.is_committed()
+
+        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
         await trio.testing.wait_all_tasks_blocked()
-        assert write.done()
+        assert write.is_committed()
         partition, _ = await describe_quorum(peer)
-        assert partition.high_watermark == end + 1
-        assert [seen(one)[:2] for one in partition.current_voters] == [(3000, end + 1), (NEW_VOTER, end + 1)]
+        assert partition.high_watermark == end_offset + 1
+        offsets = [(voter.replica_id, voter.log_end_offset) for voter in partition.current_voters]
+        assert offsets == [(3000, end_offset + 1), (NEW_VOTER, end_offset + 1)]
 
 
-async def test_the_voter_hears_of_the_commit_at_once(autojump_clock: trio.testing.MockClock) -> None:
-    """The fetch by which it acknowledges a record is answered with the new high watermark."""
+async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
-        end = await with_real_voter(peer)
-        Write(nursery, peer, 1)
+        end_offset = await add_real_voter(peer)
+        BackgroundWrite(nursery, peer, 1)
         await trio.testing.wait_all_tasks_blocked()
-        began = trio.current_time()
-        found = await fetch(peer, 1, end + 1, 1, high_watermark=end, max_wait_ms=500)
-        assert found.high_watermark == end + 1
-        assert trio.current_time() == began
+        start = trio.current_time()
+        result = await fetch(
+            peer, epoch=1, offset=end_offset + 1, last_epoch=1, high_watermark=end_offset, max_wait_ms=500
+        )
+        assert result.high_watermark == end_offset + 1
+        assert trio.current_time() == start
 
 
-async def test_another_directory_of_the_same_id_is_no_voter() -> None:
+async def test_voter_id_with_another_directory_is_an_observer() -> None:
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
-        end = await with_real_voter(peer)
-        write = Write(nursery, peer, 1)
+        end_offset = await add_real_voter(peer)
+        write = BackgroundWrite(nursery, peer, 1)
         await trio.testing.wait_all_tasks_blocked()
-        await fetch(peer, 1, end + 1, 1, directory_id=uuid.UUID(int=7))
+        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1, directory_id=OTHER_DIRECTORY)
         await trio.testing.wait_all_tasks_blocked()
-        assert not write.done()
+        assert not write.is_committed()
         partition, _ = await describe_quorum(peer)
-        assert [one.replica_directory_id for one in partition.observers] == [uuid.UUID(int=7)]
-        await fetch(peer, 1, end + 1, 1)
+        assert [replica.replica_directory_id for replica in partition.observers] == [OTHER_DIRECTORY]
+        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
 
 
-async def test_a_played_voter_is_not_real_because_another_directory_has_its_id() -> None:
+async def test_simulated_voter_still_acknowledges_when_another_directory_fetches_with_its_id() -> None:
     async with running(voters=(3000, NEW_VOTER), register=[f"{NEW_VOTER}=4.4"]) as peer:
-        await catch_up(peer, directory_id=uuid.UUID(int=7))
-        assert (await peer.reply(build_controller_registration(1))).outcome == "NONE"
+        await catch_up(peer, directory_id=OTHER_DIRECTORY)
+        await assert_write_succeeds(peer, controller_id=1)
 
 
-async def test_voters_that_are_only_played_acknowledge_at_once() -> None:
-    """As ever, and beside a real one."""
+async def test_simulated_voters_acknowledge_at_once() -> None:
     options: dict[str, Any] = {"voters": (3000, 3001), "register": ["3001=4.4"]}
     async with running(options, dial=build_probe()) as peer:
-        assert (await peer.reply(build_controller_registration(1))).outcome == "NONE"
-        await with_real_voter_beside(peer)
-        # Two of three are played.
-        assert (await peer.reply(build_controller_registration(2))).outcome == "NONE"
+        await assert_write_succeeds(peer, controller_id=1)
+
+        await catch_up(peer)
+        assert await add_voter(peer) == ErrorCode.NONE
+        # Two of three voters are simulated.
+        await assert_write_succeeds(peer, controller_id=2)
 
 
-async def with_real_voter_beside(peer: Peer) -> None:
-    await catch_up(peer)
-    assert await add_voter(peer) == 0
-
-
-async def test_a_real_voter_is_followed_by_one_that_is_played() -> None:
-    """Under the same id, but on another directory: it acknowledges at once, as any that never fetches."""
+async def test_simulated_voter_can_replace_a_real_voter() -> None:
+    """It has the same id but another directory. Like any voter that never fetches, it acknowledges at once."""
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
-        await with_real_voter(peer)
+        await add_real_voter(peer)
         nursery.start_soon(remove_voter, peer, NEW_VOTER)
         await trio.testing.wait_all_tasks_blocked()
         assert list_voter_ids(peer) == [3000]
         with trio.fail_after(1):
-            assert await add_voter(peer, voter_directory_id=uuid.UUID(int=7)) == 0
-            assert (await peer.reply(build_controller_registration(1))).outcome == "NONE"
+            assert await add_voter(peer, voter_directory_id=OTHER_DIRECTORY) == ErrorCode.NONE
+            await assert_write_succeeds(peer, controller_id=1)
 
 
-async def test_the_leader_removes_itself() -> None:
-    """What the last real voter has is committed then, without the leader."""
+async def test_removal_of_the_leader_is_committed_by_the_remaining_real_voter() -> None:
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
-        end = await with_real_voter(peer)
+        end_offset = await add_real_voter(peer)
         codes: list[int] = []
 
         async def remove_self() -> None:
@@ -172,6 +192,6 @@ async def test_the_leader_removes_itself() -> None:
         nursery.start_soon(remove_self)
         await trio.testing.wait_all_tasks_blocked()
         assert codes == []
-        await fetch(peer, 1, end + 1, 1)
+        await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
         await trio.testing.wait_all_tasks_blocked()
-        assert codes == [0]
+        assert codes == [ErrorCode.NONE]

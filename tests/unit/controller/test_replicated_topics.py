@@ -1,4 +1,4 @@
-"""``--topic NAME:PARTITIONS:REPLICAS``."""
+"""Tests the option ``--topic NAME:PARTITIONS:REPLICAS``."""
 
 from collections import Counter
 
@@ -13,20 +13,20 @@ BROKERS = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
 
 def read_partitions(mock, name):
     server = mock.bootstrap_server.split(",")[-1]
-    response = send(server, "Metadata", 9, topics=[{"name": name}], allow_auto_topic_creation=False)
+    response = send(server, "Metadata", version=9, topics=[{"name": name}], allow_auto_topic_creation=False)
     return response.topics[0].partitions
 
 
 def test_replicas_are_spread_at_the_start_and_after_a_reset():
-    def check(mock):
+    def assert_evenly_spread(mock):
         partitions = read_partitions(mock, "t")
         assert Counter(partition.leader_id for partition in partitions) == {1: 2, 2: 2, 3: 2}
         assert Counter(node for partition in partitions for node in partition.isr_nodes) == {1: 4, 2: 4, 3: 4}
 
     with running_cluster(topic=["t:6:2"], **BROKERS) as mock:
-        check(mock)
+        assert_evenly_spread(mock)
         mock.reset()
-        check(mock)
+        assert_evenly_spread(mock)
 
 
 def test_without_replicas_the_first_broker_has_all_partitions():
@@ -34,18 +34,18 @@ def test_without_replicas_the_first_broker_has_all_partitions():
         assert [partition.replica_nodes for partition in read_partitions(mock, "u")] == [[1], [1], [1]]
 
 
-def test_a_killed_node_has_replicas_too():
+def test_killed_node_has_replicas_too():
     with running_cluster(topic=["t:1:3"], killed=[1], **BROKERS) as mock:
         assert read_partitions(mock, "t")[0].replica_nodes == [1, 2, 3]
 
 
-def test_a_stored_topic_is_kept(tmp_path):
+def test_stored_topic_is_kept(tmp_path):
     for topic in ("t:2:1", "t:5:1"):
         with running(topic=[topic], data_dir=tmp_path, broker_listen="127.0.0.1:0") as mock:
             assert [partition.leader_id for partition in read_partitions(mock, "t")] == [3000, 3000]
 
 
-def test_a_quorum_without_a_leader_warns(caplog):
+def test_quorum_without_a_leader_warns(caplog):
     with running(topic=["t:1:1"], voters=[3000, 1, 2], absent_voters="down", broker_listen="127.0.0.1:0"):
         assert "--topic t was not created" in caplog.text
 

@@ -1,7 +1,7 @@
-"""No request holds the node: the work for it grows with its size and with what is there, not with a product of these.
+"""Tests that the work for a request is linear in its size and in the cluster's size, so no request stalls the node.
 
-Every api that a node lists is asked for many things at once, and for a tenth of them.  Work is counted in calls of
-functions, so the time that it takes on this machine plays no part.
+Every advertised API gets a large request and one of a tenth of the size. Work is counted in function calls, so the
+speed of the machine does not matter.
 """
 
 from __future__ import annotations
@@ -26,52 +26,57 @@ from tests.unit.controller.plausible_requests import plausible
 from .harness import Peer, running
 from .large_messages import large_message
 
-MOST = 14
-"""How many times as much work ten times as much may be: room for sorting, none for a product."""
+MAX_GROWTH = 14
+"""The factor by which work may grow for ten times the size. It allows for sorting, but not for quadratic work."""
 
 SIZES = 200, 20, 200
-"""The first request of an api imports what answers it, and fills caches. It doesn't count."""
+"""Warm-up, small and large. The first request of an API imports its handler and fills caches, so it is not counted."""
 
 SUPER_USER = {"authorizer": "standard", "super_users": "User:ANONYMOUS"}
-NO_RIGHTS = {"authorizer": "standard"}
+NO_PERMISSIONS = {"authorizer": "standard"}
 
-THINGS = (
-    "TopicRecord", "ConfigRecord", "AccessControlEntryRecord", "RegisterBrokerRecord", "RegisterControllerRecord",
-    "ClientQuotaRecord", "UserScramCredentialRecord",
-)  # fmt: skip
-"""Records of what a cluster can have many of.  Requests name the same things."""
+RESOURCE_RECORDS = (
+    "TopicRecord",
+    "ConfigRecord",
+    "AccessControlEntryRecord",
+    "RegisterBrokerRecord",
+    "RegisterControllerRecord",
+    "ClientQuotaRecord",
+    "UserScramCredentialRecord",
+)
+"""The records of resources that a cluster can have many of. Generated requests refer to the same resources."""
 
 
 @pytest.fixture(autouse=True)
-def _one_slice(monkeypatch: pytest.MonkeyPatch) -> None:
+def _disable_pacing(monkeypatch: pytest.MonkeyPatch) -> None:
     """The number of slices of paced work depends on the machine's speed."""
     monkeypatch.setattr("mockcontroller.exchange.pacing._SLICE_S", float("inf"))
 
 
-class Calls:
-    """Counts the calls of functions, those of C too."""
+class CallCounter:
+    """Counts the calls of Python and C functions."""
 
     def __enter__(self) -> Self:
         self.count = 0
-        sys.setprofile(self._note)
+        sys.setprofile(self._on_event)
         return self
 
     def __exit__(self, *_: object) -> None:
         sys.setprofile(None)
 
-    def _note(self, _frame: object, event: str, _arg: object) -> None:
-        self.count += event in ("call", "c_call")
+    def _on_event(self, _frame: object, event: str, _arg: object) -> None:
+        if event in ("call", "c_call"):
+            self.count += 1
 
 
-async def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
-    """Calls for the answer to one request, for its line of the log and for its bytes."""
+async def count_calls(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
+    """Count the calls needed to handle one request, format its log line and encode its response."""
     controller = peer.controller
     schemas = controller.schema_set
     body = large_message(schemas, schemas.request(key), version, size, plausible(peer), nested=nested)
-    context = RequestContext(
-        Request(RequestHeader(request_api_key=key, request_api_version=version), 2, body), Client("peer:1", "10.0.0.1")
-    )
-    with Calls() as calls:
+    header = RequestHeader(request_api_key=key, request_api_version=version)
+    context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", "10.0.0.1"))
+    with CallCounter() as calls:
         reply = controller.answer(context)
         if not isinstance(reply, Reply):
             reply = await reply
@@ -80,53 +85,56 @@ async def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -
     return calls.count
 
 
-async def image_of(count: int) -> Image:
-    """What the log says of a cluster that has so many of each thing."""
+async def build_image(count: int) -> Image:
+    """Build the image of a cluster with ``count`` resources of each type."""
     async with running(quorum="static") as peer:
         schemas = peer.controller.schema_set
         values = plausible(peer)
-        for name in THINGS:
+        for name in RESOURCE_RECORDS:
             version = schemas.schema(name).valid_versions.highest
-            records = (
-                large_message(schemas, schemas.message(name), version, 1 if one else count, values, place=one)
-                for one in range(count)
-            )
+            records = []
+            for index in range(count):
+                array_size = count if index == 0 else 1
+                records.append(large_message(schemas, schemas.message(name), version, array_size, values, index=index))
             await peer.controller.append(PendingBatch.data(*records))
         return peer.controller.state.committed
 
 
-def quorum_with(image: Image) -> Raft:
-    """One whose log goes on where the image ends."""
+def build_raft(image: Image) -> Raft:
+    """Build a quorum whose log continues where the image ends."""
     return Raft(InMemoryLog(image.end_offset), image=image, high_watermark=image.end_offset)
 
 
-@pytest.mark.parametrize("options", [{}, NO_RIGHTS], ids=["without an authorizer", "without rights"])
+@pytest.mark.parametrize("options", [{}, NO_PERMISSIONS], ids=["without an authorizer", "without permissions"])
 @pytest.mark.parametrize("nested", [False, True])
-async def test_work_grows_with_the_request(options: Mapping[str, object], nested: bool) -> None:
-    """Apis with a handler and without, in their first and last versions."""
+async def test_work_is_linear_in_the_request_size(options: Mapping[str, object], nested: bool) -> None:
+    """Covers APIs with and without a handler, in their lowest and highest versions."""
     async with running(options) as peer:
-        grown = {}
+        growth = {}
         for key, versions in peer.controller.gates["controller"].items():
             for version in versions:
-                _, small, large = [await work(peer, key, version, size, nested=nested) for size in SIZES]
-                grown[ApiKey(key).name, version] = large / small
-    assert {name: times for name, times in grown.items() if times > MOST} == {}
+                _, small, large = [await count_calls(peer, key, version, size, nested=nested) for size in SIZES]
+                growth[ApiKey(key).name, version] = large / small
+    assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
 
 
-@pytest.mark.parametrize("options", [SUPER_USER, NO_RIGHTS], ids=["with all rights", "without rights"])
-async def test_work_grows_with_what_is_there(options: Mapping[str, object]) -> None:
+@pytest.mark.parametrize("options", [SUPER_USER, NO_PERMISSIONS], ids=["with all permissions", "without permissions"])
+async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object]) -> None:
     """Ten times as many topics, ACLs and registrations, and a request about ten times as many of them."""
-    images = {size: await image_of(size) for size in set(SIZES)}
+    images = {size: await build_image(size) for size in set(SIZES)}
     async with running(options) as peer:
         served = {
-            key: last for key, (_, last) in peer.controller.gates["controller"].items() if handler_of(key) is not None
+            key: highest
+            for key, (_, highest) in peer.controller.gates["controller"].items()
+            if handler_of(key) is not None
         }
-    grown = {}
+    growth = {}
     for key, version in served.items():
         for nested in (False, True):
-            found = []
+            call_counts = []
             for size in SIZES:
-                async with running(options, quorum="static", raft=quorum_with(images[size])) as peer:
-                    found.append(await work(peer, key, version, size, nested=nested))
-            grown[ApiKey(key).name, nested] = found[2] / found[1]
-    assert {name: times for name, times in grown.items() if times > MOST} == {}
+                async with running(options, quorum="static", raft=build_raft(images[size])) as peer:
+                    call_counts.append(await count_calls(peer, key, version, size, nested=nested))
+            _, small, large = call_counts
+            growth[ApiKey(key).name, nested] = large / small
+    assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
