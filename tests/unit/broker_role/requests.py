@@ -1,17 +1,19 @@
-"""Requests to a mock's listeners, with structs given as dicts."""
+"""Builds requests from dicts, and sends them to a mock's listeners."""
 
 from kafkaproto import messages
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.storage.client import Client
 
 
 def build_request(api, **fields):
-    """A request whose structs are given as dicts."""
+    """Build a request of the named API. Its nested structs are given as dicts."""
     request_type = getattr(messages, f"{api}Request")
     schema = request_type.schema()
 
     def build(struct_type, name, values):
         for field in schema.struct(name).fields:
-            if (child := schema.struct_of(field)) and values.get(field.attribute):
+            child = schema.struct_of(field)
+            if child and values.get(field.attribute):
                 items = [build(request_type.STRUCTS[child.name], child.name, item) for item in values[field.attribute]]
                 values = {**values, field.attribute: items}
         return struct_type(**values)
@@ -20,11 +22,15 @@ def build_request(api, **fields):
 
 
 def send(server, api, version, **fields):
-    with Client(int(server.rpartition(":")[2])) as client:
+    """Send one request to a local ``host:port`` on a new connection, and return the response."""
+    _, _, port = server.rpartition(":")
+    with Client(int(port)) as client:
         return client.ask(build_request(api, **fields), version)
 
 
 def create(server, replicas, count=1):
+    """Create the topic ``t`` with ``count`` partitions, each on the given replicas."""
     assignments = [{"partition_index": index, "broker_ids": replicas} for index in range(count)]
     topic = {"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": assignments}
-    assert send(server, "CreateTopics", 7, topics=[topic]).topics[0].error_code == 0
+    response = send(server, "CreateTopics", version=7, topics=[topic])
+    assert response.topics[0].error_code == ErrorCode.NONE

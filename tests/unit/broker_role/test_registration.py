@@ -1,4 +1,4 @@
-"""What the mock writes for its own brokers: their registrations, and their places in ISRs."""
+"""Tests how the mock registers its own brokers and adds them to ISRs."""
 
 import uuid
 
@@ -21,27 +21,27 @@ def test_each_broker_registers_its_own_release():
         assert range_map(brokers[2].features) == release_facts("4.0").feature_ranges()
 
 
-async def test_a_broker_registers_again_only_after_its_release_has_changed():
+async def test_broker_registers_again_only_after_its_release_has_changed():
     raft = Raft()
     raft.broker_state.endpoints[7] = (Endpoint("PLAINTEXT", "broker.example", 9092),)
     raft.broker_state.releases[7] = release_facts("4.0")
     async with running(raft=raft, metadata_version="4.0") as peer:
         state = peer.controller.state
         await peer.controller.register_brokers()
-        first = state.committed.brokers[7]
+        old_registration = state.committed.brokers[7]
         await peer.controller.register_brokers()
-        assert state.committed.brokers[7] == first
+        assert state.committed.brokers[7] == old_registration
 
         raft.broker_state.releases[7] = release_facts("4.2")
         await peer.controller.register_brokers()
         await trio.testing.wait_all_tasks_blocked()
-        second = state.committed.brokers[7]
-        assert range_map(second.features) == release_facts("4.2").feature_ranges()
-        assert second.epoch > first.epoch
-        assert not second.fenced
+        new_registration = state.committed.brokers[7]
+        assert range_map(new_registration.features) == release_facts("4.2").feature_ranges()
+        assert new_registration.epoch > old_registration.epoch
+        assert not new_registration.fenced
 
 
-async def test_a_lagging_broker_joins_no_isr():
+async def test_lagging_broker_joins_no_isr():
     raft = Raft()
     raft.broker_state.endpoints = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
     raft.broker_state.lagging.add(8)
