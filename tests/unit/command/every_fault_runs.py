@@ -1,4 +1,4 @@
-"""Runs ``mock-controller every-fault`` in this process."""
+"""Runs ``mock-controller every-fault`` as a subprocess."""
 
 from __future__ import annotations
 
@@ -12,5 +12,5 @@ TOOL = str(PROGRAM.with_name("kafka-cluster"))
 RETIRE = (TOOL, "unregister-controller", "--bootstrap-controller", "{bootstrap_controller}", "--id", "9990")
 
 
-def run(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*EVERY_FAULT, *words], capture_output=True, text=True, timeout=300, check=False)
+def run(*arguments: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([*EVERY_FAULT, *arguments], capture_output=True, text=True, timeout=300, check=False)

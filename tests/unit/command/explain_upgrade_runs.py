@@ -11,18 +11,24 @@ from mockcontroller.command.main import main
 
 Capture = pytest.CaptureFixture[str]
 
+# Exit codes.
+NOT_BLOCKED = 0
+BLOCKED = 1
+NO_VERDICT = 2
 
-def explain(root: Path | str, *arguments: str, version: str = "4.2") -> int:
-    """Of a directory, or of what controllers at an address say."""
-    source = "--from" if isinstance(root, Path) else "--bootstrap-controller"
+
+def explain(source: Path | str, *arguments: str, version: str = "4.2") -> int:
+    """Explain the upgrade of a log directory or of the controllers at an address, and return the exit code."""
+    source_option = "--from" if isinstance(source, Path) else "--bootstrap-controller"
     try:
-        return main(["explain-upgrade", source, str(root), "--release-version", version, *arguments])
-    except SystemExit as end:
-        return int(str(end.code))
+        return main(["explain-upgrade", source_option, str(source), "--release-version", version, *arguments])
+    except SystemExit as exit_request:
+        return int(str(exit_request.code))
 
 
-def report_of(capsys, root, *arguments, version="4.2"):
-    code = explain(root, "--plan", "--format", "json", *arguments, version=version)
+def report_of(capsys, source, *arguments, version="4.2"):
+    """Return the JSON report with a plan, after checking that the exit code agrees with it."""
+    code = explain(source, "--plan", "--format", "json", *arguments, version=version)
     report = json.loads(capsys.readouterr().out)
-    assert code == report["blocked"]
+    assert code == (BLOCKED if report["blocked"] else NOT_BLOCKED)
     return report

@@ -1,4 +1,4 @@
-"""`mock-controller` as a process of its own, as its users start it."""
+"""Runs `mock-controller` as a subprocess, as its users start it."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class Ended:
+class ProcessResult:
     returncode: int
     stdout: str
     stderr: str
 
 
-def run(*options: str, env: Mapping[str, str] | None = None) -> Ended:
-    """Run to the end: for options that make it end by itself."""
-    done = subprocess.run(
+def run(*options: str, env: Mapping[str, str] | None = None) -> ProcessResult:
+    """Run the program with options that make it exit by itself."""
+    completed = subprocess.run(
         [*COMMAND, *options],
         capture_output=True,
         text=True,
@@ -35,11 +35,11 @@ def run(*options: str, env: Mapping[str, str] | None = None) -> Ended:
         check=False,
         env=os.environ | dict(env or {}),
     )
-    return Ended(done.returncode, done.stdout, done.stderr)
+    return ProcessResult(completed.returncode, completed.stdout, completed.stderr)
 
 
 class MockProcess:
-    """A mock controller that is ready when the block begins and is ended by SIGTERM when it ends, if it still runs."""
+    """A context manager that starts a mock, waits for its ready line, and sends SIGTERM on exit."""
 
     def __init__(self, *options: str, env: Mapping[str, str] | None = None) -> None:
         self._options = options
@@ -49,13 +49,13 @@ class MockProcess:
         self._log: IO[str]
 
     def __enter__(self) -> Self:
-        # A file, since a pipe that nobody reads would stop the process once it is full.
+        # A file, since an unread pipe would block the process once it is full.
         self._log = tempfile.TemporaryFile("w+", encoding="utf-8")
         command = [*COMMAND, "--listen", "127.0.0.1:0", *self._options]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=self._log, text=True, env=self._env)
         assert self.process.stdout is not None
         line = self.process.stdout.readline()
-        assert line, f"it ended before it was ready: {self.log()}"
+        assert line, f"the mock exited before it was ready: {self.log()}"
         self.ready = json.loads(line)
         return self
 
@@ -71,24 +71,26 @@ class MockProcess:
 
     @property
     def port(self) -> int:
-        return int(str(self.ready["bootstrap_controller"]).rpartition(":")[2])
+        _, _, port = self.ready["bootstrap_controller"].rpartition(":")
+        return int(port)
 
-    def end(self, number: signal.Signals = signal.SIGTERM) -> Ended:
-        """Send a signal and wait for the end; ``stdout`` is what came after the ready line."""
-        self.process.send_signal(number)
+    def end(self, signal_number: signal.Signals = signal.SIGTERM) -> ProcessResult:
+        """Send a signal and wait for the exit. The result's ``stdout`` excludes the ready line."""
+        self.process.send_signal(signal_number)
         assert self.process.stdout is not None
-        rest = self.process.stdout.read()
-        return Ended(self.process.wait(TIMEOUT_S), rest, self.log())
+        stdout = self.process.stdout.read()
+        return ProcessResult(self.process.wait(TIMEOUT_S), stdout, self.log())
 
     def log(self) -> str:
-        """What it wrote to stderr so far."""
+        """Return what the process has written to stderr so far."""
         self._log.seek(0)
         return self._log.read()
 
     def peak_memory(self) -> int | None:
-        """The most memory that it had resident so far, in bytes; None where the system doesn't say."""
+        """Return the peak resident memory in bytes, or None if the system does not report it."""
         status = Path(f"/proc/{self.process.pid}/status")
         if not status.exists():
             return None
         line = next(line for line in status.read_text(encoding="ascii").splitlines() if line.startswith("VmHWM"))
-        return int(line.split()[1]) * 1024
+        _label, kibibytes, _unit = line.split()
+        return int(kibibytes) * 1024

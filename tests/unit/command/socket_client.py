@@ -11,6 +11,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from tests.unit.command.process import TIMEOUT_S
+from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 SCHEMA_SET = SchemaSet.bundled()
 
@@ -18,7 +19,7 @@ SCHEMA_SET = SchemaSet.bundled()
 def ask(
     port: int, request: Message, version: int, *, client_id: str | None = "test", host: str = "127.0.0.1"
 ) -> Message:
-    """One request on a connection of its own."""
+    """Send one request on a new connection, and return the response."""
     key = type(request).schema().api_key
     assert key is not None
     with socket.create_connection((host, port), timeout=TIMEOUT_S) as client:
@@ -30,6 +31,6 @@ def ask(
 
 
 def cluster(port: int) -> DescribeClusterResponse:
-    body = ask(port, DescribeClusterRequest(endpoint_type=2), 2)
+    body = ask(port, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2)
     assert isinstance(body, DescribeClusterResponse)
     return body

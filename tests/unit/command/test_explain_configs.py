@@ -1,4 +1,4 @@
-"""``mock-controller explain-upgrade`` and configs: what the audit of a cluster's metadata finds (C5, C8, F2)."""
+"""Tests the config audit of ``mock-controller explain-upgrade`` (C5, C8, F2)."""
 
 from __future__ import annotations
 
@@ -8,16 +8,19 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import Capture, explain
+from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET
 from tests.unit.storage.config_logs import BAD, PASSWORD, PYTHON, alter, fill, upgrade
 from tests.unit.storage.samples import fingerprints
 
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
-NOT_TOLD = "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"
-SILENT = "broker 2 reported no static configs: they are not audited for level"
+SECRETS_NOTE = (
+    "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"
+)
+NO_CONFIGS_NOTE = "broker 2 reported no static configs: they are not audited for level"
 
 
 @pytest.fixture
@@ -29,104 +32,129 @@ def rules(tmp_path: Path) -> tuple[str, str]:
 
 @pytest.fixture(params=[False, True], ids=["log", "snapshot"])
 def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
-    """Of a node at 4.3: a log with RegisterBrokerRecord 5, or a snapshot with it."""
-    folder = tmp_path / "data"
+    """The data directory of a node at 4.3, with RegisterBrokerRecord v5 in its log or in a snapshot."""
+    data_dir = tmp_path / "data"
     with running(
-        data_dir=folder, static_configs=True, cluster_id=CLUSTER_ID, metadata_version="4.3", topic="t"
+        data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID, metadata_version="4.3", topic="t"
     ) as mock:
         fill(mock)
         if request.param:
             assert mock.snapshot() is not None
-    return folder
+    return data_dir
 
 
-def test_every_config_that_would_be_against_the_rules(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """Static and dynamic, with a remedy each; what could not be looked at; no secret, nothing changed."""
+def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
+    """It also lists what could not be audited, shows no secret, and changes no file."""
     before = fingerprints(directory)
-    assert explain(directory, *rules, version="4.4-IV0") == 1
+    assert explain(directory, *rules, version="4.4-IV0") == BLOCKED
     out, err = capsys.readouterr()
     lines = out.replace(":\n", ": ").lower().splitlines()
     assert err == ""
-    assert lines[0].partition(": ")[2].partition(";")[0] == "blocked by 4 obstacles"
+    _, _, summary = lines[0].partition(": ")
+    verdict, _, _ = summary.partition(";")
+    assert verdict == "blocked by 4 obstacles"
+
+    static_violation, default_violation, topic_violation = BAD
     for facts in (
-        (BAD[0], "must be at least 8", "server.properties of broker 1", "--id 1"),
-        (BAD[1], "must be at least 8", "--entity-type brokers --entity-default --delete-config num.io.threads"),
-        (BAD[2], "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
+        (static_violation, "must be at least 8", "server.properties of broker 1", "--id 1"),
+        (
+            default_violation,
+            "must be at least 8",
+            "--entity-type brokers --entity-default --delete-config num.io.threads",
+        ),
+        (topic_violation, "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
         (f"broker 1, dynamic {PASSWORD}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD}"),
     ):
         assert any(all(fact in line for fact in facts) for line in lines), facts
-    assert f"  - {NOT_TOLD} 31\n  - {SILENT} 31\n" in out
+    assert f"  - {SECRETS_NOTE} 31\n  - {NO_CONFIGS_NOTE} 31\n" in out
     assert CANARY not in out
     assert fingerprints(directory) == before
 
 
-def test_as_json(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == 1
+def test_json_report_lists_violations_and_unaudited_brokers(
+    directory: Path, rules: tuple[str, str], capsys: Capture
+) -> None:
+    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == BLOCKED
     out = capsys.readouterr().out
-    value = json.loads(out)
-    assert {one["cause"] for one in value["obstacles"]} == {"config"}
-    shown = [one["config"] for one in value["obstacles"]]
-    assert {(one["owner"], one["static"], one["name"], one["value"]) for one in shown} == {
+    report = json.loads(out)
+    assert {obstacle["cause"] for obstacle in report["obstacles"]} == {"config"}
+    configs = [obstacle["config"] for obstacle in report["obstacles"]]
+    assert {(config["owner"], config["static"], config["name"], config["value"]) for config in configs} == {
         ("broker 1", True, "num.io.threads", "3"),
         ("broker 1", False, PASSWORD, "[hidden]"),
         ("the default of all brokers", False, "num.io.threads", "4"),
         ("topic t", False, "retention.ms", "7"),
     }
-    assert {(one["nodeId"], str(one["names"])) for one in value["notAudited"]} == {
-        (1, "['ssl.key.password']"), (2, "None"),
-    }  # fmt: skip
+    assert {(omission["nodeId"], str(omission["names"])) for omission in report["notAudited"]} == {
+        (1, "['ssl.key.password']"),
+        (2, "None"),
+    }
     assert CANARY not in out
 
 
-def test_without_validation_nothing_is_audited(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """As Kafka; on alone means Kafka's own rules, which nothing here breaks; at the same level there is no change."""
-    for options in ((), ("--config-validation", "off"), ("--config-validation", "on")):
-        assert explain(directory, *options, version="4.4-IV0") == 0
-        out = capsys.readouterr().out
-        assert (SILENT in out) == (options[-1:] == ("on",))
-    assert explain(directory, *rules, version="4.3") == 0
-    assert SILENT not in capsys.readouterr().out
+def test_audit_runs_only_with_validation_and_a_level_change(
+    directory: Path, rules: tuple[str, str], capsys: Capture
+) -> None:
+    """Without constraints, validation applies Kafka's own rules, which these configs satisfy."""
+    for options in ((), ("--config-validation", "off")):
+        assert explain(directory, *options, version="4.4-IV0") == NOT_BLOCKED
+        assert NO_CONFIGS_NOTE not in capsys.readouterr().out
+
+    assert explain(directory, "--config-validation", "on", version="4.4-IV0") == NOT_BLOCKED
+    assert NO_CONFIGS_NOTE in capsys.readouterr().out
+
+    assert explain(directory, *rules, version="4.3") == NOT_BLOCKED
+    assert NO_CONFIGS_NOTE not in capsys.readouterr().out
 
 
-def test_kafkas_own_rules(tmp_path: Path, capsys: Capture) -> None:
-    """With validation on, a value that vanilla let pass blocks."""
+def test_validation_blocks_on_a_value_that_vanilla_kafka_accepted(tmp_path: Path, capsys: Capture) -> None:
     with running(data_dir=tmp_path / "data", metadata_version="4.3") as mock:
-        assert alter(mock, BROKER, "", ("log.cleaner.threads", "abc", SET)) == 0
-    assert explain(tmp_path / "data", version="4.4-IV0") == 0
-    assert explain(tmp_path / "data", "--config-validation", "on", version="4.4-IV0") == 1
+        assert alter(mock, BROKER, "", ("log.cleaner.threads", "abc", SET)) == ErrorCode.NONE
+    assert explain(tmp_path / "data", version="4.4-IV0") == NOT_BLOCKED
+    assert explain(tmp_path / "data", "--config-validation", "on", version="4.4-IV0") == BLOCKED
     assert "log.cleaner.threads=abc: must be a whole number of 32 bits" in capsys.readouterr().out
 
 
-def test_configs_beside_nodes(tmp_path: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """What the checks of features refuse comes first, and hides no config."""
-    folder = tmp_path / "data"
+def test_config_obstacles_are_listed_after_node_obstacles(
+    tmp_path: Path, rules: tuple[str, str], capsys: Capture
+) -> None:
+    data_dir = tmp_path / "data"
     with running(
-        data_dir=folder, static_configs=True, cluster_id=CLUSTER_ID, metadata_version="4.3", topic="t",
+        data_dir=data_dir,
+        static_configs=True,
+        cluster_id=CLUSTER_ID,
+        metadata_version="4.3",
+        topic="t",
         register=["9990=4.0"],
-    ) as mock:  # fmt: skip
+    ) as mock:
         fill(mock)
-    assert explain(folder, *rules, "--format", "json", version="4.4") == 1
+    assert explain(data_dir, *rules, "--format", "json", version="4.4") == BLOCKED
     obstacles = json.loads(capsys.readouterr().out)["obstacles"]
-    causes = [one["cause"] for one in obstacles]
-    assert causes == sorted(causes, key=lambda one: one == "config")
+    causes = [obstacle["cause"] for obstacle in obstacles]
+    assert causes == sorted(causes, key=lambda cause: cause == "config")
     assert causes.count("config") == 4
-    assert {one["nodeId"] for one in obstacles if one["cause"] == "controller"} == {9990}
+    assert {obstacle["nodeId"] for obstacle in obstacles if obstacle["cause"] == "controller"} == {9990}
 
 
-def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """The mock over a copy, with the same rules: its dry run has the report's own lines."""
-    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == 1
-    reasons = [(one["reason"], one["remedy"]) for one in json.loads(capsys.readouterr().out)["obstacles"]]
-    with running(from_=directory, static_configs=True, config_constraints=rules[1]) as mock:
+def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
+    directory: Path, rules: tuple[str, str], capsys: Capture
+) -> None:
+    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == BLOCKED
+    reasons = [
+        (obstacle["reason"], obstacle["remedy"]) for obstacle in json.loads(capsys.readouterr().out)["obstacles"]
+    ]
+    _, rules_path = rules
+    with running(from_=directory, static_configs=True, config_constraints=rules_path) as mock:
         _, text = upgrade(mock, 31, dry_run=True)
     assert len(reasons) == 4
-    assert all(
-        reason in text and re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy) in text for reason, remedy in reasons
-    )
+    for reason, remedy in reasons:
+        remedy_without_address = re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy)
+        assert reason in text
+        assert remedy_without_address in text
 
 
 @pytest.mark.parametrize(
-    ("options", "says"),
+    ("options", "message"),
     [
         (("--config-validation", "maybe"), "--config-validation maybe: must be on or off"),
         (("--config-validation", "off", "--config-constraints", "rules.py"), "has no effect"),
@@ -134,9 +162,11 @@ def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], caps
         (("--config-constraints", "."), "--config-constraints .: "),
     ],
 )
-def test_wrong_options(tmp_path: Path, capsys: Capture, options: tuple[str, ...], says: str) -> None:
-    assert explain(tmp_path, *options) == 2
+def test_invalid_options_are_reported_in_one_line(
+    tmp_path: Path, capsys: Capture, options: tuple[str, ...], message: str
+) -> None:
+    assert explain(tmp_path, *options) == NO_VERDICT
     out, err = capsys.readouterr()
     assert out == ""
     assert err.count("\n") == 1
-    assert says in err
+    assert message in err

@@ -1,12 +1,13 @@
-"""``kafka-upgrade`` at running mocks: each kind of access, a missing leader, and ``ok-to-stop``."""
+"""Tests ``kafka-upgrade`` against running mocks: each kind of access, a missing leader, and ``ok-to-stop``."""
 
 import json
 import shlex
+from typing import NamedTuple
 
 import pytest
 
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTopicsRequest, CreateTopicsResponse
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
@@ -19,8 +20,18 @@ from tests.forwarding import forwarding
 from tests.unit.tools.command_lines import run_line
 
 NODES = "1=4.2,2=4.2,3=4.2"
-OPEN = {"authorizer": "standard", "allow_everyone_if_no_acl_found": True}
-LITERAL = 3
+ALLOW_BY_DEFAULT = {"authorizer": "standard", "allow_everyone_if_no_acl_found": True}
+
+# Exit codes.
+PASSED = 0
+BLOCKED = 1
+ERROR = 2
+INCOMPLETE = 3
+
+
+class JsonResult(NamedTuple):
+    code: int
+    report: dict
 
 
 @pytest.fixture(autouse=True)
@@ -32,7 +43,9 @@ def short_waits(monkeypatch):
 
 @pytest.fixture
 def cluster():
-    with running_cluster(nodes=NODES, broker_listen="127.0.0.1:0", metadata_version="4.1", **OPEN) as cluster:
+    with running_cluster(
+        nodes=NODES, broker_listen="127.0.0.1:0", metadata_version="4.1", **ALLOW_BY_DEFAULT
+    ) as cluster:
         create_topic(cluster, "orders", min_isr=2)
         yield cluster
 
@@ -47,12 +60,15 @@ def create_topic(cluster, name, *, replicas=3, min_isr=None):
 
 def restrict(cluster, resource_type, name, *operations):
     """Leave the anonymous user only these operations on a resource."""
-    principals = [("User:ANONYMOUS", operation) for operation in operations] or [("User:other", AclOperation.ALL)]
+    principals = [("User:ANONYMOUS", operation) for operation in operations]
+    if not principals:
+        # Any ACL on the resource ends the access by default.
+        principals = [("User:other", AclOperation.ALL)]
     creations = [
         AclCreation(
             resource_type=resource_type,
             resource_name=name,
-            resource_pattern_type=LITERAL,
+            resource_pattern_type=PatternType.LITERAL,
             principal=principal,
             host="*",
             operation=operation,
@@ -66,18 +82,20 @@ def restrict(cluster, resource_type, name, *operations):
 
 
 def deny_log(cluster, *operations):
-    restrict(
-        cluster,
-        AclResourceType.CLUSTER,
-        "kafka-cluster",
-        *(operations or (AclOperation.ALTER, AclOperation.DESCRIBE_CONFIGS)),
-    )
+    """Leave the anonymous user only these operations on the cluster. By default it cannot fetch the log."""
+    operations = operations or (AclOperation.ALTER, AclOperation.DESCRIBE_CONFIGS)
+    restrict(cluster, AclResourceType.CLUSTER, "kafka-cluster", *operations)
 
 
-def ask(line):
+def get_first_gate(report):
+    """Return the ``ok-to-stop`` command of a plan's first restart."""
+    return report["plan"][0]["restarts"][0]["okToStop"]
+
+
+def run_json(line):
     code, out, err = run_line(f"kafka-upgrade {line} --format json")
     assert out, err
-    return code, json.loads(out)
+    return JsonResult(code, json.loads(out))
 
 
 def list_updates(mock):
@@ -85,10 +103,10 @@ def list_updates(mock):
 
 
 @pytest.mark.parametrize("bootstrap", ["-C {0.bootstrap}", "-b {0.bootstrap_server}"])
-def test_a_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
+def test_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
     record_count = len(cluster.records)
-    code, report = ask(f"plan {bootstrap.format(cluster)} --release-version 4.2")
-    assert code == 0
+    code, report = run_json(f"plan {bootstrap.format(cluster)} --release-version 4.2")
+    assert code == PASSED
     assert report["outcome"] == "passed"
     assert report["notChecked"] == []
     assert report["warnings"] == []
@@ -97,72 +115,73 @@ def test_a_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstra
     assert list_updates(cluster) == []
     (step,) = report["plan"]
     assert f"--expect-cluster-id {cluster.cluster_id}" in step["command"]
-    assert run_line(step["command"])[0] == 0
+    assert run_line(step["command"]).code == 0
 
 
-def test_a_combined_node_has_one_row(cluster):
+def test_combined_node_has_one_row(cluster):
     code, out, _ = run_line(f"kafka-upgrade check -C {cluster.bootstrap}")
-    assert code == 0
+    assert code == PASSED
     assert out.count("voter, broker") == 3
     assert out.count("broker") == 3
 
 
-def test_the_gate_of_a_planned_restart_runs_as_printed(cluster):
+def test_gate_of_a_planned_restart_runs_as_printed(cluster):
     create_topic(cluster, "single", replicas=1)
-    _, report = ask(f"plan -C {cluster.bootstrap} --release-version 4.4")
-    gate = report["plan"][0]["restarts"][0]["okToStop"]
+    _, report = run_json(f"plan -C {cluster.bootstrap} --release-version 4.4")
+    gate = get_first_gate(report)
     code, out, _ = run_line(gate)
-    assert code == 0
+    assert code == PASSED
     assert "stop one node at a time" in out
     assert "topic single" in out
     # Waiting cannot help, so this returns at once.
-    assert run_line(gate.removesuffix(" --accept-unavoidable"))[0] == 1
+    assert run_line(gate.removesuffix(" --accept-unavoidable")).code == BLOCKED
 
 
 @pytest.mark.parametrize("has_log", [False, True])
-def test_a_killed_node_does_not_count_while_it_is_still_in_the_isr(cluster, has_log):
+def test_killed_node_does_not_count_while_it_is_still_in_the_isr(cluster, has_log):
     if not has_log:
         deny_log(cluster)
     stop = f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 2"
-    assert ask(stop)[0] == 0
+    assert run_json(stop).code == PASSED
     cluster.kill(3)
-    code, report = ask(f"{stop} --accept-unavoidable")
-    assert code == 1
+    code, report = run_json(f"{stop} --accept-unavoidable")
+    assert code == BLOCKED
     assert {outage["kind"] for outage in report["outages"]} == {"quorum", "under-min-isr"}
 
 
-def test_an_isr_is_confirmed_at_its_leader(cluster):
+def test_isr_is_confirmed_at_its_leader(cluster):
     deny_log(cluster)
 
     def shrink(response):
-        for partition in (partition for topic in response.topics for partition in topic.partitions):
-            partition.isr_nodes = [1, 2]
+        for topic in response.topics:
+            for partition in topic.partitions:
+                partition.isr_nodes = [1, 2]
 
     cluster.node(2).fault("Metadata", times=None, edit=shrink)
-    assert ask(f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 1")[0] == 1
+    assert run_json(f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 1").code == BLOCKED
 
 
 @pytest.mark.parametrize(
-    ("operations", "named"),
+    ("operations", "message"),
     [((), "hidden without DESCRIBE"), ((AclOperation.DESCRIBE,), "min.insync.replicas of topic orders")],
 )
-def test_a_hidden_topic_or_minimum_makes_a_stop_incomplete(cluster, operations, named):
+def test_hidden_topic_or_minimum_makes_a_stop_incomplete(cluster, operations, message):
     restrict(cluster, AclResourceType.TOPIC, "orders", *operations)
     stop = f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2"
-    assert ask(stop)[0] == 0, "the log shows everything"
+    assert run_json(stop).code == PASSED, "the log shows everything"
     deny_log(cluster)
-    code, report = ask(stop)
-    assert code == 3
-    assert named in report["notChecked"][0]
+    code, report = run_json(stop)
+    assert code == INCOMPLETE
+    assert message in report["notChecked"][0]
 
 
-def test_a_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(cluster):
+def test_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(cluster):
     create_topic(cluster, "inheriting")
     alter = "--alter --broker-defaults --add-config min.insync.replicas=3"
-    assert run_line(f"kafka-configs --bootstrap-controller {cluster.bootstrap} {alter}")[0] == 0
+    assert run_line(f"kafka-configs --bootstrap-controller {cluster.bootstrap} {alter}").code == 0
     deny_log(cluster, AclOperation.DESCRIBE)
-    code, report = ask(f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2")
-    assert code == 1
+    code, report = run_json(f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2")
+    assert code == BLOCKED
     assert [outage["topics"] for outage in report["outages"]] == [["inheriting"]]
 
 
@@ -177,24 +196,29 @@ def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
 
     monkeypatch.setattr(kafka_upgrade, "sleep", start_instead_of_pausing)
     code, _, err = run_line(f"kafka-upgrade ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --wait 60")
-    assert code == 0
+    assert code == PASSED
     assert len(pauses) >= 2
     assert err.count("waiting: The quorum loses its majority") == 1
 
 
-@pytest.mark.parametrize(("stale", "codes"), [([], (3, 2)), (["9990=4.1"], (1, 1))])
+@pytest.mark.parametrize(
+    ("stale", "expected_plan_code", "expected_explain_code"),
+    [([], INCOMPLETE, ERROR), (["9990=4.1"], BLOCKED, BLOCKED)],
+)
 @pytest.mark.parametrize("obstacle", ["unpublished", "denied at the broker", "denied at the controller"])
-def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, codes, obstacle):
+def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, expected_plan_code, expected_explain_code, obstacle):
     options = {"release": "4.2", "metadata_version": "4.1", "behaviour": "vanilla", "broker_listen": "127.0.0.1:0"}
-    with running(**options, **OPEN, register=stale) as mock, reserve_address() as closed:
-        source = f"-b {mock.bootstrap_server} --connect-to {mock.bootstrap}={closed}"
+    with running(**options, **ALLOW_BY_DEFAULT, register=stale) as mock, reserve_address() as closed_address:
+        source = f"-b {mock.bootstrap_server} --connect-to {mock.bootstrap}={closed_address}"
         if obstacle != "unpublished":
             deny_log(mock)
             source = f"-b {mock.bootstrap_server}" if obstacle.endswith("broker") else f"-C {mock.bootstrap}"
         record_count = len(mock.records)
-        code, report = ask(f"plan {source} --release-version 4.2")
-        explained, *_ = run_line(f"explain-upgrade {source} --release-version 4.2")
-        assert (code, explained) == codes
+        code, report = run_json(f"plan {source} --release-version 4.2")
+        explain_code, *_ = run_line(f"explain-upgrade {source} --release-version 4.2")
+
+        assert code == expected_plan_code
+        assert explain_code == expected_explain_code
         assert report["complete"] is False
         assert len(mock.records) == record_count
         assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == [9990 for _ in stale]
@@ -205,17 +229,17 @@ def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, codes, obstacle):
         assert list_updates(mock)
 
 
-def test_a_server_with_only_version_0_gets_no_dry_run():
+def test_server_with_only_version_0_gets_no_dry_run():
     options = {"metadata_version": "4.1", "broker_listen": "127.0.0.1:0", "api_versions": "UpdateFeatures=0"}
-    with running(**options, **OPEN) as mock:
+    with running(**options, **ALLOW_BY_DEFAULT) as mock:
         deny_log(mock)
-        code, _ = ask(f"check -b {mock.bootstrap_server} --release-version 4.2")
-        assert code == 3
+        code, _ = run_json(f"check -b {mock.bootstrap_server} --release-version 4.2")
+        assert code == INCOMPLETE
         assert list_updates(mock) == []
 
 
-@pytest.mark.parametrize("start", ["broker", "controller"])
-def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, start):
+@pytest.mark.parametrize("first_role", ["broker", "controller"])
+def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, first_role):
     jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required"
     lines = [
         "listeners=CONTROLLER://127.0.0.1:0,CLIENT://127.0.0.1:0",
@@ -229,38 +253,41 @@ def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, start):
         client += f'sasl.jaas.config={jaas} username="{role}" password="{role}-secret";'
         (tmp_path / role).write_text(client)
     (tmp_path / "server.properties").write_text("\n".join(lines))
-    other = "controller" if start == "broker" else "broker"
+
+    other_role = "controller" if first_role == "broker" else "broker"
     with running(config=tmp_path / "server.properties", release="4.2") as mock:
-        bootstrap = f"-b {mock.bootstrap_server}" if start == "broker" else f"-C {mock.bootstrap}"
-        source = f"{bootstrap} --command-config {tmp_path / start}"
-        code, report = ask(f"check {source}")
-        assert code == 3
+        bootstrap = f"-b {mock.bootstrap_server}" if first_role == "broker" else f"-C {mock.bootstrap}"
+        source = f"{bootstrap} --command-config {tmp_path / first_role}"
+        code, report = run_json(f"check {source}")
+        assert code == INCOMPLETE
         assert any(
-            f"a {other} rejected" in line and f"--{other}-command-config" in line for line in report["notChecked"]
+            f"a {other_role} rejected" in line and f"--{other_role}-command-config" in line
+            for line in report["notChecked"]
         )
-        source += f" --{other}-command-config {tmp_path / other}"
-        assert ask(f"check {source}")[0] == 0
-        _, report = ask(f"plan {source} --release-version 4.4")
-        assert run_line(report["plan"][0]["restarts"][0]["okToStop"])[0] == 0
+
+        source += f" --{other_role}-command-config {tmp_path / other_role}"
+        assert run_json(f"check {source}").code == PASSED
+        _, report = run_json(f"plan {source} --release-version 4.4")
+        assert run_line(get_first_gate(report)).code == PASSED
 
 
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
 @pytest.mark.parametrize("survivor", [1, 3])
-def test_a_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor, monkeypatch):
+def test_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor, monkeypatch):
     monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 0)
     with running_cluster(nodes=NODES, quorum=quorum) as cluster:
         for node_id in {1, 2, 3} - {survivor}:
             cluster.kill(node_id)
         source = f"-C {cluster.node(survivor).bootstrap}"
-        code, report = ask(f"plan {source} --release-version 4.4")
-        assert code == 1
+        code, report = run_json(f"plan {source} --release-version 4.4")
+        assert code == BLOCKED
         assert [step["done"] for step in report["plan"]] == [False]
         assert f"{survivor}. Not responding" in report["blockers"][0]
         assert "majority (2 of 3) is lost" in report["blockers"][0]
-        assert ask(f"ok-to-stop {source} --node-id {survivor}")[0] == 1
+        assert run_json(f"ok-to-stop {source} --node-id {survivor}").code == BLOCKED
 
 
-def test_a_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
+def test_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
     create_topic(cluster, "single", replicas=1)
 
     def stall(response):
@@ -269,30 +296,30 @@ def test_a_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
                 voter.last_fetch_timestamp -= 15_000
 
     cluster.fault("DescribeQuorum", times=None, edit=stall)
-    code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
-    assert code == 1
+    code, report = run_json(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
+    assert code == BLOCKED
     assert [outage["topics"] for outage in report["outages"]] == [["single"]]
 
 
 def test_controllers_that_cannot_describe_their_configs_can_be_stopped():
     with running_cluster(nodes=NODES, quorum="static", api_versions="DescribeConfigs=none") as cluster:
-        code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
-    assert code == 0
+        code, report = run_json(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
+    assert code == PASSED
     assert "controllers before 3.7" in report["assumptions"][0]
 
 
-def test_a_gate_gets_the_files_that_replace_a_permission(tmp_path):
-    with running(release="4.2", quorum="static", **OPEN) as mock:
+def test_gate_gets_the_files_that_replace_a_permission(tmp_path):
+    with running(release="4.2", quorum="static", **ALLOW_BY_DEFAULT) as mock:
         deny_log(mock, AclOperation.CLUSTER_ACTION, AclOperation.DESCRIBE)
         path = tmp_path / "server.properties"
         path.write_text(f"node.id=3000\nprocess.roles=controller\ncontroller.quorum.voters=3000@{mock.bootstrap}")
-        _, report = ask(f"plan -C {mock.bootstrap} --release-version 4.4 --server-properties {path}")
-        assert run_line(report["plan"][0]["restarts"][0]["okToStop"].replace("--wait 600", ""))[0] == 0
+        _, report = run_json(f"plan -C {mock.bootstrap} --release-version 4.4 --server-properties {path}")
+        assert run_line(get_first_gate(report).replace("--wait 600", "")).code == PASSED
 
 
-def test_the_dry_run_fails_while_a_node_has_its_old_registration():
+def test_dry_run_fails_while_a_node_has_its_old_registration():
     with running_cluster(nodes="1=4.4,2=4.4,3=4.2", metadata_version="4.2") as cluster:
-        _, report = ask(f"plan -C {cluster.bootstrap} --release-version 4.4")
+        _, report = run_json(f"plan -C {cluster.bootstrap} --release-version 4.4")
         code, out, _ = run_line(report["plan"][-1]["dryRun"])
         assert code == 1
         assert "controller 3 supports only" in out
@@ -302,12 +329,12 @@ def test_the_dry_run_fails_while_a_node_has_its_old_registration():
 def test_static_voters_cannot_override_the_leader_for_a_stop():
     with running_cluster(nodes=NODES, quorum="static") as cluster:
         cluster.kill(3)
-        code, report = ask(f"ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --static-voters 1")
-    assert code == 3
+        code, report = run_json(f"ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --static-voters 1")
+    assert code == INCOMPLETE
     assert "unlike --static-voters" in report["notChecked"][0]
 
 
-def test_the_library_takes_a_list_of_addresses_and_a_single_file(tmp_path):
+def test_library_takes_a_list_of_addresses_and_a_single_file(tmp_path):
     path = tmp_path / "server.properties"
     path.write_text("node.id=3000\nnum.replica.fetchers=0")
     with running() as mock:
@@ -316,7 +343,7 @@ def test_the_library_takes_a_list_of_addresses_and_a_single_file(tmp_path):
 
 
 @pytest.mark.parametrize("is_mapped", [False, True])
-def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, monkeypatch):
+def test_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, monkeypatch):
     monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 0)
     with running_cluster(nodes=NODES, quorum="static") as cluster:
         follower = cluster.node(2).bootstrap
@@ -326,13 +353,13 @@ def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, mon
                 cluster.fault("ApiVersions", node=node_id, drop="before", times=None)
             if is_mapped:
                 source += f" --connect-to {follower}={forward.address}"
-            code, report = ask(f"check {source}")
-    assert code == 3
+            code, report = run_json(f"check {source}")
+    assert code == INCOMPLETE
     assert "unless they are only unreachable from here" in report["warnings"][0]
 
 
 @pytest.mark.parametrize(
-    ("arguments", "named"),
+    ("arguments", "message"),
     [
         ("ok-to-stop --node-id 77", "--node-id 77"),
         ("ok-to-stop --node-id 3000 --wait -1", "--wait"),
@@ -344,11 +371,11 @@ def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, mon
         ("plan --broker-command-config /nowhere", "/nowhere"),
     ],
 )
-def test_invalid_input_is_one_line_that_names_the_option(arguments, named):
+def test_invalid_input_is_one_line_that_names_the_option(arguments, message):
     with running() as mock:
         code, out, err = run_line(f"kafka-upgrade {arguments} -C {shlex.quote(mock.bootstrap)}")
-    assert code == 2
+    assert code == ERROR
     assert out == ""
     assert err.count("\n") == 1
-    assert err.startswith("kafka-upgrade: ") is True
-    assert named in err
+    assert err.startswith("kafka-upgrade: ")
+    assert message in err

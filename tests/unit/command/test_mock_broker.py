@@ -1,4 +1,4 @@
-"""``mock-broker`` as a process, against a mock controller (C1, C8)."""
+"""Tests ``mock-broker`` as a process, against a mock controller (C1, C8)."""
 
 from __future__ import annotations
 
@@ -10,30 +10,32 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationChangeRecord, RegisterBrokerRecord
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
-from tests.unit.mock_broker.process import run, started, until
+from tests.compatibility.commands import reserve_address
+from tests.unit.mock_broker.process import ExitResult, run, started, until
 
 CANARY = "canary-5f2e"
 
 
-def of_brokers(mock: MockController) -> list[str]:
-    """Records of brokers: what happened to them."""
-    found = []
-    for one in mock.records:
-        if type(one).__name__ == "RegisterBrokerRecord":
-            found.append("registered")
-        elif isinstance(one, BrokerRegistrationChangeRecord) and one.fenced:
-            found.append({1: "fenced", -1: "unfenced"}[one.fenced])
-    return found
+def list_broker_events(mock: MockController) -> list[str]:
+    """Return the registrations and fencing changes in the log, in order."""
+    events = []
+    for record in mock.records:
+        if record.NAME == "RegisterBrokerRecord":
+            events.append("registered")
+        elif isinstance(record, BrokerRegistrationChangeRecord) and record.fenced:
+            events.append({1: "fenced", -1: "unfenced"}[record.fenced])
+    return events
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_its_life(number: signal.Signals) -> None:
+@pytest.mark.parametrize("signal_number", [signal.SIGTERM, signal.SIGINT])
+def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: signal.Signals) -> None:
     with running() as mock, started("-C", mock.bootstrap, "--id", "5") as process:
         ready = process.ready()
-        (epoch,) = (one.broker_epoch for one in mock.records if isinstance(one, RegisterBrokerRecord))
+        (epoch,) = (record.broker_epoch for record in mock.records if isinstance(record, RegisterBrokerRecord))
         assert ready == {
             "event": "ready",
             "state": "unfenced",
@@ -43,15 +45,16 @@ def test_its_life(number: signal.Signals) -> None:
             "registration_version": 4,
             "static_configs": None,
         }
-        assert process.end(number) == (0, "")
-        assert of_brokers(mock) == ["registered", "unfenced", "fenced"]
-        last = next(one.body for one in reversed(mock.received))
-        assert isinstance(last, BrokerHeartbeatRequest)
-        assert last.want_shut_down
+
+        assert process.end(signal_number) == ExitResult(code=0, stdout="")
+        assert list_broker_events(mock) == ["registered", "unfenced", "fenced"]
+        last_request = next(request.body for request in reversed(mock.received))
+        assert isinstance(last_request, BrokerHeartbeatRequest)
+        assert last_request.want_shut_down
         assert "stopped: controlled shutdown completed" in process.log()
 
 
-def test_one_that_stays_fenced() -> None:
+def test_stay_fenced_option_keeps_the_broker_fenced() -> None:
     with (
         running() as mock,
         started("-C", mock.bootstrap, "--id", "5", "--stay-fenced", "--max-version", "2") as process,
@@ -59,26 +62,26 @@ def test_one_that_stays_fenced() -> None:
         ready = process.ready()
         assert ready["state"] == "registered"
         assert ready["registration_version"] == 2
-        assert process.end()[0] == 0
-        assert "unfenced" not in of_brokers(mock)
+        assert process.end().code == 0
+        assert "unfenced" not in list_broker_events(mock)
 
 
-def test_nobody_lets_it_go() -> None:
+def test_controlled_shutdown_timeout_exits_with_1() -> None:
     with running() as mock, started("-C", mock.bootstrap, "--id", "5", "--shutdown-timeout", "0.2") as process:
         process.ready()
         mock.hold_commits()
-        assert process.end()[0] == 1
+        assert process.end().code == 1
         assert "stopped: controlled shutdown timed out" in process.log()
 
 
-def test_stopped_before_it_is_registered() -> None:
-    with started("-C", "127.0.0.1:1", "--id", "1") as process:
-        until(lambda: "can't reach 127.0.0.1:1" in process.log())
-        assert process.end() == (0, "")
+def test_signal_before_registration_exits_with_0() -> None:
+    with reserve_address() as closed_address, started("-C", closed_address, "--id", "1") as process:
+        until(lambda: f"can't reach {closed_address}" in process.log())
+        assert process.end() == ExitResult(code=0, stdout="")
         assert "stopped: it was not registered yet" in process.log()
 
 
-def test_a_refusal_is_one_line() -> None:
+def test_rejected_registration_is_reported_in_one_line() -> None:
     with running() as mock:
         code, out, err = run("-C", mock.bootstrap, "--id", "5", "--cluster-id", "another", "--log-level", "error")
     assert code == 1
@@ -98,11 +101,13 @@ def test_a_refusal_is_one_line() -> None:
         ("-C", "h:1", "--id", "5", "--max-version", "9"),
     ],
 )
-def test_wrong_options_are_one_line(options: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_invalid_broker_options_are_reported_in_one_line(
+    options: tuple[str, ...], capsys: pytest.CaptureFixture[str]
+) -> None:
+    with pytest.raises(SystemExit) as raised:
         mock_broker.main(options)
     out, err = capsys.readouterr()
-    assert ended.value.code == 2
+    assert raised.value.code == 2
     assert out == ""
     assert err.startswith("mock-broker: ")
     assert err.endswith("(see mock-broker --help)\n")
@@ -110,25 +115,25 @@ def test_wrong_options_are_one_line(options: tuple[str, ...], capsys: pytest.Cap
     assert CANARY not in err
 
 
-def test_a_secret_appears_nowhere(tmp_path: Path) -> None:
-    """C8."""
+def test_c8_secret_appears_in_no_output_or_record(tmp_path: Path) -> None:
     path = tmp_path / "server.properties"
     path.write_text(f"node.id=5\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n")
     with running() as mock, started("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
         assert CANARY not in str(process.ready())
-        assert process.end()[0] == 0
+        assert process.end().code == 0
         assert CANARY not in process.log()
-        assert CANARY not in str([vars(one) if hasattr(one, "__dict__") else one for one in mock.records])
+        for record in mock.records:
+            assert CANARY not in repr(getattr(record, "__dict__", record))
 
 
-def dumped(folder: Path) -> str:
+def dump_directory(directory: Path) -> str:
     with contextlib.redirect_stdout(io.StringIO()) as out:
-        assert dump_log.main([str(folder)]) == 0
+        assert dump_log.main([str(directory)]) == 0
     return out.getvalue()
 
 
 def test_static_configs_reach_the_log(tmp_path: Path) -> None:
-    """C1, C2, C7, C8: registration 6, record 5; secrets go nowhere, not into the log either."""
+    """C1, C2, C7, C8: BrokerRegistration v6 becomes RegisterBrokerRecord v5, without the values of secrets."""
     path = tmp_path / "server.properties"
     path.write_text(
         f"node.id=5\nlog.segment.bytes=20000000\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n"
@@ -138,25 +143,26 @@ def test_static_configs_reach_the_log(tmp_path: Path) -> None:
             ready = process.ready()
             assert ready["state"] == "unfenced"
             assert ready["registration_version"] == 6
-            assert process.end()[0] == 0
+            assert process.end().code == 0
             assert CANARY not in process.log()
-        (sent,) = (one.body for one in mock.received if one.api_key == 62)
-        told = {one.name: one.value for one in sent.static_configs}  # type: ignore[attr-defined]
-        assert len(told) == ready["static_configs"]
-        (record,) = (one for one in mock.records if type(one).__name__ == "RegisterBrokerRecord")
-        kept = {one.name: one.value for one in record.static_configs}  # type: ignore[attr-defined]
-        assert kept == told
-        assert kept["log.segment.bytes"] == "20000000"
-        assert kept["ssl.keystore.password"] is None
-    shown = dumped(next((tmp_path / "data").rglob("__cluster_metadata-0")))
-    assert '"log.segment.bytes"' in shown
-    assert "20000000" in shown
-    assert CANARY not in shown
-    assert not any(CANARY.encode() in one.read_bytes() for one in (tmp_path / "data").rglob("*") if one.is_file())
+
+        (registration,) = (request.body for request in mock.received if request.api_key == ApiKey.BROKER_REGISTRATION)
+        reported = {config.name: config.value for config in registration.static_configs}  # type: ignore[attr-defined]
+        assert len(reported) == ready["static_configs"]
+        (record,) = (record for record in mock.records if record.NAME == "RegisterBrokerRecord")
+        stored = {config.name: config.value for config in record.static_configs}  # type: ignore[attr-defined]
+        assert stored == reported
+        assert stored["log.segment.bytes"] == "20000000"
+        assert stored["ssl.keystore.password"] is None
+
+    dump = dump_directory(next((tmp_path / "data").rglob("__cluster_metadata-0")))
+    assert '"log.segment.bytes"' in dump
+    assert "20000000" in dump
+    assert CANARY not in dump
+    assert not any(CANARY.encode() in file.read_bytes() for file in (tmp_path / "data").rglob("*") if file.is_file())
 
 
-def test_a_broker_of_today_at_a_controller_with_static_configs() -> None:
-    """C1: brokers that speak only up to version 4 go on as they are."""
+def test_c1_version_4_broker_registers_without_static_configs() -> None:
     with (
         running(static_configs=True) as mock,
         started("-C", mock.bootstrap, "--id", "5", "--max-version", "4") as process,
@@ -164,36 +170,40 @@ def test_a_broker_of_today_at_a_controller_with_static_configs() -> None:
         ready = process.ready()
         assert ready["registration_version"] == 4
         assert ready["static_configs"] is None
-        assert process.end()[0] == 0
+        assert process.end().code == 0
 
 
 @pytest.mark.parametrize("dies", [False, True])
-def test_it_follows_the_leader_of_a_quorum(dies: bool) -> None:
-    """One registration, under all leaders."""
+def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
         options = ("--id", "5", "--override", "broker.heartbeat.interval.ms=50")
         with started("-C", cluster.bootstrap, *options) as process:
             process.ready()
-            for one in cluster.nodes.values():
-                one.received.with_polling = True
-            before = cluster.active_id
+            for node in cluster.nodes.values():
+                node.received.with_polling = True
+
+            old_leader = cluster.active_id
             if dies:
-                cluster.kill(before)
+                cluster.kill(old_leader)
             else:
                 cluster.resign()
-            after = cluster.wait_for(lambda: max(cluster.active_id, 0))
-            assert after != before
-            until(lambda: any(one.api_key == 63 for one in cluster.nodes[after].received))
-            assert process.end()[0] == 0
-        assert [type(one).__name__ for one in cluster.records].count("RegisterBrokerRecord") == 1
+            new_leader = cluster.wait_for(lambda: max(cluster.active_id, 0))
+            assert new_leader != old_leader
+            until(
+                lambda: any(
+                    request.api_key == ApiKey.BROKER_HEARTBEAT for request in cluster.nodes[new_leader].received
+                )
+            )
+            assert process.end().code == 0
+        assert [record.NAME for record in cluster.records].count("RegisterBrokerRecord") == 1
 
 
-def test_the_help_teaches(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_help_explains_exit_codes_examples_and_static_configs(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as raised:
         mock_broker.main(["--help"])
-    assert ended.value.code == 0
+    assert raised.value.code == 0
     text = capsys.readouterr().out
-    for word in (
+    for phrase in (
         "Exit codes",
         "examples:",
         "static configs:",
@@ -201,20 +211,21 @@ def test_the_help_teaches(capsys: pytest.CaptureFixture[str]) -> None:
         "STALE_BROKER_EPOCH",
         '"state": "unfenced"',
     ):
-        assert word in text
+        assert phrase in text
 
 
-def test_at_a_secured_controller(tmp_path: Path) -> None:
-    """L3: it reads Kafka's client properties, and a refusal is one line at once."""
+def test_broker_authenticates_with_client_properties(tmp_path: Path) -> None:
+    """L3: failed authentication is reported at once, without the password."""
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
         options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
         with started(*options, mock.client_properties) as process:
             assert process.ready()["state"] == "unfenced"
-            assert process.end()[0] == 0
-        wrong = tmp_path / "wrong.properties"
+            assert process.end().code == 0
+
+        invalid_file = tmp_path / "wrong.properties"
         properties = Path(mock.client_properties).read_text().replace("wonderland", "looking-glass")
-        wrong.write_text(f"{properties}\nacme.colour=blue\n")
-        code, out, error = run(*options, str(wrong))
+        invalid_file.write_text(f"{properties}\nacme.colour=blue\n")
+        code, out, error = run(*options, str(invalid_file))
         assert code == 1
         assert out == ""
         assert "settings that have no effect: acme.colour" in error.splitlines()[0]

@@ -1,4 +1,4 @@
-"""`mock-controller --nodes`: one process, several nodes of one quorum."""
+"""Tests `mock-controller --nodes`, which runs several nodes of one quorum in one process."""
 
 from __future__ import annotations
 
@@ -12,18 +12,20 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.state.raft import NO_LEADER
 from tests.unit.command.process import MockProcess, run
 from tests.unit.command.socket_client import ask, cluster
 
 NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
 
 
-def _port(address: str) -> int:
+def _parse_port(address: str) -> int:
     return int(address.rpartition(":")[2])
 
 
-def test_one_ready_line_with_all_addresses() -> None:
+def test_ready_line_lists_all_addresses() -> None:
     with MockProcess("--nodes", NODES, "--cluster-id", "three", "--register", "9990=4.0") as mock:
         assert list(mock.ready) == ["event", "bootstrap_controller", "cluster_id", "node_id", "nodes"]
         nodes = mock.ready["nodes"]
@@ -31,73 +33,77 @@ def test_one_ready_line_with_all_addresses() -> None:
         assert mock.ready["bootstrap_controller"] == ",".join(nodes.values())
         assert mock.ready["node_id"] == 3000
         assert mock.ready["cluster_id"] == "three"
-        where = [(int(node_id), "127.0.0.1", _port(address)) for node_id, address in nodes.items()]
+
+        endpoints = [(int(node_id), "127.0.0.1", _parse_port(address)) for node_id, address in nodes.items()]
         for address in nodes.values():
-            found = cluster(_port(address))
-            assert [(one.broker_id, one.host, one.port) for one in found.brokers] == [*where, (9990, "127.0.0.1", 1)]
-            assert found.controller_id == 3000
-        ended = mock.end()
-    assert ended.returncode == 0
-    assert ended.stdout == ""
+            response = cluster(_parse_port(address))
+            listed = [(node.broker_id, node.host, node.port) for node in response.brokers]
+            assert listed == [*endpoints, (9990, "127.0.0.1", 1)]
+            assert response.controller_id == 3000
+        result = mock.end()
+    assert result.returncode == 0
+    assert result.stdout == ""
 
 
 def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
     """D16: key 94 is listed by the patched 4.2 and by 4.4, not by the vanilla 4.2."""
     with MockProcess("--nodes", NODES) as mock:
-        listed = {}
+        has_unregister_api = {}
         for node_id, address in mock.ready["nodes"].items():
-            body = ask(_port(address), ApiVersionsRequest(), 0)
+            body = ask(_parse_port(address), ApiVersionsRequest(), version=0)
             assert isinstance(body, ApiVersionsResponse)
-            listed[node_id] = 94 in {one.api_key for one in body.api_keys}
-    assert listed == {"3000": True, "3001": False, "3002": True}
+            has_unregister_api[node_id] = ApiKey.UNREGISTER_CONTROLLER in {api.api_key for api in body.api_keys}
+    assert has_unregister_api == {"3000": True, "3001": False, "3002": True}
 
 
-def test_the_first_listens_where_asked_and_the_others_at_the_next_free_ports() -> None:
+def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() -> None:
     with socket.create_server(("127.0.0.1", 0)) as free, socket.create_server(("127.0.0.1", 0)) as taken:
-        first = free.getsockname()[1]
+        _, first_port = free.getsockname()
+        _, taken_port = taken.getsockname()
         free.close()
-        with MockProcess("--nodes", NODES, "--listen", f"127.0.0.1:{first}") as mock:
-            ports = [_port(address) for address in mock.ready["nodes"].values()]
-        assert ports[0] == first
+        with MockProcess("--nodes", NODES, "--listen", f"127.0.0.1:{first_port}") as mock:
+            ports = [_parse_port(address) for address in mock.ready["nodes"].values()]
+        assert ports[0] == first_port
         assert ports == sorted(ports)
-        assert taken.getsockname()[1] not in ports
-        ended = run("--nodes", NODES, "--listen", f"127.0.0.1:{taken.getsockname()[1]}")
-        assert ended.returncode == 1
-        assert ended.stdout == ""
-        assert "can't listen" in ended.stderr
+        assert taken_port not in ports
+
+        result = run("--nodes", NODES, "--listen", f"127.0.0.1:{taken_port}")
+        assert result.returncode == 1
+        assert result.stdout == ""
+        assert "can't listen" in result.stderr
 
 
-def test_advertise_names_the_host() -> None:
+def test_advertised_host_applies_to_all_nodes() -> None:
     with MockProcess("--nodes", NODES, "--advertise", "mock.example:0") as mock:
-        found = cluster(_port(mock.ready["nodes"]["3000"]))
-        assert [(one.host, one.port) for one in found.brokers] == [
-            ("mock.example", _port(address)) for address in mock.ready["nodes"].values()
+        response = cluster(_parse_port(mock.ready["nodes"]["3000"]))
+        assert [(node.host, node.port) for node in response.brokers] == [
+            ("mock.example", _parse_port(address)) for address in mock.ready["nodes"].values()
         ]
 
 
 @pytest.mark.parametrize("nodes", [["--nodes", "3000=4.4"], []])
 def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> None:
-    """S4: the mock serves all the same, as a real node that has never known a leader."""
+    """S4: the mock still serves requests, like a real node that has never had a leader."""
     with MockProcess(*nodes, "--voters", "3000,3001", "--absent-voters", "down") as mock:
-        assert mock.ready["node_id"] == -1
-        port = _port(mock.ready["bootstrap_controller"])
-        versions = ask(port, ApiVersionsRequest(), 0)
+        assert mock.ready["node_id"] == NO_LEADER
+        port = _parse_port(mock.ready["bootstrap_controller"])
+        versions = ask(port, ApiVersionsRequest(), version=0)
         assert isinstance(versions, ApiVersionsResponse)
         assert versions.error_code == ErrorCode.NONE
         assert cluster(port).error_code == ErrorCode.UNSUPPORTED_VERSION
-        written = ask(port, UnregisterControllerRequest(controller_id=9990), 0)
-        assert isinstance(written, UnregisterControllerResponse)
-        assert written.error_code == ErrorCode.NOT_CONTROLLER
+        response = ask(port, UnregisterControllerRequest(controller_id=9990), version=0)
+        assert isinstance(response, UnregisterControllerResponse)
+        assert response.error_code == ErrorCode.NOT_CONTROLLER
 
 
 def test_voters_that_are_absent_and_down_may_be_the_minority() -> None:
     with MockProcess("--nodes", NODES, "--voters", "3000,3001,3002,3003", "--absent-voters", "down") as mock:
         assert mock.ready["node_id"] == 3000
-        found = cluster(_port(mock.ready["nodes"]["3002"]))
-        assert [one.broker_id for one in found.brokers] == [3000, 3001, 3002]
+        response = cluster(_parse_port(mock.ready["nodes"]["3002"]))
+        assert [node.broker_id for node in response.brokers] == [3000, 3001, 3002]
 
 
-def test_a_seed_repeats_what_is_random() -> None:
+def test_seed_determines_the_cluster_id() -> None:
     ids = set()
     for _ in range(2):
         with MockProcess("--nodes", NODES, "--seed", "5") as mock:
@@ -106,7 +112,7 @@ def test_a_seed_repeats_what_is_random() -> None:
 
 
 @pytest.mark.parametrize(
-    ("options", "says"),
+    ("options", "message"),
     [
         (["--nodes", "3000"], "expected ID=RELEASE"),
         (["--nodes", "3000=4.2,3000=4.3"], "duplicate"),
@@ -117,9 +123,9 @@ def test_a_seed_repeats_what_is_random() -> None:
         (["--nodes", "3000=4.2", "--advertise", "x:5"], "give only the host, as in x:0"),
     ],
 )
-def test_wrong_options(options: list[str], says: str) -> None:
-    ended = run(*options)
-    assert ended.returncode == 2
-    assert ended.stdout == ""
-    assert says in ended.stderr
-    assert ended.stderr.count("\n") == 1
+def test_invalid_options_are_reported_in_one_line(options: list[str], message: str) -> None:
+    result = run(*options)
+    assert result.returncode == 2
+    assert result.stdout == ""
+    assert message in result.stderr
+    assert result.stderr.count("\n") == 1

@@ -1,4 +1,4 @@
-"""L4, C8: no password, key or token is in any output of a secured mock, whether logins succeed, fail or break off."""
+"""Tests that a secured mock prints no password, key or token, whether authentication succeeds or fails (L4, C8)."""
 
 from __future__ import annotations
 
@@ -25,14 +25,20 @@ CANARY = "canary-7e1f"
 LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
 
 
-def token(**claims: object) -> str:
-    """A token that nobody signed."""
-    parts = ({"alg": "none"}, claims)
-    return ".".join([*(urlsafe_b64encode(json.dumps(one).encode()).decode().rstrip("=") for one in parts), ""])
+def build_unsigned_token(**claims: object) -> str:
+    segments = []
+    for part in ({"alg": "none"}, claims):
+        encoded = urlsafe_b64encode(json.dumps(part).encode())
+        segments.append(encoded.decode().rstrip("="))
+    header, payload = segments
+    return f"{header}.{payload}."
 
 
-TOKENS = token(sub="carol", exp=2**33, note=CANARY), token(sub="carol", exp=1, note=CANARY), f"x.{CANARY}.y"
-LOGINS: tuple[SaslCredentials, ...] = (
+VALID_TOKEN = build_unsigned_token(sub="carol", exp=2**33, note=CANARY)
+EXPIRED_TOKEN = build_unsigned_token(sub="carol", exp=1, note=CANARY)
+MALFORMED_TOKEN = f"x.{CANARY}.y"
+TOKENS = (VALID_TOKEN, EXPIRED_TOKEN, MALFORMED_TOKEN)
+CREDENTIALS: tuple[SaslCredentials, ...] = (
     *(PasswordCredentials("alice", f"{CANARY}-alice", name) for name in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")),
     PasswordCredentials("bob", f"{CANARY}-bob", "PLAIN"),
     PasswordCredentials("alice", f"{CANARY}-wrong", "PLAIN"),
@@ -40,16 +46,19 @@ LOGINS: tuple[SaslCredentials, ...] = (
     PasswordCredentials(f"nobody\0{CANARY}\0", f"{CANARY}-malformed", "PLAIN"),
     *(TokenCredentials(lambda text=text: text) for text in TOKENS),  # type: ignore[misc]
 )
+"""Five credentials that are accepted, and five that are rejected."""
 
 
-def secrets() -> Iterator[str]:
+def iter_secrets() -> Iterator[str]:
     """The canary in each form in which it is sent, and the passwords of the stores."""
     yield from (CANARY, PASSWORD, b64encode(CANARY.encode()).decode().rstrip("="), "PRIVATE KEY")
-    yield from (part for text in TOKENS for part in text.split(".") if len(part) > 20)
+    for token in TOKENS:
+        # The short segments are headers and placeholders.
+        yield from (segment for segment in token.split(".") if len(segment) > 20)
 
 
-@pytest.mark.parametrize("form", ["text", "json"])
-def test_nothing_of_a_login_is_shown(form: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("log_format", ["text", "json"])
+def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None:
     certificates = Certificates(tmp_path, trustme.CA())
     settings = {
         **certificates.key("127.0.0.1"),
@@ -62,23 +71,25 @@ def test_nothing_of_a_login_is_shown(form: str, tmp_path: Path) -> None:
     file = tmp_path / "server.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
 
-    async def log_in(port: int) -> int:
-        done = 0
-        for login in LOGINS:
-            config = ClientConfig(tls=ssl_context(certificates.trust(), server_side=False), login=login, retries=0)
+    async def count_successful_authentications(port: int) -> int:
+        successes = 0
+        for credentials in CREDENTIALS:
+            config = ClientConfig(
+                tls=ssl_context(certificates.trust(), server_side=False), login=credentials, retries=0
+            )
             with suppress(ClientError):
                 async with AdminClient(bootstrap_controllers=f"127.0.0.1:{port}", config=config) as client:
                     await client.describe_cluster()
-                    done += 1
-        return done
+                    successes += 1
+        return successes
 
-    options = ("--config", str(file), "--sasl-user", f"alice={CANARY}-alice", "--log-format", form)
+    options = ("--config", str(file), "--sasl-user", f"alice={CANARY}-alice", "--log-format", log_format)
     with MockProcess(*options, "--log-level", "debug") as mock:
-        assert trio.run(log_in, mock.port) == 5
-        ended = mock.end()
-        output = json.dumps(mock.ready) + ended.stdout + ended.stderr
+        assert trio.run(count_successful_authentications, mock.port) == 5
+        result = mock.end()
+        output = json.dumps(mock.ready) + result.stdout + result.stderr
     assert output.count("authentication failed") == 5
-    assert [one for one in secrets() if one in output] == []
+    assert [secret for secret in iter_secrets() if secret in output] == []
 
 
 @pytest.mark.parametrize(
@@ -97,11 +108,13 @@ def test_nothing_of_a_login_is_shown(form: str, tmp_path: Path) -> None:
         ["--sasl-user", "a=b", "--override", f"sasl.enabled.mechanisms={CANARY}"],
     ],
 )
-def test_wrong_options_are_told_without_their_values(options: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_invalid_options_are_reported_without_their_values(
+    options: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    with pytest.raises(SystemExit) as raised:
         main(["--listen", "127.0.0.1:0", *options])
     out, err = capsys.readouterr()
-    assert ended.value.code == 2
+    assert raised.value.code == 2
     assert out == ""
     assert err.count("\n") == 1
     assert CANARY not in err
