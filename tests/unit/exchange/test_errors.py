@@ -1,15 +1,15 @@
-"""An error in every api's own form."""
+"""Tests building an error response in the form of each API."""
 
 from __future__ import annotations
 
-import random
-
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,
+    ApiVersionsResponse,
     CreatePartitionsRequest,
     CreateTopicsRequest,
     DeleteTopicsRequest,
@@ -36,126 +36,160 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.errors import error_response, summarize_errors
 from mockcontroller.options.api_versions import list_api_versions
 
-SET = SchemaSet.bundled()
+SCHEMA_SET = SchemaSet.bundled()
 
 _SAMPLES: dict[object, object] = {Primitive.STRING: "a", Primitive.INT32: 5}
 
 
-def _request(body: Message, version: int) -> Request:
+def _build_request(body: Message, version: int) -> Request:
     key = body.schema().api_key
     assert key is not None
-    return Request(RequestHeader(request_api_key=key, request_api_version=version), 2, body)
+    header = RequestHeader(request_api_key=key, request_api_version=version)
+    return Request(header, header_version=2, body=body)
 
 
-def _items(body: Message, version: int, code: ErrorCode = ErrorCode.NOT_CONTROLLER) -> list[dict[str, object]]:
-    """The results, after the wire."""
-    response = error_response(SET, _request(body, version), code, "text")
-    read = SET.decode(type(response), version, SET.encode(response, version))
-    lists = [getattr(read, name) for name in read.FIELDS if isinstance(getattr(read, name), list)]
-    return [{name: getattr(one, name) for name in one.FIELDS} for one in lists[0]]
+def _get_fields(struct: Struct) -> dict[str, object]:
+    return {name: getattr(struct, name) for name in struct.FIELDS}
 
 
-def _fill(made: Struct, struct: str, message: type[Message], version: int) -> None:
-    """One item in every array, so that every nested result is asked for."""
+def _list_arrays(struct: Struct) -> list[list]:
+    return [value for value in _get_fields(struct).values() if isinstance(value, list)]
+
+
+def _list_error_results(
+    body: Message, version: int, code: ErrorCode = ErrorCode.NOT_CONTROLLER
+) -> list[dict[str, object]]:
+    """Return the fields of each result in the error response to ``body``, as a client decodes them."""
+    response = error_response(SCHEMA_SET, _build_request(body, version), code, "text")
+    decoded = SCHEMA_SET.decode(type(response), version, SCHEMA_SET.encode(response, version))
+    results, *_ = _list_arrays(decoded)
+    return [_get_fields(result) for result in results]
+
+
+def _fill_arrays(struct: Struct, struct_name: str, message: type[Message], version: int) -> None:
+    """Put one item in every array, so that the response needs every nested result."""
     schema = message.schema()
-    for field in schema.struct(struct).fields:
+    for field in schema.struct(struct_name).fields:
         if version in field.versions and isinstance(field.type, ArrayType):
             element = field.type.element
             if isinstance(element, StructType):
                 item = message.STRUCTS[element.name]()
-                _fill(item, element.name, message, version)
-                setattr(made, field.attribute, [item])
+                _fill_arrays(item, element.name, message, version)
+                setattr(struct, field.attribute, [item])
             elif element in _SAMPLES:
-                setattr(made, field.attribute, [_SAMPLES[element]])
+                setattr(struct, field.attribute, [_SAMPLES[element]])
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_every_api_of_every_controller(release: str) -> None:
-    """Each key and version of the gate: the answer has bytes, and says 41 and nothing else."""
+def test_every_api_version_has_an_encodable_error_response(release: str) -> None:
     for key, (low, high) in list_api_versions(release_facts(release)).items():
         for version in range(low, high + 1):
-            request_type = SET.request(key)
+            request_type = SCHEMA_SET.request(key)
             body = request_type()
-            _fill(body, request_type.NAME, request_type, version)
-            response = error_response(SET, _request(body, version), ErrorCode.NOT_CONTROLLER, "text")
-            read = SET.decode(type(response), version, SET.encode(response, version))
-            where = f"{request_type.NAME} v{version}"
-            empty = not any(getattr(body, name) for name in body.FIELDS if isinstance(getattr(body, name), list))
-            assert errors_of(read) == [41] or (empty and errors_of(read) == []), where
-            assert not empty or "ErrorCode" in [one.name for one in read.schema().root.fields], where
+            _fill_arrays(body, request_type.NAME, request_type, version)
+            response = error_response(SCHEMA_SET, _build_request(body, version), ErrorCode.NOT_CONTROLLER, "text")
+            decoded = SCHEMA_SET.decode(type(response), version, SCHEMA_SET.encode(response, version))
+            label = f"{request_type.NAME} v{version}"
+            has_items = any(_list_arrays(body))
+            if has_items:
+                assert errors_of(decoded) == [ErrorCode.NOT_CONTROLLER], label
+            else:
+                assert errors_of(decoded) in ([ErrorCode.NOT_CONTROLLER], []), label
+                assert "ErrorCode" in [field.name for field in decoded.schema().root.fields], label
 
 
-def test_results_by_name() -> None:
-    assert _items(CreateTopicsRequest(topics=[CreatableTopic(name="a"), CreatableTopic(name="b")]), 5) == [
-        {**_items(CreateTopicsRequest(topics=[CreatableTopic(name="a")]), 5)[0], "name": one} for one in ("a", "b")
-    ]
+def test_results_repeat_the_topic_names() -> None:
+    topics = [CreatableTopic(name="a"), CreatableTopic(name="b")]
+    (single_result,) = _list_error_results(CreateTopicsRequest(topics=topics[:1]), version=5)
+    results = _list_error_results(CreateTopicsRequest(topics=topics), version=5)
+    assert results == [single_result | {"name": "a"}, single_result | {"name": "b"}]
+
     partitions = CreatePartitionsRequest(topics=[CreatePartitionsTopic(name="a", count=3)])
-    assert _items(partitions, 3) == [{"name": "a", "error_code": 41, "error_message": "text"}]
+    assert _list_error_results(partitions, version=3) == [
+        {"name": "a", "error_code": ErrorCode.NOT_CONTROLLER, "error_message": "text"}
+    ]
 
 
-def test_results_by_resource() -> None:
-    altered = AlterConfigsRequest(resources=[AlterConfigsResource(resource_type=4, resource_name="1")])
-    assert _items(altered, 2) == [{"error_code": 41, "error_message": "text", "resource_type": 4, "resource_name": "1"}]
-    described = DescribeConfigsRequest(resources=[DescribeConfigsResource(resource_type=4, resource_name="1")])
-    found = _items(described, 4)[0]
-    assert found["error_code"] == 41
-    assert found["resource_type"] == 4
-    assert found["resource_name"] == "1"
-    assert found["configs"] == []
+def test_results_repeat_the_config_resources() -> None:
+    alter_request = AlterConfigsRequest(
+        resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1")]
+    )
+    assert _list_error_results(alter_request, version=2) == [
+        {
+            "error_code": ErrorCode.NOT_CONTROLLER,
+            "error_message": "text",
+            "resource_type": ConfigResourceType.BROKER,
+            "resource_name": "1",
+        }
+    ]
+    describe_request = DescribeConfigsRequest(
+        resources=[DescribeConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1")]
+    )
+    result = _list_error_results(describe_request, version=4)[0]
+    assert result["error_code"] == ErrorCode.NOT_CONTROLLER
+    assert result["resource_type"] == ConfigResourceType.BROKER
+    assert result["resource_name"] == "1"
+    assert result["configs"] == []
 
 
-def test_results_of_plain_names() -> None:
+def test_results_repeat_names_that_are_plain_strings() -> None:
     """DeleteTopics named its topics without a struct up to version 5."""
-    old = _items(DeleteTopicsRequest(topic_names=["a", "b"]), 5)
-    assert [(one["name"], one["error_code"]) for one in old] == [("a", 41), ("b", 41)]
-    new = _items(DeleteTopicsRequest(topics=[DeleteTopicState(name="a")]), 6)
-    assert [(one["name"], one["error_code"]) for one in new] == [("a", 41)]
+    v5_results = _list_error_results(DeleteTopicsRequest(topic_names=["a", "b"]), version=5)
+    assert [(result["name"], result["error_code"]) for result in v5_results] == [
+        ("a", ErrorCode.NOT_CONTROLLER),
+        ("b", ErrorCode.NOT_CONTROLLER),
+    ]
+    v6_results = _list_error_results(DeleteTopicsRequest(topics=[DeleteTopicState(name="a")]), version=6)
+    assert [(result["name"], result["error_code"]) for result in v6_results] == [("a", ErrorCode.NOT_CONTROLLER)]
 
 
-def test_results_of_partitions() -> None:
+def test_each_partition_gets_a_result() -> None:
     """ElectLeaders has no top-level code in version 0."""
     request = ElectLeadersRequest(topic_partitions=[TopicPartitions(topic="a", partitions=[3, 4])])
-    found = _items(request, 0)
-    assert found[0]["topic"] == "a"
-    results = found[0]["partition_result"]
+    topics = _list_error_results(request, version=0)
+    assert topics[0]["topic"] == "a"
+    results = topics[0]["partition_result"]
     assert isinstance(results, list)
-    assert [(one.partition_id, one.error_code) for one in results] == [(3, 41), (4, 41)]
-    assert _items(ElectLeadersRequest(topic_partitions=None), 0) == []
+    assert [(result.partition_id, result.error_code) for result in results] == [
+        (3, ErrorCode.NOT_CONTROLLER),
+        (4, ErrorCode.NOT_CONTROLLER),
+    ]
+    assert _list_error_results(ElectLeadersRequest(topic_partitions=None), version=0) == []
 
 
-def test_results_under_another_name() -> None:
-    """Two lists of users in the request, one in the response; the same user once."""
+def test_scram_deletions_and_upsertions_give_one_result_per_user() -> None:
     request = AlterUserScramCredentialsRequest(
         deletions=[ScramCredentialDeletion(name="a", mechanism=1)],
         upsertions=[ScramCredentialUpsertion(name="b", mechanism=1), ScramCredentialUpsertion(name="a", mechanism=2)],
     )
-    response = error_response(SET, _request(request, 0), ErrorCode.NOT_CONTROLLER)
+    response = error_response(SCHEMA_SET, _build_request(request, version=0), ErrorCode.NOT_CONTROLLER)
     assert isinstance(response, AlterUserScramCredentialsResponse)
-    assert [(one.user, one.error_code, one.error_message) for one in response.results] == [
-        ("a", 41, None),
-        ("b", 41, None),
+    assert [(result.user, result.error_code, result.error_message) for result in response.results] == [
+        ("a", ErrorCode.NOT_CONTROLLER, None),
+        ("b", ErrorCode.NOT_CONTROLLER, None),
     ]
 
 
-def test_results_with_nested_names() -> None:
+def test_results_repeat_nested_quota_entities() -> None:
     entity = [EntityData(entity_type="user", entity_name="a"), EntityData(entity_type="client-id", entity_name=None)]
-    found = _items(AlterClientQuotasRequest(entries=[EntryData(entity=entity)]), 1)[0]
-    copied = found["entity"]
-    assert isinstance(copied, list)
-    assert [(one.entity_type, one.entity_name) for one in copied] == [("user", "a"), ("client-id", None)]
+    result = _list_error_results(AlterClientQuotasRequest(entries=[EntryData(entity=entity)]), version=1)[0]
+    entities = result["entity"]
+    assert isinstance(entities, list)
+    assert [(part.entity_type, part.entity_name) for part in entities] == [("user", "a"), ("client-id", None)]
 
 
-def test_outcome_names() -> None:
+def test_summary_is_the_error_name_or_an_unknown_code() -> None:
     assert summarize_errors(UpdateFeaturesResponse()) == "NONE"
-    assert summarize_errors(UpdateFeaturesResponse(error_code=95)) == "INVALID_UPDATE_VERSION"
+    assert (
+        summarize_errors(UpdateFeaturesResponse(error_code=ErrorCode.INVALID_UPDATE_VERSION))
+        == "INVALID_UPDATE_VERSION"
+    )
     assert summarize_errors(UpdateFeaturesResponse(error_code=999)) == "999"
 
 
-def test_a_long_response_without_errors_is_cheap() -> None:
-    """Only fields that lead to an error code are walked: a wrong value elsewhere is never touched."""
-    from kafkaproto.messages import ApiVersionsResponse
-
-    untouched = random.Random(1)
+def test_error_search_skips_fields_without_error_codes() -> None:
+    """This keeps long responses cheap. The invalid items here would fail if they were visited."""
+    untouched = object()
     assert errors_of(ApiVersionsResponse(api_keys=[untouched] * 1000)) == []  # type: ignore[list-item]
 
 
@@ -167,9 +201,13 @@ def test_add_partitions_to_txn_has_the_error_under_its_own_field_name():
         "v3AndBelowProducerEpoch": 0,
         "v3AndBelowTopics": [{"name": "orders", "partitions": [4]}],
     }
-    request = codec.decode_request(codec.encode_request(codec.from_json("AddPartitionsToTxnRequest", 3, fields), 3))
+    body = codec.from_json("AddPartitionsToTxnRequest", 3, fields)
+    request = codec.decode_request(codec.encode_request(body, version=3))
     response = error_response(codec, request, ErrorCode.NOT_COORDINATOR)
     assert codec.to_json(response, 3)["resultsByTopicV3AndBelow"] == [
-        {"name": "orders", "resultsByPartition": [{"partitionIndex": 4, "partitionErrorCode": 16}]}
+        {
+            "name": "orders",
+            "resultsByPartition": [{"partitionIndex": 4, "partitionErrorCode": ErrorCode.NOT_COORDINATOR}],
+        }
     ]
     assert summarize_errors(response) == "NOT_COORDINATOR"
