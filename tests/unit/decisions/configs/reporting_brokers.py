@@ -7,12 +7,17 @@ from kafkaproto.messages.static_configs.broker_registration_request import Stati
 from tests.unit.handlers.broker_requests import build_broker_registration
 
 
-def telling(broker_id: int, *configs: tuple[str, str | None], **more: object) -> overlay.BrokerRegistrationRequest:
-    """A registration that tells these static configs."""
-    plain = build_broker_registration(broker_id, **more)  # type: ignore[arg-type]
-    fields = {name: getattr(plain, name) for name in type(plain).FIELDS}
-    for part in ("listeners", "features"):
-        struct = overlay.BrokerRegistrationRequest.STRUCTS[part.capitalize().removesuffix("s")]
-        fields[part] = [struct(**{name: getattr(one, name) for name in one.FIELDS}) for one in fields[part]]
-    told = [StaticConfig(name=name, value=value) for name, value in configs]
-    return overlay.BrokerRegistrationRequest(**fields, static_configs=told)
+def telling(broker_id: int, *configs: tuple[str, str | None], **overrides: object) -> overlay.BrokerRegistrationRequest:
+    """Build a BrokerRegistration of the overlay schema that reports these static configs."""
+    plain = build_broker_registration(broker_id, **overrides)  # type: ignore[arg-type]
+    request_class = overlay.BrokerRegistrationRequest
+    structs = request_class.STRUCTS
+    fields = _get_fields(plain)
+    fields["listeners"] = [structs["Listener"](**_get_fields(listener)) for listener in plain.listeners]
+    fields["features"] = [structs["Feature"](**_get_fields(feature)) for feature in plain.features]
+    static_configs = [StaticConfig(name=name, value=value) for name, value in configs]
+    return request_class(**fields, static_configs=static_configs)
+
+
+def _get_fields(struct):
+    return {name: getattr(struct, name) for name in struct.FIELDS}

@@ -25,6 +25,7 @@ OF_4_4: Ranges = release_facts("4.4").feature_ranges()
 
 
 def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> Image:
+    """Replay feature levels and then ``messages`` into an image. ``share=1`` sets share.version to 1."""
     log = InMemoryLog()
     finalized = [FeatureLevelRecord(name=METADATA_VERSION, feature_level=metadata_version)]
     finalized += [FeatureLevelRecord(name=f"{name}.version", feature_level=level) for name, level in levels.items()]
@@ -36,6 +37,7 @@ def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> I
 
 
 def controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> RegisterControllerRecord:
+    """Build a controller's registration, with the decommission marker if ``marker`` is set."""
     features = [
         ControllerFeature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
@@ -59,4 +61,5 @@ def broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBr
 def situation(
     image: Image, release: str = "4.4", *, patched: bool = True, static_voters: tuple[int, ...] = ()
 ) -> FeatureContext:
+    """Build the context in which the controller ``ACTIVE`` validates updates."""
     return FeatureContext(image, release_facts(release), ACTIVE, static_voters, patched=patched)

@@ -1,6 +1,6 @@
-"""Feature decisions as pure functions: order of checks, everything named, decommissioned controllers (D2, D17, D19, F).
+"""Tests the order of feature checks, decommissioned controllers, and the records of an update (D2, D17, D19, F).
 
-The expected answers were measured on real 4.4.0 controllers, but for those of patched nodes.
+The expected results were measured on real 4.4.0 controllers, except those of patched nodes.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ import random
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType, UpgradeType
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
@@ -46,97 +47,105 @@ from tests.unit.decisions.features.contexts import (
     situation,
 )
 
-OF_4_2: Ranges = release_facts("4.2").feature_ranges()
+RANGES_4_2: Ranges = release_facts("4.2").feature_ranges()
+UPGRADE = UpgradeType.UPGRADE
+SAFE_DOWNGRADE = UpgradeType.SAFE_DOWNGRADE
+UNSAFE_DOWNGRADE = UpgradeType.UNSAFE_DOWNGRADE
+ENCODINGS = ("A", "A+G")
 
 
-def against(
-    where: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]
+def list_causes(
+    context: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]
 ) -> list[tuple[str, Cause, int | None]]:
-    """Feature, cause and node of everything that stands against it."""
-    return [(one.update.feature, one.cause, one.node_id) for one in found(where, *updates)]
+    """Return the feature, cause and node id of each rejection."""
+    return [
+        (rejection.update.feature, rejection.cause, rejection.node_id)
+        for rejection in list_rejections(context, *updates)
+    ]
 
 
-def found(where: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]) -> list[Rejection]:
-    return list(find_rejections(where, [Update(*one) for one in updates]))
-
-
-# -- the rules of one node
+def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]) -> list[Rejection]:
+    """Validate updates, each given as a feature, a level and optionally an upgrade type."""
+    return list(find_rejections(context, [Update(*update) for update in updates]))
 
 
 @pytest.mark.parametrize(
     ("feature", "level", "upgrade_type", "cause"),
     [
-        ("group.version", 1, 1, None),
+        ("group.version", 1, UPGRADE, None),
         ("group.version", 1, 0, Cause.UPGRADE_TYPE),
         ("group.version", -1, 0, Cause.UPGRADE_TYPE),
         ("nope.version", 1, 7, Cause.UPGRADE_TYPE),
-        ("group.version", -1, 1, Cause.LEVEL),
-        ("group.version", 2, 1, Cause.LOCAL),
-        ("nope.version", 1, 1, Cause.LOCAL),
-        ("", 1, 1, Cause.LOCAL),
-        ("nope.version", 0, 1, Cause.UNKNOWN_FEATURE),
-        (DECOMMISSION_MARKER, 1, 1, Cause.LOCAL),
-        (DECOMMISSION_MARKER, 0, 3, Cause.UNKNOWN_FEATURE),
-        ("group.version", 1, 2, Cause.DIRECTION),
-        ("group.version", 1, 3, Cause.DIRECTION),
-        ("share.version", 0, 1, Cause.DIRECTION),
-        ("share.version", 0, 2, None),
-        ("share.version", 1, 3, None),
-        (METADATA_VERSION, 21, 1, None),
-        (METADATA_VERSION, 21, 3, None),
-        (METADATA_VERSION, 33, 1, None),
-        (METADATA_VERSION, 34, 1, Cause.LOCAL),
-        (METADATA_VERSION, 6, 2, Cause.LOCAL),
-        (METADATA_VERSION, 0, 2, Cause.LOCAL),
-        (METADATA_VERSION, 20, 1, Cause.DIRECTION),
-        (METADATA_VERSION, 22, 2, Cause.DIRECTION),
-        (METADATA_VERSION, 20, 2, None),
-        (METADATA_VERSION, 17, 2, None),
-        (METADATA_VERSION, 16, 2, Cause.WAY_BACK),
-        (METADATA_VERSION, 16, 3, Cause.WAY_BACK),
-        (KRAFT_VERSION, 1, 1, None),
-        (KRAFT_VERSION, 2, 1, Cause.LOCAL),
-        (KRAFT_VERSION, 0, 2, None),
-        (ELR, 1, 1, Cause.DEPENDENCY),
+        ("group.version", -1, UPGRADE, Cause.LEVEL),
+        ("group.version", 2, UPGRADE, Cause.LOCAL),
+        ("nope.version", 1, UPGRADE, Cause.LOCAL),
+        ("", 1, UPGRADE, Cause.LOCAL),
+        ("nope.version", 0, UPGRADE, Cause.UNKNOWN_FEATURE),
+        (DECOMMISSION_MARKER, 1, UPGRADE, Cause.LOCAL),
+        (DECOMMISSION_MARKER, 0, UNSAFE_DOWNGRADE, Cause.UNKNOWN_FEATURE),
+        ("group.version", 1, SAFE_DOWNGRADE, Cause.DIRECTION),
+        ("group.version", 1, UNSAFE_DOWNGRADE, Cause.DIRECTION),
+        ("share.version", 0, UPGRADE, Cause.DIRECTION),
+        ("share.version", 0, SAFE_DOWNGRADE, None),
+        ("share.version", 1, UNSAFE_DOWNGRADE, None),
+        (METADATA_VERSION, 21, UPGRADE, None),
+        (METADATA_VERSION, 21, UNSAFE_DOWNGRADE, None),
+        (METADATA_VERSION, 33, UPGRADE, None),
+        (METADATA_VERSION, 34, UPGRADE, Cause.LOCAL),
+        (METADATA_VERSION, 6, SAFE_DOWNGRADE, Cause.LOCAL),
+        (METADATA_VERSION, 0, SAFE_DOWNGRADE, Cause.LOCAL),
+        (METADATA_VERSION, 20, UPGRADE, Cause.DIRECTION),
+        (METADATA_VERSION, 22, SAFE_DOWNGRADE, Cause.DIRECTION),
+        (METADATA_VERSION, 20, SAFE_DOWNGRADE, None),
+        (METADATA_VERSION, 17, SAFE_DOWNGRADE, None),
+        (METADATA_VERSION, 16, SAFE_DOWNGRADE, Cause.WAY_BACK),
+        (METADATA_VERSION, 16, UNSAFE_DOWNGRADE, Cause.WAY_BACK),
+        (KRAFT_VERSION, 1, UPGRADE, None),
+        (KRAFT_VERSION, 2, UPGRADE, Cause.LOCAL),
+        (KRAFT_VERSION, 0, SAFE_DOWNGRADE, None),
+        (ELR, 1, UPGRADE, Cause.DEPENDENCY),
     ],
-)  # fmt: skip
-def test_f1_one_update_at_metadata_version_21(feature: str, level: int, upgrade_type: int, cause: Cause | None) -> None:
+)
+def test_f1_single_update_is_validated_at_metadata_version_21(
+    feature: str, level: int, upgrade_type: int, cause: Cause | None
+) -> None:
     expected = [] if cause is None else [cause]
-    assert [one.cause for one in found(situation(image_of(share=1)), (feature, level, upgrade_type))] == expected
+    rejections = list_rejections(situation(image_of(share=1)), (feature, level, upgrade_type))
+    assert [rejection.cause for rejection in rejections] == expected
 
 
-@pytest.mark.parametrize("upgrade_type", [2, 3])
-def test_kraft_version_has_no_way_back(upgrade_type: int) -> None:
+@pytest.mark.parametrize("upgrade_type", [SAFE_DOWNGRADE, UNSAFE_DOWNGRADE])
+def test_kraft_version_cannot_be_downgraded(upgrade_type: int) -> None:
     image = image_of()
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
-    assert against(situation(image), (KRAFT_VERSION, 0, upgrade_type)) == [(KRAFT_VERSION, Cause.WAY_BACK, None)]
-    assert against(situation(image), (KRAFT_VERSION, 0, 1)) == [(KRAFT_VERSION, Cause.DIRECTION, None)]
+    assert list_causes(situation(image), (KRAFT_VERSION, 0, upgrade_type)) == [(KRAFT_VERSION, Cause.WAY_BACK, None)]
+    assert list_causes(situation(image), (KRAFT_VERSION, 0, UPGRADE)) == [(KRAFT_VERSION, Cause.DIRECTION, None)]
 
 
 @pytest.mark.parametrize(("metadata_version", "passes"), [(22, False), (23, True)])
-def test_a_dependency_may_be_among_the_updates(metadata_version: int, passes: bool) -> None:
-    where = situation(image_of())
+def test_dependency_may_be_among_the_updates(metadata_version: int, passes: bool) -> None:
+    context = situation(image_of())
     updates = ((ELR, 1), (METADATA_VERSION, metadata_version))
-    assert (against(where, *updates) == []) is passes
+    assert (list_causes(context, *updates) == []) is passes
 
 
 @pytest.mark.parametrize("level", [6, 0, -1])
-def test_a_level_beside_a_metadata_version_that_is_none(level: int) -> None:
-    """As 4.4.0: any level from 1 on needs the first metadata.version, and that is said before its own turn comes."""
-    refused = found(situation(image_of()), ("group.version", 1), (METADATA_VERSION, level))
-    assert [(one.update.feature, one.cause, one.needs) for one in refused[:1]] == [
-        ("group.version", Cause.DEPENDENCY, (METADATA_VERSION, 7))
-    ]
+def test_invalid_metadata_version_is_first_reported_as_a_missing_dependency(level: int) -> None:
+    """As in 4.4.0, any level from 1 depends on the lowest metadata.version, and group.version is checked first."""
+    first, *_ = list_rejections(situation(image_of()), ("group.version", 1), (METADATA_VERSION, level))
+    assert first.update.feature == "group.version"
+    assert first.cause == Cause.DEPENDENCY
+    assert first.needs == (METADATA_VERSION, 7)
 
 
-def test_of_a_feature_given_twice_the_last_counts() -> None:
-    where = situation(image_of())
-    assert against(where, ("group.version", 9), ("group.version", 1)) == []
-    assert against(where, ("group.version", 1), ("group.version", 9)) == [("group.version", Cause.LOCAL, ACTIVE)]
+def test_last_update_of_a_repeated_feature_wins() -> None:
+    context = situation(image_of())
+    assert list_causes(context, ("group.version", 9), ("group.version", 1)) == []
+    assert list_causes(context, ("group.version", 1), ("group.version", 9)) == [("group.version", Cause.LOCAL, ACTIVE)]
 
 
-def test_the_order_is_that_of_kafkas_hash_map() -> None:
-    """It decides which refusal is named: measured on 4.4.0.  Names that fall together stay in the order given."""
+def test_updates_are_checked_in_the_order_of_kafkas_hash_map() -> None:
+    """The order decides which error is reported. Names in one bucket keep the order of the request."""
     names = [
         ELR,
         "transaction.version",
@@ -146,25 +155,26 @@ def test_the_order_is_that_of_kafkas_hash_map() -> None:
         KRAFT_VERSION,
         "group.version",
     ]
-    assert [one.feature for one in sort_updates(Update(name, 1) for name in names)] == [
-        "group.version", "kraft.version", "metadata.version", "share.version", "streams.version",
-        "transaction.version", ELR,
-    ]  # fmt: skip
-    assert (
-        found(situation(image_of()), (METADATA_VERSION, 99), ("group.version", 9))[0].update.feature == "group.version"
-    )
-
-
-# -- other nodes
+    assert [update.feature for update in sort_updates(Update(name, 1) for name in names)] == [
+        "group.version",
+        "kraft.version",
+        "metadata.version",
+        "share.version",
+        "streams.version",
+        "transaction.version",
+        ELR,
+    ]
+    first, *_ = list_rejections(situation(image_of()), (METADATA_VERSION, 99), ("group.version", 9))
+    assert first.update.feature == "group.version"
 
 
 def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -> None:
-    """Everything is found; the first is what the wire names."""
+    """All rejections are found, and the response reports the first."""
     image = image_of(
         controller(9990, OF_4_0), controller(9000, OF_4_0), broker(7, OF_4_0), broker(5, OF_4_0, fenced=False)
     )
-    where = situation(image, static_voters=(ACTIVE, 3002, 3001))
-    assert against(where, (METADATA_VERSION, 29)) == [
+    context = situation(image, static_voters=(ACTIVE, 3002, 3001))
+    assert list_causes(context, (METADATA_VERSION, 29)) == [
         (METADATA_VERSION, Cause.BROKER, 5),
         (METADATA_VERSION, Cause.BROKER, 7),
         (METADATA_VERSION, Cause.CONTROLLER, 9000),
@@ -172,42 +182,37 @@ def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -
         (METADATA_VERSION, Cause.NOT_REGISTERED, 3001),
         (METADATA_VERSION, Cause.NOT_REGISTERED, 3002),
     ]
-    assert found(where, (METADATA_VERSION, 29))[0].supported == (7, 25)
-    assert against(where, (METADATA_VERSION, 34))[0] == (METADATA_VERSION, Cause.LOCAL, ACTIVE)
+    assert list_rejections(context, (METADATA_VERSION, 29))[0].supported == (7, 25)
+    assert list_causes(context, (METADATA_VERSION, 34))[0] == (METADATA_VERSION, Cause.LOCAL, ACTIVE)
 
 
-def test_controllers_are_asked_from_metadata_version_15_on() -> None:
-    """And so is the static list: otherwise no static quorum could get there."""
+def test_controllers_are_checked_from_metadata_version_15() -> None:
+    """So is the static voter list, or no static quorum could reach that level."""
     for metadata_version, expected in ((14, []), (15, [Cause.CONTROLLER, Cause.NOT_REGISTERED])):
-        where = situation(
+        context = situation(
             image_of(controller(9990, OF_4_0), metadata_version=metadata_version), static_voters=(3000, 1)
         )
-        assert [one.cause for one in found(where, (METADATA_VERSION, 29))] == expected
+        assert [rejection.cause for rejection in list_rejections(context, (METADATA_VERSION, 29))] == expected
 
 
-def test_an_absent_name_is_unsupported_but_for_level_0() -> None:
-    where = situation(image_of(controller(9990, {}), broker(1, {}), share=1))
-    assert [one.node_id for one in found(where, ("share.version", 1))] == [1, 9990]
-    assert found(where, ("share.version", 0, 2)) == []
+def test_unlisted_feature_is_supported_only_at_level_0() -> None:
+    context = situation(image_of(controller(9990, {}), broker(1, {}), share=1))
+    assert [rejection.node_id for rejection in list_rejections(context, ("share.version", 1))] == [1, 9990]
+    assert list_rejections(context, ("share.version", 0, SAFE_DOWNGRADE)) == []
 
 
-def test_registrations_are_taken_as_they_are() -> None:
-    """Inverted and repeated ranges: of a repeated name the last counts; the node's own record is not looked at."""
+def test_registered_ranges_are_not_normalized() -> None:
+    """An inverted range supports nothing, the last of a repeated name wins, and the node's own record is ignored."""
     inverted = controller(1, {METADATA_VERSION: (30, 7)})
     repeated = controller(2, {METADATA_VERSION: (7, 21)})
     repeated.features.append(
         ControllerFeature(name=METADATA_VERSION, min_supported_version=7, max_supported_version=33)
     )
-    where = situation(image_of(inverted, repeated, controller(ACTIVE, OF_4_0)))
-    assert against(where, (METADATA_VERSION, 29)) == [(METADATA_VERSION, Cause.CONTROLLER, 1)]
+    context = situation(image_of(inverted, repeated, controller(ACTIVE, OF_4_0)))
+    assert list_causes(context, (METADATA_VERSION, 29)) == [(METADATA_VERSION, Cause.CONTROLLER, 1)]
 
 
-# -- decommissioned controllers
-
-ENCODINGS = ("A", "A+G")
-
-
-def _marked(encoding: str, ranges: Ranges, release: str) -> RegisterControllerRecord:
+def _build_decommissioned(encoding: str, ranges: Ranges, release: str) -> RegisterControllerRecord:
     registration = ControllerRegistration.of(controller(9990, ranges))
     return mark_decommissioned(registration, encoding, release_facts(release)).record()
 
@@ -223,132 +228,130 @@ def _marked(encoding: str, ranges: Ranges, release: str) -> RegisterControllerRe
         ("A+G", "4.4", False, {METADATA_VERSION, "group.version", "share.version", "streams.version"}),
     ],
 )
-def test_d16_who_decides_and_how_it_was_marked(encoding: str, release: str, patched: bool, passing: set[str]) -> None:
-    """{A, A+G} × {patched 4.2, unpatched 4.2, vanilla 4.4} × {metadata.version, a known feature, newer ones}."""
-    where = situation(image_of(_marked(encoding, OF_4_0, "4.2")), release, patched=patched)
-    wanted = {METADATA_VERSION: 29, "group.version": 1, "share.version": 1, "streams.version": 1}
-    assert {name for name, level in wanted.items() if not found(where, (name, level))} == passing
+def test_d16_passing_features_depend_on_encoding_and_patch(
+    encoding: str, release: str, patched: bool, passing: set[str]
+) -> None:
+    context = situation(image_of(_build_decommissioned(encoding, OF_4_0, "4.2")), release, patched=patched)
+    levels = {METADATA_VERSION: 29, "group.version": 1, "share.version": 1, "streams.version": 1}
+    assert {name for name, level in levels.items() if not list_rejections(context, (name, level))} == passing
 
 
-def test_d16_a_record_written_by_4_0_still_blocks_what_4_0_does_not_know() -> None:
-    where = situation(image_of(_marked("A+G", OF_4_0, "4.0")), "4.2", patched=False)
-    assert found(where, (METADATA_VERSION, 29)) == []
-    assert against(where, ("share.version", 1)) == [("share.version", Cause.CONTROLLER, 9990)]
+def test_d16_record_written_by_4_0_still_blocks_what_4_0_does_not_know() -> None:
+    context = situation(image_of(_build_decommissioned("A+G", OF_4_0, "4.0")), "4.2", patched=False)
+    assert list_rejections(context, (METADATA_VERSION, 29)) == []
+    assert list_causes(context, ("share.version", 1)) == [("share.version", Cause.CONTROLLER, 9990)]
 
 
 def test_d17_marked_and_in_the_static_list() -> None:
     """A patched node waits for it to register; an unpatched one finds the registration."""
-    image = image_of(_marked("A+G", OF_4_0, "4.2"))
+    image = image_of(_build_decommissioned("A+G", OF_4_0, "4.2"))
     patched = situation(image, static_voters=(ACTIVE, 9990))
-    assert against(patched, ("group.version", 1)) == [("group.version", Cause.NOT_REGISTERED, 9990)]
-    assert found(situation(image, static_voters=(ACTIVE, 9990), patched=False), ("group.version", 1)) == []
+    assert list_causes(patched, ("group.version", 1)) == [("group.version", Cause.NOT_REGISTERED, 9990)]
+    assert list_rejections(situation(image, static_voters=(ACTIVE, 9990), patched=False), ("group.version", 1)) == []
 
 
-def test_d2_who_is_skipped_is_told() -> None:
+def test_d2_only_a_patched_node_skips_decommissioned_controllers() -> None:
     image = image_of(controller(9991, OF_4_4), controller(9990, OF_4_0, marker=True), controller(ACTIVE, OF_4_4))
     assert situation(image).skipped() == (9990,)
     assert situation(image, patched=False).skipped() == ()
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
-def test_d16_the_forward_port(encoding: str) -> None:
-    """Marked under a patched 4.2, then patched 4.4 controllers: every step up to 33 passes, and at 33 it is still
-    skipped.  Without the filter it isn't so.
-    """
-    record = _marked(encoding, OF_4_0, "4.2")
-    steps = [one.level for one in release_facts("4.4").metadata_versions if 21 <= one.level <= 33]
-    for level, following in zip(steps, [*steps[1:], 33], strict=True):
+def test_d16_marker_of_4_2_is_honoured_by_patched_4_4_at_every_level(encoding: str) -> None:
+    """An unpatched 4.4 is blocked above level 25 by encoding A, which keeps the old ranges."""
+    record = _build_decommissioned(encoding, OF_4_0, "4.2")
+    steps = [version.level for version in release_facts("4.4").metadata_versions if 21 <= version.level <= 33]
+    for level, next_level in zip(steps, [*steps[1:], 33], strict=True):
         image = image_of(record, metadata_version=level)
-        assert found(situation(image), (METADATA_VERSION, following), ("share.version", 1)) == []
+        assert list_rejections(situation(image), (METADATA_VERSION, next_level), ("share.version", 1)) == []
         assert situation(image).skipped() == (9990,)
-        blocked = found(situation(image, patched=False), (METADATA_VERSION, following))
-        assert bool(blocked) is (encoding == "A" and following > 25)
+        blocked = list_rejections(situation(image, patched=False), (METADATA_VERSION, next_level))
+        assert bool(blocked) is (encoding == "A" and next_level > 25)
 
 
-def test_d19_marked_is_as_deleted(seed: int) -> None:
-    """Random registrations and updates: decisions with X marked equal those with X deleted, X in no static list."""
-    source = random.Random(seed)
+def test_d19_decommissioned_controller_is_equivalent_to_an_unregistered_one(seed: int) -> None:
+    """Uses random registrations and updates. The controller is never in the static voter list."""
+    rng = random.Random(seed)
     names = [*OF_4_4, "nope.version", DECOMMISSION_MARKER]
     for _ in range(300):
-        some: Ranges = {
-            name: (source.randrange(9), source.randrange(35)) for name in source.sample(names, 5) if name[0] != "_"
-        }
-        others = [
-            controller(one, source.choice([OF_4_0, OF_4_2, OF_4_4, some]), marker=source.random() < 0.2)
-            for one in source.sample(range(10), 3)
-        ]
-        brokers = [broker(one, source.choice([OF_4_2, OF_4_4])) for one in range(source.randrange(3))]
-        base = [*others, *brokers, controller(77, some)]
-        level = source.choice([14, 15, 21, 25, 33])
-        with_marked = image_of(*base, controller(77, some, marker=True), metadata_version=level)
+        random_ranges: Ranges = {}
+        for name in rng.sample(names, 5):
+            if name != DECOMMISSION_MARKER:
+                random_ranges[name] = (rng.randrange(9), rng.randrange(35))
+        others = []
+        for node_id in rng.sample(range(10), 3):
+            ranges = rng.choice([OF_4_0, RANGES_4_2, OF_4_4, random_ranges])
+            others.append(controller(node_id, ranges, marker=rng.random() < 0.2))
+        brokers = [broker(node_id, rng.choice([RANGES_4_2, OF_4_4])) for node_id in range(rng.randrange(3))]
+        base = [*others, *brokers, controller(77, random_ranges)]
+        level = rng.choice([14, 15, 21, 25, 33])
+        with_marked = image_of(*base, controller(77, random_ranges, marker=True), metadata_version=level)
         with_deleted = image_of(*base, UnregisterControllerRecord(controller_id=77), metadata_version=level)
-        static = tuple(source.sample(range(10), 2)) if source.random() < 0.5 else ()
-        updates = [
-            Update(name, source.randrange(-1, 35), source.choice([1, 1, 1, 2, 3])) for name in source.sample(names, 3)
-        ]
-        decided = [
-            list(find_rejections(situation(image, static_voters=static), updates))
-            for image in (with_marked, with_deleted)
-        ]
-        assert decided[0] == decided[1]
+        static = tuple(rng.sample(range(10), 2)) if rng.random() < 0.5 else ()
+        upgrade_types = [UPGRADE, UPGRADE, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE]
+        updates = [Update(name, rng.randrange(-1, 35), rng.choice(upgrade_types)) for name in rng.sample(names, 3)]
+
+        if_marked = find_rejections(situation(with_marked, static_voters=static), updates)
+        if_deleted = find_rejections(situation(with_deleted, static_voters=static), updates)
+        assert list(if_marked) == list(if_deleted)
 
 
-# -- records
-
-
-def records(image: Image, *updates: tuple[str, int] | tuple[str, int, int]) -> list[list[Message]]:
+def list_batches(image: Image, *updates: tuple[str, int] | tuple[str, int, int]) -> list[list[Message]]:
+    """Return the messages of each batch that the updates write."""
     voters = [Voter(3000), Voter(3001)]
-    batches = update_batches(situation(image), [Update(*one) for one in updates], voters)
-    return [[one.message for one in batch.records] for batch in batches]
+    batches = update_batches(situation(image), [Update(*update) for update in updates], voters)
+    return [[record.message for record in batch.records] for batch in batches]
 
 
-def _level(name: str, level: int) -> FeatureLevelRecord:
+def _build_level(name: str, level: int) -> FeatureLevelRecord:
     return FeatureLevelRecord(name=name, feature_level=level)
 
 
-def _min_insync(resource: str, value: str | None) -> ConfigRecord:
-    return ConfigRecord(resource_type=4, resource_name=resource, name="min.insync.replicas", value=value)
+def _build_min_isr(resource: str, value: str | None) -> ConfigRecord:
+    return ConfigRecord(
+        resource_type=ConfigResourceType.BROKER, resource_name=resource, name="min.insync.replicas", value=value
+    )
 
 
-def test_a_record_for_each_update_in_kafkas_order() -> None:
+def test_each_update_writes_a_record_in_kafkas_order() -> None:
     image = image_of()
-    assert records(image, (METADATA_VERSION, 22), ("group.version", 1)) == [
-        [_level("group.version", 1), _level(METADATA_VERSION, 22)]
+    assert list_batches(image, (METADATA_VERSION, 22), ("group.version", 1)) == [
+        [_build_level("group.version", 1), _build_level(METADATA_VERSION, 22)]
     ]
-    assert records(image, (METADATA_VERSION, 21)) == [[_level(METADATA_VERSION, 21)]]
-    assert records(image) == []
+    assert list_batches(image, (METADATA_VERSION, 21)) == [[_build_level(METADATA_VERSION, 21)]]
+    assert list_batches(image) == []
 
 
 def test_equal_kraft_version_is_a_no_op_for_upgrades_only() -> None:
     image = image_of()
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
-    assert records(image, (KRAFT_VERSION, 1)) == [[NoOpRecord()]]
-    assert records(image, (KRAFT_VERSION, 1, 2)) == []
+    assert list_batches(image, (KRAFT_VERSION, 1)) == [[NoOpRecord()]]
+    assert list_batches(image, (KRAFT_VERSION, 1, SAFE_DOWNGRADE)) == []
 
 
-def test_a_raised_kraft_version_records_the_voters_before_the_rest() -> None:
+def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
     control, data = update_batches(
         situation(image_of()), [Update("group.version", 1), Update(KRAFT_VERSION, 1)], [Voter(3000), Voter(3001)]
     )
     assert control.control is True
     assert data.control is False
-    version, voters = (one.message for one in control.records)
+    version, voters = (record.message for record in control.records)
     assert version == KRaftVersionRecord(kraft_version=1)
     assert isinstance(voters, VotersRecord)
-    assert [one.voter_id for one in voters.voters] == [3000, 3001]
-    assert [one.message for one in data.records] == [_level("group.version", 1), NoOpRecord()]
+    assert [voter.voter_id for voter in voters.voters] == [3000, 3001]
+    assert [record.message for record in data.records] == [_build_level("group.version", 1), NoOpRecord()]
 
 
-def test_eligible_leader_replicas_make_min_insync_replicas_known() -> None:
-    """KIP-966: a value for all, none for a single broker; not again where there is one, and not on the way back."""
-    on = (ELR, 1)
-    assert records(image_of(metadata_version=23), on) == [[_min_insync("", "1"), _level(ELR, 1)]]
+def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
+    """KIP-966: a missing cluster default is set and per-broker values are deleted. A downgrade changes no config."""
+    enable_elr = (ELR, 1)
+    assert list_batches(image_of(metadata_version=23), enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, 1)]]
     configured = image_of(
-        _min_insync("", "2"),
-        _min_insync("1", "3"),
-        ConfigRecord(resource_type=4, resource_name="2", name="log.cleaner.threads", value="1"),
-        ConfigRecord(resource_type=2, resource_name="t", name="min.insync.replicas", value="2"),
+        _build_min_isr("", "2"),
+        _build_min_isr("1", "3"),
+        ConfigRecord(resource_type=ConfigResourceType.BROKER, resource_name="2", name="log.cleaner.threads", value="1"),
+        ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="min.insync.replicas", value="2"),
         metadata_version=23,
     )
-    assert records(configured, on) == [[_min_insync("1", None), _level(ELR, 1)]]
-    assert records(image_of(metadata_version=23), (ELR, 0, 2)) == [[_level(ELR, 0)]]
+    assert list_batches(configured, enable_elr) == [[_build_min_isr("1", None), _build_level(ELR, 1)]]
+    assert list_batches(image_of(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, 0)]]

@@ -1,12 +1,14 @@
-"""Copied clusters, and partition events that are too large for one batch."""
+"""Tests copied clusters, and partition events that are too large for one batch."""
 
 import pytest
 import trio
 
 from kafkaproto import messages
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker_fenced, iter_partitions
 from mockcontroller.failure_points.cluster_state import capture_state
+from mockcontroller.state.raft import NO_LEADER
 from tests.large_cluster import build_registration, write_cluster
 from tests.unit.controller.harness import Peer
 from tests.unit.handlers.broker_requests import register_broker, send_heartbeat
@@ -18,28 +20,29 @@ async def mock(tmp_path):
         yield mock
 
 
-def list_leaders(peer):
-    return {(found.partition.leader, *found.partition.isr) for found in iter_partitions(peer.controller.state)}
+def collect_leaders_and_isrs(peer):
+    """Return the distinct ``(leader, *isr)`` tuples of all partitions."""
+    return {(entry.partition.leader, *entry.partition.isr) for entry in iter_partitions(peer.controller.state)}
 
 
-async def test_a_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock):
+async def test_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock):
     peer = Peer(mock._node.controller)
-    written = len(peer.records)
+    record_count = len(peer.records)
     await trio.sleep(3600)
-    assert len(peer.records) == written
+    assert len(peer.records) == record_count
 
     _, epoch = await register_broker(peer, build_registration(1))
     await send_heartbeat(peer, 1, epoch)
     assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
-    assert list_leaders(peer) == {(1, 1)}
+    assert collect_leaders_and_isrs(peer) == {(1, 1)}
 
     await trio.sleep(10)
-    assert list_leaders(peer) == {(-1, 1)}
+    assert collect_leaders_and_isrs(peer) == {(NO_LEADER, 1)}
     assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
 
 
 @pytest.mark.parametrize("interrupted", [False, True])
-async def test_several_batches_hold_the_records_of_one(mock, interrupted):
+async def test_event_split_into_batches_writes_each_change_once(mock, interrupted):
     peer = Peer(mock._node.controller)
     request = messages.UnregisterBrokerRequest(broker_id=2)
     expected = handle_broker_fenced(peer.controller.state, 2)
@@ -52,18 +55,23 @@ async def test_several_batches_hold_the_records_of_one(mock, interrupted):
     assert [record for record in peer.records if record.NAME == "PartitionChangeRecord"] == expected
 
 
-async def test_a_large_election_has_a_result_for_each_partition(mock):
+async def test_large_election_has_a_result_for_each_partition(mock):
     peer = Peer(mock._node.controller)
-    led = len(list(iter_partitions(peer.controller.state, lambda partition: partition.leader == 2)))
+    led_partitions = list(iter_partitions(peer.controller.state, lambda partition: partition.leader == 2))
     await peer.reply(messages.UnregisterBrokerRequest(broker_id=2))
-    topics = (await peer.reply(messages.ElectLeadersRequest(topic_partitions=None), 2)).body.replica_election_results
-    assert [result.error_code for topic in topics for result in topic.partition_result] == [80] * led
+    reply = await peer.reply(messages.ElectLeadersRequest(topic_partitions=None), version=2)
+
+    codes = []
+    for topic in reply.body.replica_election_results:
+        codes += [result.error_code for result in topic.partition_result]
+    assert codes == [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE] * len(led_partitions)
 
 
-async def test_a_state_relative_to_a_clone_holds_only_the_difference(mock):
+async def test_state_relative_to_a_clone_holds_only_the_difference(mock):
     base = mock._cluster.state.committed.clone()
     before = capture_state(mock._cluster)
-    await Peer(mock._node.controller).reply(messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000), 5)
+    request = messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000)
+    await Peer(mock._node.controller).reply(request, version=5)
     difference = capture_state(mock._cluster, base)
     assert len(difference) == 13
     assert before + difference == capture_state(mock._cluster)
@@ -73,5 +81,5 @@ async def test_many_initial_partitions_all_have_a_leader_when_the_mock_is_ready(
     async with arunning(topic=[f"t{number}:900" for number in range(12)], broker_listen="127.0.0.1:0") as mock:
         peer = Peer(mock._node.controller)
         assert len(peer.controller.state.committed.topics) == 12
-        assert list_leaders(peer) == {(3000, 3000)}
+        assert collect_leaders_and_isrs(peer) == {(3000, 3000)}
         assert max(len(batch.records) for batch in peer.controller.log) <= 5000

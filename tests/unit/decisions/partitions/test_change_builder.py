@@ -1,4 +1,4 @@
-"""N2: the rules of one partition, row by row, as real 4.4.0 controllers apply them (kafka-behaviour, §12)."""
+"""Tests the rules for changing one partition, as real 4.4.0 controllers apply them (N2; kafka-behaviour, §12)."""
 
 from __future__ import annotations
 
@@ -19,158 +19,190 @@ from mockcontroller.decisions.partitions.change_builder import (
 )
 
 TOPIC = uuid.UUID(int=7)
-NOBODY = -1
-LATEST = 33
+NO_LEADER = -1
+LATEST_LEVEL = 33
 
 
-def partition(isr: list[int], leader: int, replicas: list[int] | None = None, **more: Any) -> PartitionRecord:
+def build_partition(isr: list[int], leader: int, replicas: list[int] | None = None, **fields: Any) -> PartitionRecord:
     return PartitionRecord(
-        partition_id=3, topic_id=TOPIC, isr=isr, leader=leader, replicas=replicas or [1, 2, 3], **more
+        partition_id=3, topic_id=TOPIC, isr=isr, leader=leader, replicas=replicas or [1, 2, 3], **fields
     )
 
 
-def around(alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = 16) -> PartitionContext:
-    """Below metadata.version 17 by default, where records have no directories."""
+def build_context(alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = 16) -> PartitionContext:
+    """Build a context with these live brokers. The default level is below 17, so records have no directories."""
     return PartitionContext(alive.__contains__, lambda broker_id: uuid.UUID(int=broker_id), min_isr, elr, level)
 
 
-def changes(old: PartitionRecord, wish: PartitionChange, surroundings: PartitionContext) -> dict[str, Any]:
-    """What the record says beyond its defaults."""
-    record = build_change_record(old, TOPIC, wish, surroundings)
+def compute_changes(partition: PartitionRecord, change: PartitionChange, context: PartitionContext) -> dict[str, Any]:
+    """Return the fields of the change record that differ from their defaults."""
+    record = build_change_record(partition, TOPIC, change, context)
     if record is None:
         return {}
     assert record.topic_id == TOPIC
     assert record.partition_id == 3
-    found = {name: getattr(record, name) for name in record.FIELDS if name not in ("topic_id", "partition_id")}
+    fields = {name: getattr(record, name) for name in record.FIELDS if name not in ("topic_id", "partition_id")}
     unchanged = {"leader": -2, "leader_recovery_state": -1}
-    return {name: value for name, value in found.items() if value != unchanged.get(name)}
+    return {name: value for name, value in fields.items() if value != unchanged.get(name)}
 
 
-ALL = partition([1, 2, 3], 1)
-LAST = partition([1], 1)
-GONE = partition([], NOBODY, eligible_leader_replicas=[1], last_known_elr=[1])
-CRASHED = partition([], NOBODY, last_known_elr=[1])
-MOVING = partition([1, 2], 1, [3, 2, 1], adding_replicas=[3], removing_replicas=[1])
+ALL_IN_SYNC = build_partition(isr=[1, 2, 3], leader=1)
+ONLY_LEADER_IN_SYNC = build_partition(isr=[1], leader=1)
+OFFLINE = build_partition(isr=[], leader=NO_LEADER, eligible_leader_replicas=[1], last_known_elr=[1])
+CRASHED = build_partition(isr=[], leader=NO_LEADER, last_known_elr=[1])
+REASSIGNING = build_partition(isr=[1, 2], leader=1, replicas=[3, 2, 1], adding_replicas=[3], removing_replicas=[1])
 
 
 @pytest.mark.parametrize(
-    ("old", "wish", "surroundings", "expected"),
+    ("partition", "change", "context", "expected"),
     [
-        pytest.param(ALL, PartitionChange(), around([1, 2, 3]), {}, id="nothing is asked"),
-        pytest.param(ALL, PartitionChange(isr=[1, 2]), around([1, 2]), {"isr": [1, 2]}, id="a follower leaves"),
+        pytest.param(ALL_IN_SYNC, PartitionChange(), build_context([1, 2, 3]), {}, id="no change"),
         pytest.param(
-            ALL, PartitionChange(isr=[1, 2]), around([1, 2], level=11), {"isr": [1, 2], "leader": 1}, id="below 12"
+            ALL_IN_SYNC, PartitionChange(isr=[1, 2]), build_context([1, 2]), {"isr": [1, 2]}, id="a follower leaves"
         ),
         pytest.param(
-            ALL, PartitionChange(isr=[2, 3]), around([2, 3]), {"isr": [2, 3], "leader": 2}, id="the leader leaves"
+            ALL_IN_SYNC,
+            PartitionChange(isr=[1, 2]),
+            build_context([1, 2], level=11),
+            {"isr": [1, 2], "leader": 1},
+            id="a follower leaves below level 12",
         ),
         pytest.param(
-            ALL,
+            ALL_IN_SYNC,
+            PartitionChange(isr=[2, 3]),
+            build_context([2, 3]),
+            {"isr": [2, 3], "leader": 2},
+            id="the leader leaves",
+        ),
+        pytest.param(
+            ALL_IN_SYNC,
             PartitionChange(isr=[2]),
-            around([2], 2),
+            build_context([2], min_isr=2),
             {"isr": [2], "leader": 2, "eligible_leader_replicas": [1, 3]},
             id="fewer than min.insync.replicas",
         ),
         pytest.param(
-            LAST,
+            ONLY_LEADER_IN_SYNC,
             PartitionChange(isr=[]),
-            around([2, 3]),
-            {"isr": [], "leader": NOBODY, "eligible_leader_replicas": [1], "last_known_elr": [1]},
-            id="the last one leaves",
+            build_context([2, 3]),
+            {"isr": [], "leader": NO_LEADER, "eligible_leader_replicas": [1], "last_known_elr": [1]},
+            id="the last in-sync replica leaves",
         ),
         pytest.param(
-            LAST, PartitionChange(isr=[]), around([2, 3], elr=False), {"leader": NOBODY}, id="the last one, without ELR"
+            ONLY_LEADER_IN_SYNC,
+            PartitionChange(isr=[]),
+            build_context([2, 3], elr=False),
+            {"leader": NO_LEADER},
+            id="the last in-sync replica leaves without ELR",
         ),
         pytest.param(
-            LAST,
+            ONLY_LEADER_IN_SYNC,
             PartitionChange(isr=[], election=Election.UNCLEAN),
-            around([2, 3], elr=False),
+            build_context([2, 3], elr=False),
             {"isr": [2], "leader": 2, "leader_recovery_state": 1},
             id="an unclean election",
         ),
         pytest.param(
             CRASHED,
             PartitionChange(replicas=[2]),
-            around([1]),
-            {"replicas": [2], "leader": NOBODY},
-            id="it returns, and is no replica any more",
+            build_context([1]),
+            {"replicas": [2], "leader": NO_LEADER},
+            id="the last leader returns but is no longer a replica",
         ),
         pytest.param(
-            GONE,
+            OFFLINE,
             PartitionChange(),
-            around([1]),
+            build_context([1]),
             {"isr": [1], "leader": 1, "eligible_leader_replicas": [], "last_known_elr": []},
-            id="it returns",
+            id="the last leader returns",
         ),
         pytest.param(
-            GONE, PartitionChange(crashed=1), around([]), {"eligible_leader_replicas": []}, id="it has crashed"
+            OFFLINE,
+            PartitionChange(crashed=1),
+            build_context([]),
+            {"eligible_leader_replicas": []},
+            id="the last leader has crashed",
         ),
         pytest.param(
             CRASHED,
             PartitionChange(),
-            around([1, 2]),
+            build_context([1, 2]),
             {"isr": [1], "leader": 1, "leader_recovery_state": 1, "last_known_elr": []},
-            id="it returns after a crash",
+            id="the last leader returns after a crash",
         ),
-        pytest.param(CRASHED, PartitionChange(), around([2, 3]), {}, id="others wait for it"),
         pytest.param(
-            partition([1, 2], 2),
+            CRASHED, PartitionChange(), build_context([2, 3]), {}, id="other replicas wait for the last leader"
+        ),
+        pytest.param(
+            build_partition(isr=[1, 2], leader=2),
             PartitionChange(election=Election.PREFERRED),
-            around([1, 2]),
+            build_context([1, 2]),
             {"leader": 1},
-            id="the first replica",
+            id="the preferred replica is elected",
         ),
         pytest.param(
-            partition([2], 2),
+            build_partition(isr=[2], leader=2),
             PartitionChange(election=Election.PREFERRED),
-            around([1, 2]),
+            build_context([1, 2]),
             {},
-            id="the first isn't in sync",
+            id="the preferred replica is not in sync",
         ),
         pytest.param(
-            ALL,
-            reassign(ALL, [2, 4]),
-            around([1, 2, 3, 4]),
+            ALL_IN_SYNC,
+            reassign(ALL_IN_SYNC, [2, 4]),
+            build_context([1, 2, 3, 4]),
             {"replicas": [2, 4, 1, 3], "removing_replicas": [1, 3], "adding_replicas": [4]},
             id="a reassignment begins",
         ),
         pytest.param(
-            ALL,
-            reassign(ALL, [2, 1]),
-            around([1, 2, 3]),
+            ALL_IN_SYNC,
+            reassign(ALL_IN_SYNC, [2, 1]),
+            build_context([1, 2, 3]),
             {"isr": [1, 2], "replicas": [2, 1], "leader": 1},
-            id="one that only takes away",
+            id="a reassignment only removes replicas",
         ),
-        pytest.param(ALL, reassign(ALL, [3, 2, 1]), around([1, 2, 3]), {"replicas": [3, 2, 1]}, id="another order"),
         pytest.param(
-            MOVING,
+            ALL_IN_SYNC,
+            reassign(ALL_IN_SYNC, [3, 2, 1]),
+            build_context([1, 2, 3]),
+            {"replicas": [3, 2, 1]},
+            id="a reassignment only reorders replicas",
+        ),
+        pytest.param(
+            REASSIGNING,
             PartitionChange(isr=[1, 2, 3]),
-            around([1, 2, 3]),
+            build_context([1, 2, 3]),
             {"isr": [2, 3], "leader": 3, "replicas": [3, 2], "removing_replicas": [], "adding_replicas": []},
             id="a reassignment ends",
         ),
         pytest.param(
-            MOVING,
-            cancel_reassignment(MOVING, Election.ONLINE),
-            around([1, 2, 3]),
+            REASSIGNING,
+            cancel_reassignment(REASSIGNING, Election.ONLINE),
+            build_context([1, 2, 3]),
             {"replicas": [2, 1], "leader": 1, "removing_replicas": [], "adding_replicas": []},
-            id="it is given up",
+            id="a reassignment is cancelled",
         ),
     ],
 )
-def test_n2_rules(
-    old: PartitionRecord, wish: PartitionChange, surroundings: PartitionContext, expected: dict[str, Any]
+def test_n2_change_record_holds_only_the_changed_fields(
+    partition: PartitionRecord, change: PartitionChange, context: PartitionContext, expected: dict[str, Any]
 ) -> None:
-    assert changes(old, wish, surroundings) == expected
+    assert compute_changes(partition, change, context) == expected
 
 
-def test_n2_directories() -> None:
-    """The whole list is written, new replicas with the directory of their broker."""
-    one, two, three = (uuid.UUID(int=100 + number) for number in range(3))
-    old = partition([1, 2], 1, [1, 2], directories=[one, two])
-    everybody = around([1, 2, 3], level=LATEST)
-    assert changes(old, PartitionChange(directories={2: two}), everybody) == {}
-    assert changes(old, PartitionChange(directories={2: three}), everybody) == {"directories": [one, three]}
-    assert changes(old, reassign(old, [3, 2]), everybody)["directories"] == [uuid.UUID(int=3), two, one]
-    before_directories = partition([1, 2], 1, [1, 2])
-    assert changes(before_directories, PartitionChange(isr=[1]), everybody) == {"isr": [1]}
+def test_n2_directory_change_writes_the_whole_list() -> None:
+    """A new replica gets the directory of its broker."""
+    first_dir, second_dir, third_dir = (uuid.UUID(int=100 + number) for number in range(3))
+    partition = build_partition(isr=[1, 2], leader=1, replicas=[1, 2], directories=[first_dir, second_dir])
+    context = build_context([1, 2, 3], level=LATEST_LEVEL)
+    assert compute_changes(partition, PartitionChange(directories={2: second_dir}), context) == {}
+    assert compute_changes(partition, PartitionChange(directories={2: third_dir}), context) == {
+        "directories": [first_dir, third_dir]
+    }
+    assert compute_changes(partition, reassign(partition, [3, 2]), context)["directories"] == [
+        uuid.UUID(int=3),
+        second_dir,
+        first_dir,
+    ]
+    before_directories = build_partition(isr=[1, 2], leader=1, replicas=[1, 2])
+    assert compute_changes(before_directories, PartitionChange(isr=[1]), context) == {"isr": [1]}

@@ -1,4 +1,4 @@
-"""N2: which brokers get the replicas of new partitions, by their racks and states."""
+"""Tests which brokers get the replicas of new partitions, by rack and fencing (N2)."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections import Counter
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.exchange.api_error import ApiError
 from tests.unit.controller.harness import Peer, running
@@ -17,11 +18,13 @@ from tests.unit.handlers.broker_requests import (
 )
 
 
-async def add(peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int] = frozenset()) -> ReplicaPlacer:
-    """Brokers in these racks."""
+async def build_placer(
+    peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int] = frozenset()
+) -> ReplicaPlacer:
+    """Register brokers in these racks, and return a placer for them."""
     for broker_id, rack in racks.items():
         code, epoch = await register_broker(peer, build_broker_registration(broker_id, rack=rack))
-        assert code == 0
+        assert code == ErrorCode.NONE
         if broker_id not in fenced:
             await send_heartbeat(peer, broker_id, epoch)
     return ReplicaPlacer(peer.controller.state)
@@ -29,33 +32,36 @@ async def add(peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int
 
 async def test_replicas_are_spread_over_racks() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        placer = await add(peer, {1: "a", 2: "a", 3: "a", 4: "b", 5: "b", 6: "c"})
-        placed = placer.place(0, 18, 3)
-        racks = dict(zip(range(1, 7), "aaabbc", strict=True))
-        assert [sorted(racks[one] for one in replicas) for replicas in placed] == [["a", "b", "c"]] * 18
-        # Each rack leads as often, and within a rack each broker.
-        assert Counter(replicas[0] for replicas in placed) == {1: 2, 2: 2, 3: 2, 4: 3, 5: 3, 6: 6}
-        assert all(
-            Counter(racks[one] for one in replicas) == {"a": 2, "b": 2, "c": 1} for replicas in placer.place(0, 18, 5)
-        )
+        racks = {1: "a", 2: "a", 3: "a", 4: "b", 5: "b", 6: "c"}
+        placer = await build_placer(peer, racks)
+
+        assignments = placer.place(first=0, partitions=18, replicas=3)
+        assert len(assignments) == 18
+        for replicas in assignments:
+            assert sorted(racks[broker_id] for broker_id in replicas) == ["a", "b", "c"]
+        # All racks lead equally often, and so do the brokers within a rack.
+        assert Counter(leader for leader, *_ in assignments) == {1: 2, 2: 2, 3: 2, 4: 3, 5: 3, 6: 6}
+
+        for replicas in placer.place(first=0, partitions=18, replicas=5):
+            assert Counter(racks[broker_id] for broker_id in replicas) == {"a": 2, "b": 2, "c": 1}
 
 
-async def test_a_fenced_broker_never_comes_first_and_is_taken_for_its_rack() -> None:
+async def test_fenced_broker_represents_its_rack_but_never_leads() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        placer = await add(peer, {1: "a", 2: "b", 3: "b"}, fenced=frozenset({1}))
-        assert placer.place(0, 3, 2) == [[2, 1], [2, 1], [3, 1]]
-        assert placer.place(0, 1, 3) == [[2, 1, 3]]
+        placer = await build_placer(peer, {1: "a", 2: "b", 3: "b"}, fenced=frozenset({1}))
+        assert placer.place(first=0, partitions=3, replicas=2) == [[2, 1], [2, 1], [3, 1]]
+        assert placer.place(first=0, partitions=1, replicas=3) == [[2, 1, 3]]
 
 
-async def test_without_racks_the_fenced_ones_come_last() -> None:
+async def test_fenced_brokers_come_last_without_racks() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        placer = await add(peer, {1: None, 2: None, 3: None}, fenced=frozenset({2}))
-        assert placer.place(0, 2, 3) == [[1, 3, 2], [3, 1, 2]]
+        placer = await build_placer(peer, {1: None, 2: None, 3: None}, fenced=frozenset({2}))
+        assert placer.place(first=0, partitions=2, replicas=3) == [[1, 3, 2], [3, 1, 2]]
         with pytest.raises(ApiError):
-            placer.place(0, 1, 4)
+            placer.place(first=0, partitions=1, replicas=4)
 
 
-async def test_without_a_broker_there_is_no_place() -> None:
+async def test_placement_fails_without_brokers() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
         with pytest.raises(ApiError):
-            ReplicaPlacer(peer.controller.state).place(0, 1, 1)
+            ReplicaPlacer(peer.controller.state).place(first=0, partitions=1, replicas=1)
