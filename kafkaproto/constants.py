@@ -14,6 +14,10 @@ METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
 """The name of the directory of the metadata topic's only partition."""
 
+# The endpoint types of DescribeCluster.
+BROKER_ENDPOINTS: Final = 1
+CONTROLLER_ENDPOINTS: Final = 2
+
 # Names of node configs.
 PROCESS_ROLES = "process.roles"
 STATIC_VOTERS = "controller.quorum.voters"

@@ -44,7 +44,7 @@ class FaultOptions(TypedDict, total=False):
 '''
 
 _OPTION_LIST_HEADING = (
-    "    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):\n\n"
+    "    The options, which ``docs/options.md`` describes (``make generate`` writes this list):\n\n"
 )
 
 

@@ -7,12 +7,13 @@ from collections.abc import Iterable
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError
 from kafkaproto.client.views import ClusterDescription, Node
+from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
 from kafkaproto.protocol.api_keys import ApiKey
 
 # The endpoint types of DescribeCluster.
-BROKERS = 1
-CONTROLLERS = 2
+BROKERS = BROKER_ENDPOINTS
+CONTROLLERS = CONTROLLER_ENDPOINTS
 
 _ENDPOINT_TYPE_FIRST_VERSION = 1
 """Earlier versions of DescribeCluster can't list controllers."""

@@ -40,13 +40,13 @@ DESCRIPTION = Path(__file__).with_name("openapi.json")
 
 PAGE = Path(__file__).with_name("page")
 
-_PAGE_MAY = (
+_CONTENT_SECURITY_POLICY = (
     "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"
 )
 
-_BODY_MAX = 4 * 1024 * 1024
+_MAX_BODY_BYTES = 4 * 1024 * 1024
 
-_STATUS: Mapping[type[Exception], int] = {
+_STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     NotFoundError: 404,
     TimeoutError: 408,
     # Conflicts with the current state: an address or directory in use, a node that already runs.
@@ -59,7 +59,7 @@ _STATUS: Mapping[type[Exception], int] = {
 }
 """The first matching class applies."""
 
-_NUMBERS: Mapping[object, str] = {int: "an integer", float: "a number"}
+_NUMBER_DESCRIPTIONS: Mapping[object, str] = {int: "an integer", float: "a number"}
 
 _log = logging.getLogger("mockcontroller.control")
 
@@ -75,27 +75,30 @@ async def serve(
 
     Raises ``ListenError`` if the address can't be listened on.
     """
-    opened = (await listen_for([0], [ListenerConfig("CONTROL", "controller", address)]))[0][0]
-    reached = loopback_of(opened.config.listen)
-    guard = Guard(reached, token)
+    # The port is opened like the only listener of a node, whose id is irrelevant here.
+    node_id = 0
+    listeners_by_node = await listen_for([node_id], [ListenerConfig("CONTROL", "controller", address)])
+    listener = listeners_by_node[node_id][0]
+    local_address = loopback_of(listener.config.listen)
+    guard = Guard(local_address, token)
     config = Config()
     config.errorlog = _http_log
     config.include_server_header = False
-    task_status.started(f"http://{reached}")
+    task_status.started(f"http://{local_address}")
     try:
         while True:
             # Hypercorn closes its sockets when it stops, so it gets duplicates.
             sockets = [
-                socket.socket.dup().detach() for socket in opened.sockets if isinstance(socket, trio.SocketListener)
+                socket.socket.dup().detach() for socket in listener.sockets if isinstance(socket, trio.SocketListener)
             ]
             config.bind = [f"fd://{socket}" for socket in sockets]
             try:
-                await serve_http(_app(clusters, guard), config)  # type: ignore[arg-type]
+                await serve_http(_build_app(clusters, guard), config)  # type: ignore[arg-type]
             except Exception:
                 _log.exception("the control port failed and is restarting")
     finally:
         with trio.CancelScope(shield=True):
-            await opened.aclose()
+            await listener.aclose()
 
 
 class _Page(StaticFiles):
@@ -103,19 +106,22 @@ class _Page(StaticFiles):
 
     async def get_response(self, path: str, scope: MutableMapping[str, Any]) -> Response:
         response = await super().get_response(path, scope)
-        response.headers["Content-Security-Policy"] = _PAGE_MAY
+        response.headers["Content-Security-Policy"] = _CONTENT_SECURITY_POLICY
         return response
 
 
-def _app(clusters: Clusters, guard: Guard) -> Starlette:
-    async def answer(operation: Operation, request: Request) -> Response:
-        result = await operation.run(clusters, **await _arguments(operation.run, request))
-        return Response(status_code=204) if result is None else JsonStreamResponse(result, operation.status)
+def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
+    async def run_operation(operation: Operation, request: Request) -> Response:
+        arguments = await _parse_arguments(operation.run, request)
+        result = await operation.run(clusters, **arguments)
+        if result is None:
+            return Response(status_code=204)
+        return JsonStreamResponse(result, operation.status)
 
     async def describe(_: Request) -> Response:
         return FileResponse(DESCRIPTION, media_type="application/json")
 
-    def route(path: str, method: str, respond: Callable[[Request], Awaitable[Response]]) -> Route:
+    def build_route(path: str, method: str, respond: Callable[[Request], Awaitable[Response]]) -> Route:
         async def endpoint(request: Request) -> Response:
             guard.check(request)
             return await respond(request)
@@ -124,59 +130,71 @@ def _app(clusters: Clusters, guard: Guard) -> Starlette:
 
     return Starlette(
         routes=[
-            route("/openapi.json", "GET", describe),
-            *(route(operation.path, operation.method, partial(answer, operation)) for operation in OPERATIONS),
+            build_route("/openapi.json", "GET", describe),
+            *(
+                build_route(operation.path, operation.method, partial(run_operation, operation))
+                for operation in OPERATIONS
+            ),
             Mount("/", _Page(directory=PAGE, html=True)),
         ],
-        exception_handlers={Exception: _failed, HTTPException: _rejected, **dict.fromkeys(_STATUS, _rejected)},
+        exception_handlers={
+            Exception: _respond_to_failure,
+            HTTPException: _respond_to_rejection,
+            **dict.fromkeys(_STATUS_BY_ERROR, _respond_to_rejection),
+        },
     )
 
 
-async def _rejected(_: Request, error: Exception) -> Response:
-    """The response to a request that is invalid or conflicts with the current state."""
+async def _respond_to_rejection(_: Request, error: Exception) -> Response:
+    """Respond to a request that is invalid or conflicts with the current state."""
     if isinstance(error, HTTPException):
-        detail = (
-            "unknown route; GET /openapi.json lists all routes" if error.status_code in (404, 405) else error.detail
-        )
+        detail = error.detail
+        if error.status_code in (404, 405):
+            detail = "unknown route; GET /openapi.json lists all routes"
         return JSONResponse({"error": detail}, error.status_code, error.headers)
-    status = next(status for kind, status in _STATUS.items() if isinstance(error, kind))
-    return JSONResponse({"error": str(error).encode(errors="replace").decode()}, status)
+    status = next(status for error_type, status in _STATUS_BY_ERROR.items() if isinstance(error, error_type))
+    # The text may quote input with lone surrogates, which UTF-8 cannot encode.
+    message = str(error).encode(errors="replace").decode()
+    return JSONResponse({"error": message}, status)
 
 
-async def _failed(_: Request, error: Exception) -> Response:
-    """The response to an internal error. The log has the details."""
+async def _respond_to_failure(_: Request, error: Exception) -> Response:
+    """Respond to an internal error. The log has the details."""
     return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, 500)
 
 
-async def _arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
-    """The keyword arguments for a route's function."""
+async def _parse_arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
+    """Return the keyword arguments for a route's function, from the path, the query and the body."""
     types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
-    given: dict[str, Any] = {**request.path_params}
+    texts: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():
-        if name not in types or name == "body" or name in given:
+        if name not in types or name == "body" or name in texts:
             known = ", ".join(key for key in types if key != "body" and key not in request.path_params)
             raise OptionError(f"{name}: unknown or repeated query parameter; expected {known or 'none'}")
-        given[name] = value
-    found = {name: _read(name, value, types[name]) for name, value in given.items()}
-    return {**found, "body": await _body(request)} if "body" in types else found
+        texts[name] = value
+    arguments = {name: _parse_parameter(name, text, types[name]) for name, text in texts.items()}
+    if "body" in types:
+        arguments["body"] = await _read_body(request)
+    return arguments
 
 
-def _read(name: str, text: str, type_: Any) -> Any:
-    if type_ not in _NUMBERS:
+def _parse_parameter(name: str, text: str, type_: Any) -> Any:
+    if type_ not in _NUMBER_DESCRIPTIONS:
         return text
     with suppress(ValueError):
-        if 0 <= type_(text) < 2**63:
-            return type_(text)
-    raise OptionError(f"{name}={text}: expected {_NUMBERS[type_]} of at least 0")
+        number = type_(text)
+        if 0 <= number < 2**63:
+            return number
+    raise OptionError(f"{name}={text}: expected {_NUMBER_DESCRIPTIONS[type_]} of at least 0")
 
 
-async def _body(request: Request) -> dict[str, Any]:
+async def _read_body(request: Request) -> dict[str, Any]:
     data = b""
     async with aclosing(request.stream()) as stream:
         async for piece in stream:
             data += piece
-            if len(data) > _BODY_MAX:
-                raise HTTPException(413, f"the body is longer than {_BODY_MAX:,} bytes")
+            if len(data) > _MAX_BODY_BYTES:
+                raise HTTPException(413, f"the body is longer than {_MAX_BODY_BYTES:,} bytes")
     try:
         body = parse_json(decode_text(data) or "{}")
     except ValueError as error:

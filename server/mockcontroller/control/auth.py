@@ -30,26 +30,26 @@ def is_loopback(host: str) -> bool:
 
 
 class Guard:
-    """``address`` is the control port's, and ``token`` the bearer token, if any."""
+    """Checks each request to the control port at ``address``. ``token`` is the required bearer token, if any."""
 
     def __init__(self, address: Address, token: str | None) -> None:
         self._token = token
-        self._hosts = {str(address), *(f"{host}:{address.port}" for host in _LOOPBACK)}
+        self._allowed_hosts = {str(address), *(f"{host}:{address.port}" for host in _LOOPBACK)}
 
     def check(self, request: Request) -> None:
         """Raise ``HTTPException`` if the request may not be served."""
         host = request.headers.get("host", "")
         if self._token is None:
-            if host not in self._hosts:
-                raise HTTPException(403, f"invalid Host header {host!r}: expected {min(self._hosts)}")
+            if host not in self._allowed_hosts:
+                raise HTTPException(403, f"invalid Host header {host!r}: expected {min(self._allowed_hosts)}")
         else:
-            given = request.headers.get("authorization", "")
-            if not hmac.compare_digest(given.encode(), f"Bearer {self._token}".encode()):
+            authorization = request.headers.get("authorization", "")
+            if not hmac.compare_digest(authorization.encode(), f"Bearer {self._token}".encode()):
                 raise HTTPException(401, "missing or invalid Authorization header: expected Bearer TOKEN")
         origin = request.headers.get("origin")
         if origin is not None and origin != f"http://{host}":
             raise HTTPException(403, f"requests from the origin {origin!r} are not allowed")
         has_body = request.headers.get("content-length", "0") != "0" or "transfer-encoding" in request.headers
-        form = request.headers.get("content-type", "").partition(";")[0].strip().lower()
-        if (form or has_body) and request.method != "GET" and form != "application/json":
+        media_type = request.headers.get("content-type", "").partition(";")[0].strip().lower()
+        if (media_type or has_body) and request.method != "GET" and media_type != "application/json":
             raise HTTPException(415, "the Content-Type header must be application/json")

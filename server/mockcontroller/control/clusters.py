@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _log = logging.getLogger("mockcontroller.control")
 
 
-class _Running(NamedTuple):
+class _RunningCluster(NamedTuple):
     cluster: AsyncMockCluster
     scope: trio.CancelScope
     ended: trio.Event
@@ -31,7 +31,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         self._max_request_history = max_request_history
         self._nursery = nursery
         self._ids = count(1)
-        self._running: dict[int, _Running] = {}
+        self._running: dict[int, _RunningCluster] = {}
 
     def __getitem__(self, number: int) -> AsyncMockCluster:
         return self._running[number].cluster
@@ -43,7 +43,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         return len(self._running)
 
     async def start(self, plan: Plan) -> int:
-        """Start a cluster, and return its number once clients can connect. Raises ``ListenError`` as it does."""
+        """Start a cluster, and return its number once clients can connect. Raises ``ListenError`` for a busy port."""
         number: int = await self._nursery.start(self._run, plan)
         return number
 
@@ -67,10 +67,11 @@ class Clusters(Mapping[int, AsyncMockCluster]):
                     cluster.limit_request_history(self._max_request_history)
                     cluster.received.with_completions = True
                     await cluster.start_in(nursery)
-                    self._running[number] = _Running(cluster, nursery.cancel_scope, ended)
+                    self._running[number] = _RunningCluster(cluster, nursery.cancel_scope, ended)
                     task_status.started(number)
         except Exception:
             if number not in self._running:
+                # It failed to start, which the caller reports.
                 raise
             _log.exception("cluster %d failed; the others keep running", number)
         finally:

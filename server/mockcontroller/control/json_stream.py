@@ -17,7 +17,10 @@ _encode = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
 class JsonStreamResponse(Response):
-    """An iterator in ``content`` becomes an array. A response of one chunk has a Content-Length."""
+    """A JSON response that is encoded while it is sent.
+
+    An iterator in ``content`` becomes an array. A response of one chunk has a Content-Length.
+    """
 
     media_type = "application/json"
 
@@ -49,14 +52,17 @@ def _iter_pieces(value: object) -> Iterator[str]:
     if isinstance(value, dict):
         yield "{"
         for index, (key, member) in enumerate(value.items()):
-            yield f"{',' if index else ''}{_encode(str(key))}:"
+            separator = "," if index else ""
+            yield f"{separator}{_encode(str(key))}:"
             yield from _iter_pieces(member)
         yield "}"
     elif isinstance(value, list | Iterator):
         yield "["
-        items, separator = iter(value), ""
+        items = iter(value)
+        separator = ""
         while piece := list(islice(items, _ITEMS_PER_PIECE)):
-            yield separator + _encode(piece)[1:-1]
+            without_brackets = _encode(piece)[1:-1]
+            yield separator + without_brackets
             separator = ","
         yield "]"
     else:

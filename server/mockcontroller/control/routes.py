@@ -40,6 +40,7 @@ from mockcontroller.embedded.json_views import (
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.embedded.upgrade_view import UpgradeView
 from mockcontroller.exchange.pacing import collect_paced
+from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.typed import FaultOptions
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.faults import PARAMETERS
@@ -47,6 +48,7 @@ from mockcontroller.options.table import OptionError, name_keywords
 from mockcontroller.options.typed import AnyOptions
 
 T = TypeVar("T")
+_RouteFunction = Callable[..., Awaitable[Any]]
 
 
 class NotFoundError(LookupError):
@@ -58,40 +60,37 @@ class Operation(NamedTuple):
 
     method: str
     path: str
-    run: Callable[..., Awaitable[Any]]
+    run: _RouteFunction
     status: int
 
 
 OPERATIONS: list[Operation] = []
-"""In the order of the description."""
+"""All routes, in the order of the OpenAPI description."""
 
 
-def _serves(
-    method: str, path: str, status: int = 200
-) -> Callable[[Callable[..., Awaitable[Any]]], Callable[..., Awaitable[Any]]]:
-    def add(run: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+def _route(method: str, path: str, *, status: int = 200) -> Callable[[_RouteFunction], _RouteFunction]:
+    """Return a decorator that adds its function to `OPERATIONS`."""
+
+    def add(run: _RouteFunction) -> _RouteFunction:
         OPERATIONS.append(Operation(method, path, run, status))
         return run
 
     return add
 
 
-def _mock(clusters: Clusters, number: int) -> AsyncMockCluster:
+def _require_mock(clusters: Clusters, number: int) -> AsyncMockCluster:
     if number not in clusters:
         raise NotFoundError(f"there is no cluster {number}")
     return clusters[number]
 
 
-# -- Clusters
-
-
-@_serves("GET", "/clusters")
+@_route("GET", "/clusters")
 async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
     """List the running clusters."""
     return [cluster_shape(number, mock.cluster) for number, mock in clusters.items()]
 
 
-@_serves("POST", "/clusters", 201)
+@_route("POST", "/clusters", status=201)
 async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
     """Start a cluster. The options are those of mock-controller, named by their Python keywords."""
     with name_keywords():
@@ -99,18 +98,20 @@ async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
     return cluster_shape(number, clusters[number].cluster)
 
 
-@_serves("GET", "/clusters/{number}")
+@_route("GET", "/clusters/{number}")
 async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """Get a cluster. node_id is the current leader, or -1. evicted_requests counts those dropped from the history."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     shape = cluster_shape(number, mock.cluster)
-    return {**shape, "evicted_requests": mock.received.evicted} if mock.received.evicted else shape
+    if mock.received.evicted:
+        shape["evicted_requests"] = mock.received.evicted
+    return shape
 
 
-@_serves("DELETE", "/clusters/{number}", 204)
+@_route("DELETE", "/clusters/{number}", status=204)
 async def end_cluster(clusters: Clusters, number: int) -> None:
     """Stop a cluster."""
-    _mock(clusters, number)
+    _require_mock(clusters, number)
     await clusters.end(number)
     # The process may have exempted the cluster's objects from garbage collection.
     gc.unfreeze()
@@ -122,57 +123,51 @@ class ForkBody(TypedDict, total=False):
     new_cluster_id: bool
 
 
-@_serves("POST", "/clusters/{number}/fork", 201)
+@_route("POST", "/clusters/{number}/fork", status=201)
 async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> ClusterShape:
     """Start an independent copy of the cluster, with the same nodes and state."""
-    _mock(clusters, number)
+    _require_mock(clusters, number)
     forked = await clusters.fork(number, **body)
     return cluster_shape(forked, clusters[forked].cluster)
 
 
-@_serves("POST", "/clusters/{number}/reset")
+@_route("POST", "/clusters/{number}/reset")
 async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """Restore the cluster's initial state, at the same addresses."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     await mock.reset()
     gc.unfreeze()
     return cluster_shape(number, mock.cluster)
 
 
-# -- Nodes
-
-
-@_serves("POST", "/clusters/{number}/nodes/{node_id}/elect")
+@_route("POST", "/clusters/{number}/nodes/{node_id}/elect")
 async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
     """Make the node the leader."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     await mock.elect(node_id)
     return cluster_shape(number, mock.cluster)
 
 
-@_serves("POST", "/clusters/{number}/nodes/{node_id}/kill")
+@_route("POST", "/clusters/{number}/nodes/{node_id}/kill")
 async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
     """Crash the node."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     await mock.kill(node_id)
     return cluster_shape(number, mock.cluster)
 
 
-@_serves("POST", "/clusters/{number}/nodes/{node_id}/start")
+@_route("POST", "/clusters/{number}/nodes/{node_id}/start")
 async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
     """Restart a killed node at its address."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     await mock.start(node_id)
     return cluster_shape(number, mock.cluster)
 
 
-# -- Faults
-
-
-@_serves("GET", "/clusters/{number}/faults")
+@_route("GET", "/clusters/{number}/faults")
 async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
     """List the active faults."""
-    return [fault_shape(fault) for fault in _mock(clusters, number).cluster.faults.values()]
+    return [fault_shape(fault) for fault in _require_mock(clusters, number).cluster.faults.values()]
 
 
 class FaultBody(FaultOptions, total=False):
@@ -181,60 +176,65 @@ class FaultBody(FaultOptions, total=False):
     api: str | int
 
 
-@_serves("POST", "/clusters/{number}/faults", 201)
+@_route("POST", "/clusters/{number}/faults", status=201)
 async def set_fault(clusters: Clusters, number: int, body: FaultBody) -> FaultShape:
     """Inject a fault."""
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
     api = body.pop("api", None)
-    return fault_shape(mock.cluster.faults[mock.fault(api, **cast(FaultOptions, body)).id])
+    handle = mock.fault(api, **cast(FaultOptions, body))
+    return fault_shape(mock.cluster.faults[handle.id])
 
 
-def _fault(clusters: Clusters, number: int, fault_id: int) -> Any:
-    faults = _mock(clusters, number).cluster.faults
+def _require_fault(clusters: Clusters, number: int, fault_id: int) -> Fault:
+    faults = _require_mock(clusters, number).cluster.faults
     if fault_id not in faults:
         raise NotFoundError(f"cluster {number} has no fault {fault_id}")
     return faults[fault_id]
 
 
-@_serves("GET", "/clusters/{number}/faults/{fault_id}")
+@_route("GET", "/clusters/{number}/faults/{fault_id}")
 async def get_fault(clusters: Clusters, number: int, fault_id: int, hits: int = 1, wait: float = 0) -> FaultShape:
     """Get a fault. With wait, block until it has triggered hits times, or return 408 after wait seconds."""
-    fault = _fault(clusters, number, fault_id)
+    fault = _require_fault(clusters, number, fault_id)
     if wait:
         await clusters[number].wait_for(lambda: fault.hits >= hits, timeout=wait)
     return fault_shape(fault)
 
 
-@_serves("POST", "/clusters/{number}/faults/{fault_id}/release")
+@_route("POST", "/clusters/{number}/faults/{fault_id}/release")
 async def release_fault(clusters: Clusters, number: int, fault_id: int) -> FaultShape:
     """Release the requests that a fault holds, and stop holding later ones."""
-    fault = _fault(clusters, number, fault_id)
+    fault = _require_fault(clusters, number, fault_id)
     fault.release()
     return fault_shape(fault)
 
 
-@_serves("DELETE", "/clusters/{number}/faults/{fault_id}", 204)
+@_route("DELETE", "/clusters/{number}/faults/{fault_id}", status=204)
 async def remove_fault(clusters: Clusters, number: int, fault_id: int) -> None:
     """Remove a fault, and release the requests that it holds."""
-    _fault(clusters, number, fault_id).remove()
+    _require_fault(clusters, number, fault_id).remove()
 
 
-# -- Requests, records and state
+async def _collect_items(
+    mock: AsyncMockCluster, find: Callable[[], Iterator[T]], wait: float, item_name: str
+) -> list[T]:
+    """Return the items of ``find``, after waiting up to ``wait`` seconds for the first one."""
 
-
-async def _found(mock: AsyncMockCluster, find: Callable[[], Iterator[T]], wait: float, what: str) -> list[T]:
     def find_any() -> Iterator[T] | None:
         items = find()
-        return next((chain([first], items) for first in items), None)
+        first_item = next(items, None)
+        if first_item is None:
+            return None
+        return chain([first_item], items)
 
     try:
         items = await mock.wait_for(find_any, timeout=wait) if wait else find()
         return await collect_paced(items or ())
     except TimeoutError:
-        raise TimeoutError(f"no {what} arrived within {wait:g} s") from None
+        raise TimeoutError(f"no {item_name} arrived within {wait:g} s") from None
 
 
-@_serves("GET", "/clusters/{number}/requests")
+@_route("GET", "/clusters/{number}/requests")
 async def list_requests(
     clusters: Clusters, number: int, api: str | None = None, offset: int = 0, wait: float = 0
 ) -> list[RequestShape]:
@@ -242,50 +242,52 @@ async def list_requests(
 
     With wait, block until there is one, or return 408 after wait seconds.
     """
-    mock = _mock(clusters, number)
-    key = None if api is None else _api_key(api)
+    mock = _require_mock(clusters, number)
+    key = None if api is None else _parse_api_key(api)
 
     def find() -> Iterator[RequestShape]:
-        first = max(offset, mock.received.evicted)
-        arrived = enumerate(mock.received[first - mock.received.evicted :], first)
+        first_offset = max(offset, mock.received.evicted)
+        first_index = first_offset - mock.received.evicted
+        arrived = enumerate(mock.received[first_index:], start=first_offset)
         return (request_shape(index, request) for index, request in arrived if key in (None, request.api_key))
 
-    return await _found(mock, find, wait, api or "request")
+    return await _collect_items(mock, find, wait, api or "request")
 
 
-@_serves("GET", "/clusters/{number}/activity")
+@_route("GET", "/clusters/{number}/activity")
 async def get_activity(clusters: Clusters, number: int) -> ActivityShape:
     """The newest 200 requests without their bodies, and a revision of the state. Cheap enough to poll."""
-    mock = _mock(clusters, number)
-    return summarize_activity(mock.cluster, mock.received, 200)
+    mock = _require_mock(clusters, number)
+    return summarize_activity(mock.cluster, mock.received, limit=200)
 
 
-def _api_key(api: str) -> int:
+def _parse_api_key(api: str) -> int:
     try:
         return api_keys()[PARAMETERS["api"].read(api)]
     except ValueError as error:
         raise OptionError(f"api={api}: {error}") from None
 
 
-@_serves("GET", "/clusters/{number}/requests/{offset}")
+@_route("GET", "/clusters/{number}/requests/{offset}")
 async def explain_request(clusters: Clusters, number: int, offset: int) -> Mapping[str, Any]:
     """The bytes of a request, field by field, as kafkaproto explain has them in its JSON."""
-    mock = _mock(clusters, number)
-    index = offset - mock.received.evicted
+    mock = _require_mock(clusters, number)
+    oldest_offset = mock.received.evicted
+    index = offset - oldest_offset
     if index < 0:
-        raise NotFoundError(f"request {offset} was evicted (--max-request-history); the oldest is {offset - index}")
+        raise NotFoundError(f"request {offset} was evicted (--max-request-history); the oldest is {oldest_offset}")
     if index >= len(mock.received):
         raise NotFoundError(f"cluster {number} has no request {offset}")
     return explain_received(mock.received[index], mock.cluster.state.schema_set)
 
 
-@_serves("DELETE", "/clusters/{number}/requests", 204)
+@_route("DELETE", "/clusters/{number}/requests", status=204)
 async def forget_requests(clusters: Clusters, number: int) -> None:
     """Clear the request history, so that wait applies to new requests. The cluster state is kept."""
-    _mock(clusters, number).clear()
+    _require_mock(clusters, number).clear()
 
 
-@_serves("GET", "/clusters/{number}/records")
+@_route("GET", "/clusters/{number}/records")
 async def list_records(
     clusters: Clusters, number: int, type: str | None = None, offset: int = 0, wait: float = 0
 ) -> list[RecordShape]:
@@ -293,33 +295,34 @@ async def list_records(
 
     With wait, block until there is one, or return 408 after wait seconds.
     """
-    mock = _mock(clusters, number)
+    mock = _require_mock(clusters, number)
 
-    return await _found(mock, lambda: record_shapes(mock.cluster, offset, type), wait, type or "record")
+    return await _collect_items(mock, lambda: record_shapes(mock.cluster, offset, type), wait, type or "record")
 
 
-@_serves("GET", "/clusters/{number}/state")
+@_route("GET", "/clusters/{number}/state")
 async def get_state(clusters: Clusters, number: int, types: str | None = None) -> StateShape:
     """The leader, nodes, voters and committed metadata. types limits the metadata to comma-separated record types."""
-    return await stream_state(_mock(clusters, number).cluster, None if types is None else types.split(","))
+    record_types = None if types is None else types.split(",")
+    return await stream_state(_require_mock(clusters, number).cluster, record_types)
 
 
-@_serves("GET", "/clusters/{number}/topics")
+@_route("GET", "/clusters/{number}/topics")
 async def list_topics(clusters: Clusters, number: int, contains: str = "", limit: int = 100) -> TopicListShape:
     """Summarize the first topics whose names contain a text."""
-    return await summarize_topics(_mock(clusters, number).cluster, contains, limit)
+    return await summarize_topics(_require_mock(clusters, number).cluster, contains, limit)
 
 
-@_serves("GET", "/metadata-versions")
+@_route("GET", "/metadata-versions")
 async def list_metadata_versions(clusters: Clusters) -> Mapping[str, str]:
     """The name of each metadata.version level, such as 3.9-IV0 for 21."""
     versions = (version for release in RELEASES for version in release_facts(release).metadata_versions)
     return {str(version.level): version.version for version in versions}
 
 
-@_serves("GET", "/clusters/{number}/upgrade")
+@_route("GET", "/clusters/{number}/upgrade")
 async def explain_upgrade(clusters: Clusters, number: int, release_version: str | None = None) -> UpgradeShape:
     """What blocks an upgrade to that version, or to the newest one that the controllers know."""
-    view = UpgradeView(_mock(clusters, number).cluster, release_version)
+    view = UpgradeView(_require_mock(clusters, number).cluster, release_version)
     # Planning visits every partition, and the mock's clients must not wait for that.
     return await trio.to_thread.run_sync(view.render)

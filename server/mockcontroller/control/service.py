@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ControlService:
-    """Starts, reports readiness and stops like a `Cluster`.
+    """The control port with its clusters. It starts, reports readiness and stops like a `Cluster`.
 
     ``plan`` is that of the first cluster, if there is one from the start.
     """
@@ -26,43 +26,44 @@ class ControlService:
     def __init__(
         self, address: Address, token: str | None = None, plan: Plan | None = None, max_request_history: int = 0
     ) -> None:
-        """Raises `OptionError` for an address that other machines reach, if there is no token."""
+        """Create the service. Raises `OptionError` for a non-loopback address without a token."""
         if not token and not is_loopback(address.host):
             raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
         self._address = address
         self._token = token
-        self._first = plan
+        self._first_plan = plan
         self._max_request_history = max_request_history
         self._url = ""
         self._clusters: Clusters | None = None
-        self._serving = trio.CancelScope()
+        self._cancel_scope = trio.CancelScope()
 
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Raises ``ListenError`` if an address can't be listened on."""
         self._clusters = Clusters(nursery, self._max_request_history)
-        if self._first is not None:
-            await self._clusters.start(self._first)
+        if self._first_plan is not None:
+            await self._clusters.start(self._first_plan)
         self._url = await nursery.start(self._serve, self._clusters)
 
     async def _serve(self, clusters: Clusters, *, task_status: trio.TaskStatus[str]) -> None:
-        with self._serving:
+        with self._cancel_scope:
             await serve(clusters, self._address, self._token, task_status=task_status)
 
     def stop(self) -> None:
         """Stop serving. The clusters first respond to the requests that they have received."""
-        self._serving.cancel()
-        for mock in self._mocks():
+        self._cancel_scope.cancel()
+        for mock in self._list_mocks():
             mock.cluster.stop()
 
     @property
     def ready_facts(self) -> dict[str, object]:
         """The fields of the ready line."""
-        first = self._mocks()[:1]
-        return {**(first[0].cluster.ready_facts if first else {}), "control": self._url}
+        mocks = self._list_mocks()
+        first_cluster_facts = mocks[0].cluster.ready_facts if mocks else {}
+        return {**first_cluster_facts, "control": self._url}
 
     def take_unmet_faults(self) -> list[str]:
-        """See `Cluster.take_unmet_faults`."""
-        return [fault for mock in self._mocks() for fault in mock.cluster.take_unmet_faults()]
+        """Remove and describe the required faults of all clusters that never triggered."""
+        return [fault for mock in self._list_mocks() for fault in mock.cluster.take_unmet_faults()]
 
-    def _mocks(self) -> list[AsyncMockCluster]:
+    def _list_mocks(self) -> list[AsyncMockCluster]:
         return [] if self._clusters is None else list(self._clusters.values())

@@ -38,11 +38,13 @@ class Nodes(_Handle, Generic[N]):
     def __init__(self, plan: Plan, in_its_run: Portal) -> None:
         self._received = {node.node_id: ReceivedRequests() for node in plan.nodes}
         self._all_received = ReceivedRequests()
-        # The handle of a single node is all that its user has, so it shows the proxies' requests too.
-        self._histories_of_proxies = [self._all_received, *(() if plan.several else self._received.values())]
-        for received in self._histories_of_proxies:
+        self._proxy_histories = [self._all_received]
+        if not plan.several:
+            # The handle of a single node is all that its user has, so it shows the proxies' requests too.
+            self._proxy_histories.extend(self._received.values())
+        for received in self._proxy_histories:
             received.proxied_ids = plan.proxied_ids
-        super().__init__(Cluster(plan, on_request=self._note), in_its_run)
+        super().__init__(Cluster(plan, on_request=self._record_request), in_its_run)
 
     def limit_request_history(self, limit: int) -> None:
         """Keep only the newest requests in `received`. With 0, the default, all are kept."""
@@ -50,21 +52,21 @@ class Nodes(_Handle, Generic[N]):
             received.limit = limit
 
     async def start_in(self, nursery: trio.Nursery) -> None:
-        """See `Cluster.start_in`."""
+        """Start the nodes in a nursery, and return once clients can connect."""
         await self._cluster.start_in(nursery)
 
     def node(self, node_id: int) -> N:
-        """A node that runs. May be called only in the trio run that the mock belongs to."""
-        return self._node_type(self._cluster, node_id, self._received[node_id], self._in_its_run)
+        """Return the handle of a running node. Call it only in the trio run that the mock belongs to."""
+        return self._node_type(self._cluster, node_id, self._received[node_id], self._portal)
 
     @property
     def bootstrap(self) -> str:
-        """For ``--bootstrap-controller``: the addresses of all nodes, also of those that were killed."""
+        """The addresses of all nodes, including killed ones, for ``--bootstrap-controller``."""
         return ",".join(str(address) for address in self._cluster.addresses().values())
 
     @property
     def bootstrap_server(self) -> str:
-        """For ``--bootstrap-server`` and ``bootstrap.servers``: the ``real_brokers``, or else all broker listeners.
+        """The addresses of the ``real_brokers``, or else of all broker listeners, for ``bootstrap.servers``.
 
         Raises LookupError if there are none.
         """
@@ -72,22 +74,22 @@ class Nodes(_Handle, Generic[N]):
 
     @property
     def cluster_id(self) -> str:
-        """See `MockController.cluster_id`."""
+        """The id of the cluster."""
         return self._cluster.cluster_id
 
     @property
     def nodes(self) -> Mapping[int, N]:
-        """The nodes that run, by id: each with its own ``bootstrap`` and ``received``."""
-        return self._in_its_run(lambda: {node_id: self.node(node_id) for node_id in self._cluster.nodes})
+        """The running nodes by id. Each has its own ``bootstrap`` and ``received``."""
+        return self._portal(lambda: {node_id: self.node(node_id) for node_id in self._cluster.nodes})
 
     @property
     def active_id(self) -> int:
-        """The id of the node that leads, -1 as long as none does.  It may be a voter that was never started."""
-        return self._in_its_run(lambda: self._cluster.active_id)
+        """The leader's id, or -1 without a leader. It may be a voter that was never started."""
+        return self._portal(lambda: self._cluster.active_id)
 
     @property
     def active(self) -> N:
-        """The node that leads. Raises LookupError if no node that runs does."""
+        """The active controller. Raises LookupError if no running node is the leader."""
         return self.nodes[self.active_id]
 
     @property
@@ -97,13 +99,16 @@ class Nodes(_Handle, Generic[N]):
 
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
-        """See `MockController.registrations`."""
-        return next(iter(self.nodes.values())).registrations
+        """The committed controller registrations, by id in ascending order."""
+        return self._get_any_node().registrations
 
     @property
     def records(self) -> list[Message]:
-        """See `MockController.records`."""
-        return next(iter(self.nodes.values())).records
+        """Every committed record of the metadata log, in order."""
+        return self._get_any_node().records
+
+    def _get_any_node(self) -> N:
+        return next(iter(self.nodes.values()))
 
     def clear(self) -> None:
         """Forget the requests that any node received."""
@@ -111,37 +116,37 @@ class Nodes(_Handle, Generic[N]):
             received.forget(self._cluster.raft.high_watermark)
 
     def hold_commits(self) -> None:
-        """Do what `MockController.hold_commits` does, whichever node leads."""
-        self._for_committers(HeldCommitter.hold)
+        """Stop committing, whichever node leads. Writes then wait, and so do their responses."""
+        self._apply_to_committers(HeldCommitter.hold)
 
     def release_commits(self) -> None:
-        """Do what `MockController.release_commits` does."""
-        self._for_committers(HeldCommitter.release)
+        """Commit the waiting writes, and stop holding later ones."""
+        self._apply_to_committers(HeldCommitter.release)
 
     def fail_commits(self) -> None:
-        """As `MockController.fail_commits`, at the node that leads; LookupError where none that runs does."""
+        """Fail the leader's next commit, like `MockController.fail_commits`. Raises LookupError without a leader."""
         self.active.fail_commits()
 
-    def _for_committers(self, function: Callable[[HeldCommitter], None]) -> None:
+    def _apply_to_committers(self, function: Callable[[HeldCommitter], None]) -> None:
         def for_each() -> None:
             for node in self._cluster.plan.nodes:
                 function(self._cluster.committer_of(node.node_id))
 
-        self._in_its_run(for_each)
+        self._portal(for_each)
 
-    def _forget(self) -> None:
+    def _prepare_reset(self) -> None:
         self._cluster.check_resettable()
         self.clear()
         self.release_commits()
 
-    def _note(self, node_id: int, context: RequestContext) -> None:
+    def _record_request(self, node_id: int, context: RequestContext) -> None:
         if context.client.proxied:
-            for received in self._histories_of_proxies:
+            for received in self._proxy_histories:
                 received.note_proxied(context, node_id)
         else:
             for received in (self._received[node_id], self._all_received):
                 received.note(context, self._cluster.nodes[node_id].controller.state)
-        self._cluster.changes.happened()
+        self._cluster.changes.notify()
 
 
 class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
@@ -153,8 +158,9 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         super().__init__(plan, call_directly)
 
     async def elect(self, node_id: int) -> None:
-        """Make that node the leader of a new epoch; uncommitted writes get NOT_CONTROLLER. Raises ValueError if it
-        cannot lead, for example without a majority.
+        """Make that node the leader of a new epoch. Uncommitted writes get NOT_CONTROLLER.
+
+        Raises ValueError if the node cannot lead, for example without a majority.
         """
         await self._cluster.elect(node_id)
 
@@ -183,7 +189,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``
         or ``real_brokers``.
         """
-        self._forget()
+        self._prepare_reset()
         await self._cluster.reset()
 
     async def fork(self, nursery: trio.Nursery, *, new_cluster_id: bool = False) -> AsyncMockCluster:
@@ -191,13 +197,13 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
 
         The two are independent. The copy has the same cluster id unless ``new_cluster_id`` is set.
         """
-        made = AsyncMockCluster(self._cluster.fork(new_cluster_id=new_cluster_id))
-        await made.start_in(nursery)
-        return made
+        forked = AsyncMockCluster(self._cluster.fork(new_cluster_id=new_cluster_id))
+        await forked.start_in(nursery)
+        return forked
 
 
 class MockCluster(Nodes[MockController], _SyncHandle):
-    """A cluster in a thread of its own.  Its methods may be called from any other thread."""
+    """A cluster in a thread of its own. Its methods may be called from any other thread."""
 
     _node_type = MockController
 
@@ -207,37 +213,38 @@ class MockCluster(Nodes[MockController], _SyncHandle):
         self._nursery = nursery
 
     def elect(self, node_id: int) -> None:
-        """See `AsyncMockCluster.elect`."""
-        self._do(lambda: self._cluster.elect(node_id))
+        """Make that node the leader. See `AsyncMockCluster.elect`."""
+        self._run_task(lambda: self._cluster.elect(node_id))
 
     def resign(self) -> int:
-        """See `AsyncMockCluster.resign`."""
-        return self._do(self._cluster.resign)
+        """Let the leader resign, and return its successor's id. See `AsyncMockCluster.resign`."""
+        return self._run_task(self._cluster.resign)
 
     def kill(self, node_id: int) -> int:
-        """See `AsyncMockCluster.kill`."""
-        return self._do(lambda: self._cluster.kill(node_id))
+        """Crash a node. See `AsyncMockCluster.kill`."""
+        return self._run_task(lambda: self._cluster.kill(node_id))
 
     def start(self, node_id: int) -> None:
-        """See `AsyncMockCluster.start`."""
-        self._do(lambda: self._cluster.start(node_id))
+        """Restart a killed node. See `AsyncMockCluster.start`."""
+        self._run_task(lambda: self._cluster.start(node_id))
 
     def reset(self) -> None:
-        """See `AsyncMockCluster.reset`."""
-        self._forget()
-        self._do(self._cluster.reset)
+        """Restore the initial state. See `AsyncMockCluster.reset`."""
+        self._prepare_reset()
+        self._run_task(self._cluster.reset)
 
     def fork(self, *, new_cluster_id: bool = False) -> MockCluster:
-        """See `AsyncMockCluster.fork`. The other cluster ends with this one."""
+        """Start an independent copy, which stops with this cluster. See `AsyncMockCluster.fork`."""
 
         async def fork() -> MockCluster:
-            made = MockCluster(self._cluster.fork(new_cluster_id=new_cluster_id), self._token, self._nursery)
-            await made.start_in(self._nursery)
-            return made
+            forked = MockCluster(self._cluster.fork(new_cluster_id=new_cluster_id), self._token, self._nursery)
+            await forked.start_in(self._nursery)
+            return forked
 
-        return self._do(fork)
+        return self._run_task(fork)
 
-    def _do(self, function: Callable[[], Awaitable[T]]) -> T:
+    def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
+        """Run an async function in the cluster's nursery, and block until it returns."""
         result: Future[T] = Future()
 
         async def run() -> None:

@@ -10,7 +10,7 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar, Unpack, overload
 
 import trio
 
@@ -40,13 +40,20 @@ class FaultFailedError(AssertionError):
     """A fault triggered, but its action failed, so the client did not get the intended response."""
 
 
+class _Expectation(NamedTuple):
+    """The subject of a wait. ``find`` returns it once it exists, and a false value before that."""
+
+    find: Callable[[], Any]
+    describe_timeout: Callable[[], str]
+
+
 class _Handle:
-    """Shared by the sync and async handles. ``node_id`` selects one node, or ``None`` all."""
+    """The base of the sync and async handles. ``node_id`` selects one node, or ``None`` all."""
 
     def __init__(self, cluster: Cluster, in_its_run: Portal, node_id: int | None = None) -> None:
         self._cluster = cluster
-        self._in_its_run = in_its_run
-        self._watched_id = node_id
+        self._portal = in_its_run
+        self._selected_node_id = node_id
 
     @property
     def cluster(self) -> Cluster:
@@ -62,18 +69,18 @@ class _Handle:
     @property
     def ca_file(self) -> str:
         """The path of the certificate to trust, in PEM. Raises LookupError without ``tls="auto"``."""
-        return self._client_file("ca_file")
+        return self._get_client_file("ca_file")
 
     @property
     def client_properties(self) -> str:
-        """For ``--command-config``: the path of client properties that authenticate as the first ``sasl_user``."""
-        return self._client_file("client_properties")
+        """The path of client properties that authenticate as the first ``sasl_user``, for ``--command-config``."""
+        return self._get_client_file("client_properties")
 
-    def _client_file(self, name: str) -> str:
-        found = self._cluster.client_files.get(name)
-        if found is None:
+    def _get_client_file(self, name: str) -> str:
+        path = self._cluster.client_files.get(name)
+        if path is None:
             raise LookupError('the mock has no such file; start it with tls="auto"')
-        return found
+        return path
 
     @property
     def received(self) -> ReceivedRequests:
@@ -85,8 +92,8 @@ class _Handle:
 
         If its action failed, raise `FaultFailedError`. Each test and each block of ``running`` ends with this check.
         """
-        failed = self._in_its_run(self._cluster.take_failed_faults)
-        untriggered = self._in_its_run(self._cluster.take_unmet_faults)
+        failed = self._portal(self._cluster.take_failed_faults)
+        untriggered = self._portal(self._cluster.take_unmet_faults)
         if failed:
             error = FaultFailedError(f"the action failed in the fault {', and in '.join(failed)}")
             for fault in untriggered:
@@ -94,62 +101,74 @@ class _Handle:
             raise error
         if untriggered:
             raise FaultNotTriggeredError(
-                f"no request triggered the fault {', nor '.join(untriggered)}; {self._arrived()}"
+                f"no request triggered the fault {', nor '.join(untriggered)}; {self._summarize_requests()}"
             )
 
-    def _set_fault(self, api: str | int | None, words: FaultOptions) -> Fault:
+    def _inject_fault(self, api: str | int | None, parameters: FaultOptions) -> Fault:
         from mockcontroller.faults.fault import Fault
         from mockcontroller.options.fault_syntax import split_parameters
 
-        given = split_parameters(api) if isinstance(api, str) else {"api": api}
-        own = {} if self._watched_id is None else {"node": self._watched_id}
-        fault = Fault.parse({**given, **own, **words})
-        self._in_its_run(lambda: self._cluster.faults.add(fault))
+        positional_parameters = split_parameters(api) if isinstance(api, str) else {"api": api}
+        node_filter = {} if self._selected_node_id is None else {"node": self._selected_node_id}
+        fault = Fault.parse({**positional_parameters, **node_filter, **parameters})
+        self._portal(lambda: self._cluster.faults.add(fault))
         return fault
 
-    def _awaited(self, what: str | int | Callable[[], T]) -> tuple[Callable[[], Any], Callable[[], str]]:
-        """A function that finds it, and one that builds the timeout message."""
-        if callable(what):
-            return what, lambda: "the condition did not become true"
+    def _parse_expectation(self, target: str | int | Callable[[], object]) -> _Expectation:
+        """Interpret the argument of ``wait_for``: a condition, an API or a record type."""
+        if callable(target):
+            return _Expectation(find=target, describe_timeout=lambda: "the condition did not become true")
         from mockcontroller.options.api_names import api_keys
         from mockcontroller.options.faults import PARAMETERS
         from mockcontroller.options.table import suggest_name
 
         keys = api_keys()
-        if what in keys or not isinstance(what, str):
-            api = PARAMETERS["api"].read(what)
-            return lambda: self.received.first(keys[api]), lambda: f"no {api} arrived; {self._arrived()}"
-        records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
-        if what not in records:
-            raise OptionError(f"{what} is neither an API nor a record type{suggest_name(what, (*keys, *records))}")
-        return lambda: self._in_its_run(lambda: self._record(what)), lambda: f"no {what} was committed"
-
-    def _record(self, name: str) -> Message | None:
-        log, end_offset = self._cluster.raft.log, self._cluster.raft.high_watermark
-        batches = log.between(max(self.received.records_since, log.start_offset), end_offset)
-        return next(
-            (record.message for batch in batches for record in batch.records if name == record.message.NAME), None
+        if target in keys or not isinstance(target, str):
+            api = PARAMETERS["api"].read(target)
+            return _Expectation(
+                find=lambda: self.received.first(keys[api]),
+                describe_timeout=lambda: f"no {api} arrived; {self._summarize_requests()}",
+            )
+        record_types = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
+        if target not in record_types:
+            suggestion = suggest_name(target, (*keys, *record_types))
+            raise OptionError(f"{target} is neither an API nor a record type{suggestion}")
+        find_record = partial(self._find_committed_record, target)
+        return _Expectation(
+            find=lambda: self._portal(find_record), describe_timeout=lambda: f"no {target} was committed"
         )
 
-    def _arrived(self) -> str:
+    def _find_committed_record(self, record_type: str) -> Message | None:
+        """Return the first record of that type since the history was cleared."""
+        raft = self._cluster.raft
+        start_offset = max(self.received.records_since, raft.log.start_offset)
+        for batch in raft.log.between(start_offset, raft.high_watermark):
+            for record in batch.records:
+                if record_type == record.message.NAME:
+                    return record.message
+        return None
+
+    def _summarize_requests(self) -> str:
+        # The list is copied, since the mock's thread may append to it.
         counts = Counter(request.api for request in list(self.received))
-        return f"received: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
+        summary = ", ".join(f"{api} ({count})" for api, count in counts.items())
+        return f"received: {summary or 'nothing'}"
 
 
 class _SyncHandle(_Handle):
-    """For code without trio."""
+    """The blocking methods, for code outside the mock's trio run."""
 
     def __await__(self) -> Generator[None, None, Self]:
         """Return the mock, which already runs, so that an asyncio test can await a factory as a trio test does."""
         yield from ()
         return self
 
-    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> MockFault:
+    def fault(self, api: str | int | None = None, /, **parameters: Unpack[FaultOptions]) -> MockFault:
         """Inject a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
 
         ``mock-controller --help`` lists the parameters. An invalid one raises ``OptionError``, a ValueError.
         """
-        return MockFault(self._set_fault(api, words), self._in_its_run, self._until)
+        return MockFault(self._inject_fault(api, parameters), self._portal, self._wait_until)
 
     @overload
     def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
@@ -159,29 +178,30 @@ class _SyncHandle(_Handle):
         """Wait for a request, a record or a state, and return it. Raises TimeoutError after ``timeout`` seconds.
 
         * An API name, such as ``"DescribeCluster"``, or an API key selects the first such request in `received`.
-        * The name of a record, as ``"UnregisterControllerRecord"``, is for one that is committed.
-        * A function is for a state: ``lambda: 9990 not in mock.registrations``. It is called again whenever something
-          changes, until it returns something that counts as true.
+        * A record type, such as ``"UnregisterControllerRecord"``, selects the first such record that is committed.
+        * A function describes a state: ``lambda: 9990 not in mock.registrations``. It is called again after each
+          change, until it returns a true value.
 
         Requests and records from before the last `clear` don't count.
         """
-        return self._until(*self._awaited(what), timeout)
+        expectation = self._parse_expectation(what)
+        return self._wait_until(expectation.find, expectation.describe_timeout, timeout)
 
-    def _until(self, find: Callable[[], T | None], missing: Callable[[], str], timeout: float) -> T:
-        ends = time.monotonic() + timeout
+    def _wait_until(self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float) -> T:
+        deadline = time.monotonic() + timeout
         while True:
             changed = threading.Event()
-            self._in_its_run(partial(self._cluster.changes.call_at_next, changed.set))
-            found = find()
-            if found:
-                return found
-            if not changed.wait(max(0.0, ends - time.monotonic())):
-                # Only now, because blocking the loop is harmless if the client is another thread or process.
-                raise TimeoutError(f"{missing()} (after {timeout:g} s){_describe_blocked_loop()}")
+            self._portal(partial(self._cluster.changes.call_at_next, changed.set))
+            result = find()
+            if result:
+                return result
+            if not changed.wait(max(0.0, deadline - time.monotonic())):
+                # A blocked loop is reported only now: it is harmless if the client is another thread or process.
+                raise TimeoutError(f"{describe_timeout()} (after {timeout:g} s){_describe_blocked_loop()}")
 
 
 def _describe_blocked_loop() -> str:
-    """The end of a timeout message, if the wait has blocked an event loop in which the client may run."""
+    """Return a hint for a timeout message, if the wait has blocked an event loop in which the client may run."""
     library = find_running_loop()
     if library is None:
         return ""
@@ -190,38 +210,41 @@ def _describe_blocked_loop() -> str:
 
 
 class _AsyncHandle(_Handle):
-    """For code in the trio run of the mock."""
+    """The async methods, for code in the mock's trio run."""
 
-    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> AsyncMockFault:
-        """See `MockController.fault`."""
-        return AsyncMockFault(self._set_fault(api, words), self._in_its_run, self._until)
+    def fault(self, api: str | int | None = None, /, **parameters: Unpack[FaultOptions]) -> AsyncMockFault:
+        """Inject a fault. See `MockController.fault`."""
+        return AsyncMockFault(self._inject_fault(api, parameters), self._portal, self._wait_until)
 
     @overload
     async def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
     @overload
     async def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
     async def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
-        """See `MockController.wait_for`."""
-        return await self._until(*self._awaited(what), timeout)
+        """Wait for a request, a record or a state, and return it. See `MockController.wait_for`."""
+        expectation = self._parse_expectation(what)
+        return await self._wait_until(expectation.find, expectation.describe_timeout, timeout)
 
-    async def _until(self, find: Callable[[], T | None], missing: Callable[[], str], timeout: float) -> T:
-        ends = trio.current_time() + timeout
+    async def _wait_until(self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float) -> T:
+        deadline = trio.current_time() + timeout
         while True:
             changed = trio.Event()
             self._cluster.changes.call_at_next(changed.set)
-            found = find()
-            if found:
-                return found
-            with trio.move_on_at(ends) as waiting:
+            result = find()
+            if result:
+                return result
+            with trio.move_on_at(deadline) as timeout_scope:
                 await changed.wait()
-            if waiting.cancelled_caught:
-                raise TimeoutError(f"{missing()} (after {timeout:g} s)")
+            if timeout_scope.cancelled_caught:
+                raise TimeoutError(f"{describe_timeout()} (after {timeout:g} s)")
 
 
-class _AnyFault:
-    def __init__(self, fault: Fault, in_its_run: Portal) -> None:
+class _FaultHandle:
+    """The base of the sync and async handles of an injected fault."""
+
+    def __init__(self, fault: Fault, portal: Portal) -> None:
         self._fault = fault
-        self._in_its_run = in_its_run
+        self._portal = portal
 
     def __repr__(self) -> str:
         return repr(self._fault)
@@ -243,38 +266,38 @@ class _AnyFault:
 
     def release(self) -> None:
         """Release the requests that it holds, and stop holding later ones."""
-        self._in_its_run(self._fault.release)
+        self._portal(self._fault.release)
 
     def remove(self) -> None:
         """Remove the fault, and release the requests that it holds."""
-        self._in_its_run(self._fault.remove)
+        self._portal(self._fault.remove)
 
-    def _has_met(self, hits: int) -> Callable[[], bool]:
+    def _build_hit_condition(self, hits: int) -> Callable[[], bool]:
         return lambda: self._fault.hits >= hits
 
-    def _missing(self) -> str:
+    def _describe_hits(self) -> str:
         return f"{self._fault.hits} requests triggered the fault {self._fault}"
 
 
-class MockFault(_AnyFault):
-    """A fault that was set for code without trio."""
+class MockFault(_FaultHandle):
+    """The handle of an injected fault, for code outside the mock's trio run."""
 
     def __init__(self, fault: Fault, in_its_run: Portal, until: Callable[..., object]) -> None:
         super().__init__(fault, in_its_run)
-        self._until = until
+        self._wait_until = until
 
     def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
         """Return once it has triggered that many times. Raises TimeoutError after ``timeout`` seconds."""
-        self._until(self._has_met(hits), self._missing, timeout)
+        self._wait_until(self._build_hit_condition(hits), self._describe_hits, timeout)
 
 
-class AsyncMockFault(_AnyFault):
-    """A fault that was set in the trio run of the mock."""
+class AsyncMockFault(_FaultHandle):
+    """The handle of an injected fault, for code in the mock's trio run."""
 
     def __init__(self, fault: Fault, in_its_run: Portal, until: Callable[..., Awaitable[object]]) -> None:
         super().__init__(fault, in_its_run)
-        self._until = until
+        self._wait_until = until
 
     async def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
-        """See `MockFault.wait`."""
-        await self._until(self._has_met(hits), self._missing, timeout)
+        """Return once it has triggered that many times. Raises TimeoutError after ``timeout`` seconds."""
+        await self._wait_until(self._build_hit_condition(hits), self._describe_hits, timeout)

@@ -140,12 +140,12 @@ class StateShape(TypedDict):
 
 
 def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
-    """The facts that a ready line has, with the number of the cluster."""
+    """Return the fields of the cluster's ready line, and its number as ``id``."""
     return {"id": number, **cluster.ready_facts}  # type: ignore[typeddict-item]
 
 
 def fault_shape(fault: Fault) -> FaultShape:
-    """A fault, and how often it triggered."""
+    """Return a fault's parameters, hit count and problems."""
     shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.parameters)}
     if fault.warning is not None:
         shape["warning"] = fault.warning
@@ -155,7 +155,7 @@ def fault_shape(fault: Fault) -> FaultShape:
 
 
 def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
-    """A request as ``received`` has it."""
+    """Return the view of the request at that offset of the history, with its body."""
     body = one.json
     hide_in_form(one.body, body)
     return {**_summarize_request(offset, one), "body": body}
@@ -163,38 +163,50 @@ def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
 
 def _summarize_request(offset: int, request: ReceivedRequest) -> RequestSummaryShape:
     summary: RequestSummaryShape = {
-        "offset": offset, "api": request.api, "version": request.api_version, "client_id": request.client_id,
-        "principal": request.principal, "node": request.node_id, "time": None, "duration_ms": None, "errors": None,
-    }  # fmt: skip
-    if (completion := request.completion) is not None:
-        summary["time"] = completion.time
-        if completion.duration is not None:
-            summary["duration_ms"] = round(completion.duration * 1000, 3)
-        if completion.outcome is not None:
-            names = [name for name in completion.outcome.split(",") if name != "NONE"]
-            summary["errors"] = {name: int(ErrorCode.__members__.get(name, name)) for name in names}
+        "offset": offset,
+        "api": request.api,
+        "version": request.api_version,
+        "client_id": request.client_id,
+        "principal": request.principal,
+        "node": request.node_id,
+        "time": None,
+        "duration_ms": None,
+        "errors": None,
+    }
+    completion = request.completion
+    if completion is None:
+        return summary
+    summary["time"] = completion.time
+    if completion.duration is not None:
+        summary["duration_ms"] = round(completion.duration * 1000, 3)
+    if completion.outcome is not None:
+        names = [name for name in completion.outcome.split(",") if name != "NONE"]
+        # The outcome lists an unknown error by its number.
+        summary["errors"] = {name: int(ErrorCode.__members__.get(name, name)) for name in names}
     return summary
 
 
 def summarize_activity(cluster: Cluster, history: ReceivedRequests, limit: int) -> ActivityShape:
-    """The newest ``limit`` requests. The cost depends on neither their size nor the cluster's."""
-    raft, first = cluster.raft, max(len(history) - limit, 0)
+    """Summarize the newest ``limit`` requests. The cost depends on neither their size nor the cluster's."""
+    raft = cluster.raft
+    first_index = max(len(history) - limit, 0)
+    newest_requests = enumerate(history[first_index:], start=history.evicted + first_index)
     incarnations = hash(tuple(node.controller.state.incarnation_id for node in cluster.nodes.values()))
     return {
         "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{incarnations}",
         "evicted_requests": history.evicted,
-        "requests": [_summarize_request(*entry) for entry in enumerate(history[first:], history.evicted + first)],
+        "requests": [_summarize_request(offset, request) for offset, request in newest_requests],
     }
 
 
 async def summarize_topics(cluster: Cluster, contains: str, limit: int) -> TopicListShape:
-    """The first ``limit`` topics whose names contain that text."""
+    """Summarize the first ``limit`` topics whose names contain that text."""
     topics = cluster.state.committed.topics
     names = [name for name in topics.names_from("") if contains in name]
-    found = filter(None, map(topics.find, names[:limit]))
+    listed_topics = filter(None, map(topics.find, names[:limit]))
     return {
         "matching": len(names),
-        "topics": await collect_paced(topic.derive(_summarize_topic, None) for topic in found),
+        "topics": await collect_paced(topic.derive(_summarize_topic, None) for topic in listed_topics),
     }
 
 
@@ -210,7 +222,7 @@ def _summarize_topic(topic: Topic, _: None) -> TopicShape:
 
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
-    """The request's bytes, encoded again. A request of an unsupported version has none."""
+    """Encode a request again, and explain its bytes. Raises ValueError for a request of an unsupported version."""
     schema_set = schemas_for(schema_set, one.api_key, one.api_version)
     try:
         frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
@@ -220,51 +232,56 @@ def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str
 
 
 def record_shapes(cluster: Cluster, offset: int, record_type: str | None = None) -> Iterator[RecordShape]:
-    """The committed records of that type from that offset on, as far as the log still has them."""
+    """Yield the committed records of that type from that offset on, as far as the log still has them."""
     log = cluster.raft.log
     for batch in log.between(log.batch_start(offset), cluster.raft.high_watermark):
-        for found, record in enumerate(batch.records, batch.base_offset):
-            if found >= offset and record_type in (None, record.message.NAME):
-                data = _record_data(record.message, record.version)
-                yield {"offset": found, "type": record.message.NAME, "version": record.version, "data": data}
+        for record_offset, record in enumerate(batch.records, batch.base_offset):
+            if record_offset >= offset and record_type in (None, record.message.NAME):
+                data = _convert_record(record.message, record.version)
+                yield {"offset": record_offset, "type": record.message.NAME, "version": record.version, "data": data}
 
 
-def _record_data(message: Message, version: int) -> Mapping[str, Any]:
+def _convert_record(message: Message, version: int) -> Mapping[str, Any]:
     data = SchemaSet.bundled("static-configs").to_json(message, version)
     hide_in_form(message, data)
     return data
 
 
 def state_shape(cluster: Cluster) -> StateShape:
-    """The state of the cluster now."""
+    """Return the cluster's current state."""
     image = cluster.state.committed
     metadata = _convert_by_type(image, image.records())
-    return _state_with(cluster, {name: list(records) for name, records in metadata.items()})
+    return _build_state(cluster, {name: list(records) for name, records in metadata.items()})
 
 
 async def stream_state(cluster: Cluster, types: Collection[str] | None = None) -> StateShape:
     """Like `state_shape`, with iterators in place of the lists of records, which convert them as they are read."""
-    state, image = _state_with(cluster, {}), cluster.state.committed.clone()
-    messages = await collect_paced(image.records() if types is None else image.records_of_types(types))
+    # Both are copied before the first checkpoint, so that they show the same moment.
+    state = _build_state(cluster, metadata={})
+    image = cluster.state.committed.clone()
+    records = image.records() if types is None else image.records_of_types(types)
+    messages = await collect_paced(records)
     return {**state, "metadata": _convert_by_type(image, messages)}
 
 
 def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any]:
+    """Return an iterator of JSON forms for each record type."""
     by_type = defaultdict(list)
     for message in messages:
         by_type[message.NAME].append(message)
-    level, to_json = image.features.metadata_version or 0, SchemaSet.bundled("static-configs").to_json
+    level = image.features.metadata_version or 0
+    to_json = SchemaSet.bundled("static-configs").to_json
 
     def convert(name: str, records: list[Message]) -> Iterator[Mapping[str, Any]]:
         if name == "PartitionRecord":
             # The bulk of a cluster: all have one version, and no secrets.
             return map(to_json, records, repeat(record_version(records[0], level)))
-        return (_record_data(record, record_version(record, level)) for record in records)
+        return (_convert_record(record, record_version(record, level)) for record in records)
 
     return {name: convert(name, records) for name, records in by_type.items()}
 
 
-def _state_with(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
+def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
     running = cluster.nodes
     return {
         "active_id": cluster.active_id,
@@ -279,7 +296,7 @@ def _state_with(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]
 
 
 def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape:
-    """The report of ``explain-upgrade --plan``, from the state of the leader, or of any node if there is none."""
+    """Return the report of ``explain-upgrade --plan``, from the leader's state, or any node's without a leader."""
     from mockcontroller.embedded.upgrade_view import UpgradeView
 
     return UpgradeView(cluster, release_version).render()

@@ -20,18 +20,18 @@ if TYPE_CHECKING:
 
 
 def bootstrap_server_of(addresses: Iterable[Address]) -> str:
-    """See `MockController.bootstrap_server`."""
-    found = ",".join(map(str, addresses))
-    if not found:
+    """Format addresses as ``bootstrap.servers``. Raises LookupError if there are none."""
+    bootstrap_servers = ",".join(map(str, addresses))
+    if not bootstrap_servers:
         raise LookupError('the mock has no broker listener; start it with broker_listen="127.0.0.1:0"')
-    return found
+    return bootstrap_servers
 
 
 class MockNode(_Handle):
     """A running mock controller. The code that started it may call its methods at any time."""
 
     def __init__(self, cluster: Cluster, node_id: int, received: ReceivedRequests, in_its_run: Portal) -> None:
-        """Made by `running`, `arunning` and `start`. ``in_its_run`` calls a function where the node runs."""
+        """Create the handle of a running node. ``in_its_run`` calls a function in the node's trio run."""
         super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
         self._store = cluster.plan.store
         self._node = cluster.nodes[node_id]
@@ -43,12 +43,12 @@ class MockNode(_Handle):
 
     @property
     def bootstrap(self) -> str:
-        """For ``--bootstrap-controller``: ``127.0.0.1:40123``."""
+        """The controller listener's address, such as ``127.0.0.1:40123``, for ``--bootstrap-controller``."""
         return str(self._address)
 
     @property
     def bootstrap_server(self) -> str:
-        """For ``--bootstrap-server`` and ``bootstrap.servers``, with which most clients begin.
+        """The brokers' addresses, for ``--bootstrap-server`` and ``bootstrap.servers``.
 
         These are the ``real_brokers``, or else the listener of ``broker_listen``. Raises LookupError without either.
         """
@@ -66,7 +66,7 @@ class MockNode(_Handle):
 
     @property
     def cluster_id(self) -> str:
-        """22 characters of URL-safe base64, unless an option gave another text."""
+        """The id of the cluster: 22 characters of URL-safe base64, unless an option gave another text."""
         return self._node.cluster_id
 
     @property
@@ -76,8 +76,7 @@ class MockNode(_Handle):
 
     @property
     def received(self) -> ReceivedRequests:
-        """The requests that arrived since the start or the last `clear`, in order of arrival. The list grows by
-        itself.
+        """The live list of the requests since the start or the last `clear`, in order of arrival.
 
         The fetches and heartbeats of real nodes are omitted unless ``received.with_polling`` is set.
         """
@@ -85,20 +84,17 @@ class MockNode(_Handle):
 
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
-        """The controllers that are registered, by id in ascending order, each as its record.
-
-        Only what is committed counts.
-        """
+        """The records of the committed controller registrations, by id in ascending order."""
         state = self._node.controller.state
-        return self._in_its_run(
-            lambda: {key: registration.record() for key, registration in state.committed.registrations.items()}
+        return self._portal(
+            lambda: {node_id: registration.record() for node_id, registration in state.committed.registrations.items()}
         )
 
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order. Control records are among them."""
         controller = self._node.controller
-        return self._in_its_run(
+        return self._portal(
             lambda: [record.message for batch in controller.committed_batches() for record in batch.records]
         )
 
@@ -108,30 +104,30 @@ class MockNode(_Handle):
 
     def hold_commits(self) -> None:
         """Stop committing. Writes then wait, and so do their responses."""
-        self._in_its_run(self._committer.hold)
+        self._portal(self._committer.hold)
 
     def release_commits(self) -> None:
-        """Commit what waits, and from now on commit everything at once."""
-        self._in_its_run(self._committer.release)
+        """Commit the waiting writes, and stop holding later ones."""
+        self._portal(self._committer.release)
 
     def fail_commits(self) -> None:
-        """Let the commit that waits fail, or the next one if none waits yet.
+        """Fail the waiting commit, or the next one if none is waiting.
 
         Uncommitted writes are rolled back and get NOT_CONTROLLER (41). Later ones commit at once.
         """
-        self._in_its_run(self._committer.fail)
+        self._portal(self._committer.fail)
 
     @property
     def _committer(self) -> HeldCommitter:
-        return self._in_its_run(lambda: self._cluster.committer_of(self.node_id))
+        return self._portal(lambda: self._cluster.committer_of(self.node_id))
 
     def snapshot(self) -> Path | None:
-        """Write a snapshot of what is committed into the ``data_dir`` now.
+        """Write a snapshot of the committed state into the ``data_dir``, and return its path.
 
-        None if there is no such directory, or nothing new.
+        Returns ``None`` without a ``data_dir``, or if nothing was committed since the last snapshot.
         """
         store = self._store
-        return None if store is None else self._in_its_run(store.snapshot)
+        return None if store is None else self._portal(store.snapshot)
 
 
 class MockController(MockNode, _SyncHandle):

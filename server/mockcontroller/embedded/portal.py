@@ -37,16 +37,19 @@ def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Await
                 started.set_result((mock, lambda: token.run_sync_soon(nursery.cancel_scope.cancel)))
                 await trio.sleep_forever()
 
-    def thread() -> None:
+    def run_trio() -> None:
         try:
             trio.run(run)
         except BaseException as error:
-            (ended if started.done() else started).set_exception(error)
+            if started.done():
+                ended.set_exception(error)
+            else:
+                started.set_exception(error)
         else:
             ended.set_result(None)
 
     # A daemon, so that a test run that is killed in the middle of a block does end.
-    worker = threading.Thread(target=thread, name="mock-controller", daemon=True)
+    worker = threading.Thread(target=run_trio, name="mock-controller", daemon=True)
     worker.start()
     mock, stop = started.result()
     try:
@@ -60,21 +63,24 @@ def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Await
 
 
 def call_directly(function: Callable[[], T]) -> T:
+    """Call the function. This is the `Portal` for code that is already in the mock's trio run."""
     return function()
 
 
 def open_portal(token: trio.lowlevel.TrioToken) -> Portal:
+    """Return the `Portal` from any other thread into the trio run of that token."""
+
     def call(function: Callable[[], T]) -> T:
         result: Future[T] = Future()
 
-        def fulfil() -> None:
+        def call_and_set_result() -> None:
             try:
                 result.set_result(function())
             except BaseException as error:
                 result.set_exception(error)
 
         try:
-            token.run_sync_soon(fulfil)
+            token.run_sync_soon(call_and_set_result)
         except trio.RunFinishedError:
             # The run has ended, so there is no concurrent access.
             return function()
@@ -99,4 +105,5 @@ def unwrap_exception_group() -> Iterator[None]:
         try:
             raise error
         finally:
+            # Raising it here made the group its context, which would bring the group back into the traceback.
             error.__context__ = context

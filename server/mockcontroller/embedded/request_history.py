@@ -40,7 +40,7 @@ class ReceivedRequests(list[ReceivedRequest]):
     _retained: RetainedRecords | None = None
 
     def note(self, context: RequestContext, node: NodeState) -> None:
-        """Add a request that the node gets now."""
+        """Record a request that the node has just received."""
         request = context.request
         completion = self._track(context)
         if self.with_polling or not _is_polling(request.body, node):
@@ -51,7 +51,7 @@ class ReceivedRequests(list[ReceivedRequest]):
                 self._add(inner.request, inner.client, node.node_id, completion)
 
     def note_proxied(self, context: RequestContext, broker_id: int) -> None:
-        """Add a request that a proxy gets now. A consumer's Fetch is not the polling of a node."""
+        """Record a request that a proxy has just received. That includes Fetch, which there comes from a consumer."""
         self._add(context.request, context.client, broker_id, self._track(context))
 
     def _track(self, context: RequestContext) -> Completion | None:
@@ -71,7 +71,7 @@ class ReceivedRequests(list[ReceivedRequest]):
             del self[: -self.limit]
 
     def first(self, api_key: int) -> ReceivedRequest | None:
-        """The first request of that API, if there is one."""
+        """Return the first request of that API, if there is one."""
         return next((request for request in list(self) if request.api_key == api_key), None)
 
     def forget(self, end_offset: int) -> None:
@@ -83,7 +83,7 @@ class ReceivedRequests(list[ReceivedRequest]):
 
 
 def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext | None:
-    """The request inside an Envelope, if it is readable. Only an accepted Envelope vouches for its principal."""
+    """Return the request inside an Envelope, if it is readable. Only an accepted Envelope vouches for its principal."""
     # Imported lazily, since most mocks get no Envelope.
     from mockcontroller.handlers.envelope import find_forwarded
 

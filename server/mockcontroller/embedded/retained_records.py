@@ -17,7 +17,7 @@ class RetainedRecords:
         self._size = 0
 
     def retain(self, request: Any) -> Any:
-        """A copy of a Produce request's body. The original must keep its records while a fault holds it."""
+        """Return a copy of a Produce request's body. The original must keep its records while a fault holds it."""
         retained = copy.copy(request)
         retained.topic_data = [copy.copy(topic) for topic in request.topic_data]
         for topic in retained.topic_data:

@@ -50,7 +50,7 @@ _ANY_PORT = "127.0.0.1:0"
 def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     """Run a mock controller in a thread of its own for the time of the block.
 
-    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
+    The options, which ``docs/options.md`` describes (``make generate`` writes this list):
 
     * ``listen`` HOST:PORT: address of the controller listener
     * ``advertise`` HOST:PORT: address advertised to clients
@@ -116,8 +116,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values
     """
-    plan = _plan(options)
-    with _in_a_thread(plan) as cluster:
+    plan = _plan_single_node(options)
+    with _run_cluster_in_thread(plan) as cluster:
         yield cluster.nodes[plan.nodes[0].node_id]
         cluster.check_faults()
 
@@ -141,15 +141,16 @@ async def arunning(**options: Unpack[MockOptions]) -> AsyncIterator[AsyncMockCon
 
 async def start(nursery: trio.Nursery, **options: Unpack[MockOptions]) -> AsyncMockController:
     """Start a mock controller in a nursery, where it runs until the nursery is cancelled."""
-    plan = await _without_blocking(_plan, options)
-    return (await _start(nursery, plan)).node(plan.nodes[0].node_id)
+    plan = await _plan_without_blocking(_plan_single_node, options)
+    cluster = await _start(nursery, plan)
+    return cluster.node(plan.nodes[0].node_id)
 
 
 @contextmanager
 def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     """Run a mock of several nodes in a thread of its own for the time of the block.
 
-    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
+    The options, which ``docs/options.md`` describes (``make generate`` writes this list):
 
     * ``listen`` HOST:PORT: address of the controller listener
     * ``advertise`` HOST:PORT: address advertised to clients
@@ -202,7 +203,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values
     """
-    with _in_a_thread(_plan_of_several(options)) as cluster:
+    with _run_cluster_in_thread(_plan_cluster(options)) as cluster:
         yield cluster
         cluster.check_faults()
 
@@ -222,13 +223,14 @@ async def arunning_cluster(**options: Unpack[ClusterOptions]) -> AsyncIterator[A
 
 
 async def plan_of_any(options: Mapping[str, Any]) -> Plan:
-    """The plan of a mock of one node or of several, without blocking this trio run. Raises as ``Plan.of`` does."""
-    return await _without_blocking(_plan_in_a_program, options)
+    """Plan a mock of one node or of several, without blocking this trio run. Raises as ``Plan.of`` does."""
+    return await _plan_without_blocking(_plan_embedded, options)
 
 
 async def start_cluster(nursery: trio.Nursery, **options: Unpack[ClusterOptions]) -> AsyncMockCluster:
     """Start a mock of several nodes in a nursery, where it runs until the nursery is cancelled."""
-    return await _start(nursery, await _without_blocking(_plan_of_several, options))
+    plan = await _plan_without_blocking(_plan_cluster, options)
+    return await _start(nursery, plan)
 
 
 async def _start(nursery: trio.Nursery, plan: Plan) -> AsyncMockCluster:
@@ -238,7 +240,7 @@ async def _start(nursery: trio.Nursery, plan: Plan) -> AsyncMockCluster:
 
 
 @contextmanager
-def _in_a_thread(plan: Plan) -> Iterator[MockCluster]:
+def _run_cluster_in_thread(plan: Plan) -> Iterator[MockCluster]:
     async def start_in(nursery: trio.Nursery, token: trio.lowlevel.TrioToken) -> MockCluster:
         cluster = MockCluster(plan, token, nursery)
         await cluster.start_in(nursery)
@@ -248,32 +250,32 @@ def _in_a_thread(plan: Plan) -> Iterator[MockCluster]:
         yield cluster
 
 
-async def _without_blocking(make: Callable[[Mapping[str, Any]], Plan], options: Mapping[str, Any]) -> Plan:
+async def _plan_without_blocking(build_plan: Callable[[Mapping[str, Any]], Plan], options: Mapping[str, Any]) -> Plan:
     """Build the plan in a thread: reading a disk may take long, and the source cluster may be a mock in this run."""
     if not STORED & options.keys():
-        return make(options)
-    return await trio.to_thread.run_sync(make, options)
+        return build_plan(options)
+    return await trio.to_thread.run_sync(build_plan, options)
 
 
 @name_keywords()
-def _plan(options: Mapping[str, Any]) -> Plan:
+def _plan_single_node(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is not None:
         raise OptionError("nodes: running() starts one node; use running_cluster() for several")
-    return _plan_in_a_program(options)
+    return _plan_embedded(options)
 
 
 @name_keywords()
-def _plan_of_several(options: Mapping[str, Any]) -> Plan:
+def _plan_cluster(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is None:
         raise OptionError('nodes is required, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
-    return _plan_in_a_program(options)
+    return _plan_embedded(options)
 
 
-def _plan_in_a_program(options: Mapping[str, Any]) -> Plan:
-    given = {name: value for name, value in options.items() if value is not None}
-    for name in given:
+def _plan_embedded(options: Mapping[str, Any]) -> Plan:
+    explicit_options = {name: value for name, value in options.items() if value is not None}
+    for name in explicit_options:
         if name in OPTIONS and OPTIONS[name].scope is Scope.PROCESS:
             raise OptionError(f"{OPTIONS[name].flag}: available only on the command line")
-    return Plan.of({"listen": _ANY_PORT, **given})
+    return Plan.of({"listen": _ANY_PORT, **explicit_options})

@@ -1,4 +1,4 @@
-"""The inspect stage for a mock in this process, whose state needs no requests: the live page's upgrade report."""
+"""Builds the live page's upgrade report directly from the state of a mock in this process."""
 
 from __future__ import annotations
 
@@ -46,7 +46,9 @@ class UpgradeView:
         self._voter_ids = tuple(node.voter_ids)
         self._silent_ids = build_feature_context(node).silent_voters
         self._patched = node.config.behaviour.patched
-        self._local = {node_id: (state.facts, state.config.behaviour.patched) for node_id, state in states.items()}
+        self._release_and_patch_by_node = {
+            node_id: (state.facts, state.config.behaviour.patched) for node_id, state in states.items()
+        }
         self._configs = {node_id: list_static_configs(state) for node_id, state in states.items()}
         controller_ids = {*self._image.registrations, *self._voter_ids}
         is_connected = node.is_connected or states.__contains__
@@ -55,6 +57,7 @@ class UpgradeView:
         self._bootstrap = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
     def render(self) -> UpgradeShape:
+        """Plan the upgrade, and return the report in its JSON form."""
         assessment = plan_upgrade(self._build_facts(), self._goal)
         return {
             "blocked": bool(assessment.blockers),
@@ -73,9 +76,9 @@ class UpgradeView:
             connection=Connection(self._bootstrap, self._bootstrap, self._bootstrap),
         )
         facts = add_listed_controllers(facts, running=False)
-        return facts.with_controllers(*map(self._observe, facts.controllers.values()))
+        return facts.with_controllers(*map(self._add_live_state, facts.controllers.values()))
 
-    def _observe(self, controller: Controller) -> Controller:
+    def _add_live_state(self, controller: Controller) -> Controller:
         node_id = controller.node_id
         is_running = node_id in self._running_ids
         controller = replace(
@@ -85,7 +88,7 @@ class UpgradeView:
             has_reported=node_id not in self._silent_ids,
             patched=self._patched,
         )
-        if node_id not in self._local:
+        if node_id not in self._release_and_patch_by_node:
             return controller
-        release, patched = self._local[node_id]
+        release, patched = self._release_and_patch_by_node[node_id]
         return replace(controller, ranges=release.feature_ranges(), patched=patched)

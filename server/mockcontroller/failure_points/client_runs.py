@@ -16,20 +16,20 @@ if TYPE_CHECKING:
 
 
 class ClientRun(NamedTuple):
-    """``lines`` is the normalized output. It is empty unless outputs are compared."""
+    """The observations of one run. ``output_lines`` is normalized, and empty unless outputs are compared."""
 
-    ended: ClientResult
+    result: ClientResult
     requests: Sequence[ReceivedRequest]
     before: State
     after: State
-    lines: Sequence[str]
+    output_lines: Sequence[str]
 
 
 class ClientRunner:
     """Runs one client, for at most ``timeout`` seconds each time."""
 
-    def __init__(self, subject: ClientUnderTest, timeout: float, *, compare_output: bool) -> None:
-        self._subject = subject
+    def __init__(self, client: ClientUnderTest, timeout: float, *, compare_output: bool) -> None:
+        self._client = client
         self._timeout = timeout
         self._compare_output = compare_output
 
@@ -39,15 +39,15 @@ class ClientRunner:
         cluster.received.with_completions = True
         base = cluster.cluster.raft.image
         before = capture_state(cluster.cluster, base, earlier)
-        ended = await self._subject.run(cluster, self._timeout)
+        result = await self._client.run(cluster, self._timeout)
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
         after = capture_state(cluster.cluster, base, [*earlier, *requests])
-        lines = _read_output(ended, cluster.cluster) if self._compare_output else []
-        return ClientRun(ended, requests, before, after, lines)
+        output_lines = _read_output(result, cluster.cluster) if self._compare_output else []
+        return ClientRun(result, requests, before, after, output_lines)
 
 
-def _read_output(ended: ClientResult, cluster: Cluster) -> list[str]:
-    text = ended.value if isinstance(ended.value, str) else pprint.pformat(ended.value)
+def _read_output(result: ClientResult, cluster: Cluster) -> list[str]:
+    text = result.value if isinstance(result.value, str) else pprint.pformat(result.value)
     ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
     return normalize_output(text, ports)

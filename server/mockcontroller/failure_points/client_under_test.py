@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import traceback
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import trio
@@ -26,11 +27,13 @@ if TYPE_CHECKING:
 AnyCluster = AsyncMockCluster | MockCluster
 
 ADDRESSES = ("bootstrap_controller", "bootstrap_server")
-_IN_BRACES = re.compile(r"\{(bootstrap_controller|bootstrap_server|client_properties|directory:(\d+))\}")
+_PLACEHOLDER = re.compile(
+    r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
+)
 
 _OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
-_CONNECTIONS_END_WITHIN_S = 1.0
+_DISCONNECT_TIMEOUT_S = 1.0
 _NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
 _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|requires trio; with asyncio")
 
@@ -40,7 +43,7 @@ class AsyncLibraryError(Exception):
 
 
 class ClientResult(NamedTuple):
-    """How it ended. ``exit`` is 0 for success, and ``None`` if it didn't end in time.
+    """The result of one run. ``exit`` is 0 for success, and ``None`` after a timeout.
 
     ``value`` is what ``--compare-output`` compares: a command's standard output, or a function's return value.
     """
@@ -51,15 +54,20 @@ class ClientResult(NamedTuple):
 
 
 class ClientUnderTest(Protocol):
-    """``usual_jobs`` instances may be busy at once, and ``most_waiting`` more may wait for their timeouts."""
+    """A client that can be run repeatedly, each time against a new cluster."""
 
     @property
-    def usual_jobs(self) -> int: ...
+    def usual_jobs(self) -> int:
+        """The default number of runs that may be busy at once."""
+        ...
+
     @property
-    def most_waiting(self) -> int: ...
+    def most_waiting(self) -> int:
+        """The number of further runs that may wait for their timeouts."""
+        ...
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
-        """A cluster in the form that it needs, not started yet."""
+        """Create the kind of cluster handle that the client needs, without starting it."""
         ...
 
     async def run(self, cluster: Any, seconds: float) -> ClientResult:
@@ -74,45 +82,46 @@ class Command:
     most_waiting = 6 * usual_jobs
 
     def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False) -> None:
-        """Raises `OptionError` if the command names no address of the cluster: it would run on some other one."""
+        """Check the command line. Raises `OptionError` if it has no placeholder for an address of the cluster."""
         self.words = words
         self._keeps_stdout = keeps_stdout
-        named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
-        if not named & {*ADDRESSES}:
+        placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}
+        if placeholders.isdisjoint(ADDRESSES):
             raise OptionError(
                 "the command must contain {bootstrap_controller} or {bootstrap_server}; otherwise it would run "
                 "repeatedly against some other cluster"
             )
-        self.wants_broker = "bootstrap_server" in named
+        self.wants_broker = "bootstrap_server" in placeholders
 
     def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
-        """See `ClientUnderTest`."""
+        """Create a cluster in this trio run, without starting it."""
         return AsyncMockCluster(plan)
 
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
-        """Run it in a process group of its own, which ends with it. `OptionError` if there is no such program."""
-        words = [_IN_BRACES.sub(lambda found: _value(cluster, found), word) for word in self.words]
-        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate:
+        """Run the command in its own process group, which ends with it. Raises `OptionError` if it cannot start."""
+        resolve = partial(_resolve_placeholder, cluster)
+        arguments = [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
+        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
             # One file keeps the order of both streams, but retry warnings must not be compared.
-            stdout = separate if self._keeps_stdout else output
+            stdout = separate_stdout if self._keeps_stdout else output
             try:
                 process = await trio.lowlevel.open_process(
-                    words, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
+                    arguments, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
                 )
             except OSError as error:
-                raise OptionError(f"{words[0]}: {error.strerror}") from None
+                raise OptionError(f"{arguments[0]}: {error.strerror}") from None
             try:
-                with trio.move_on_after(seconds) as limit:
+                with trio.move_on_after(seconds) as timeout_scope:
                     await process.wait()
             finally:
                 kill_group(process)
                 with trio.CancelScope(shield=True):
                     await process.wait()
-            await _until_disconnected(cluster)
-            exit_code = None if limit.cancelled_caught else process.returncode
-            separate.seek(0)
-            printed = separate.read().decode("utf-8", "replace")
-            return ClientResult(exit_code, printed[-_OUTPUT_BYTES:] + _end_of(output), printed)
+            await _wait_until_disconnected(cluster)
+            exit_code = None if timeout_scope.cancelled_caught else process.returncode
+            separate_stdout.seek(0)
+            printed = separate_stdout.read().decode("utf-8", "replace")
+            return ClientResult(exit_code, output=printed[-_OUTPUT_BYTES:] + _read_tail(output), value=printed)
 
 
 class Function:
@@ -134,15 +143,16 @@ class Function:
         self._is_library_known = not self._is_async
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
-        """See `ClientUnderTest`."""
+        """Create an async handle for a trio function, and a blocking one for any other."""
         if self._in_trio:
             return AsyncMockCluster(plan)
         return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
 
     async def run(self, cluster: AnyCluster, seconds: float) -> ClientResult:
-        """Call it. After a timeout its thread is abandoned."""
+        """Call the function. After a timeout its thread is abandoned."""
         result = await self._run_once(cluster, seconds)
-        was_known, self._is_library_known = self._is_library_known, True
+        was_known = self._is_library_known
+        self._is_library_known = True
         needs_other = _NEEDS_ASYNCIO if self._in_trio else _NEEDS_TRIO
         if not was_known and needs_other.search(result.output):
             self._in_trio = not self._in_trio
@@ -158,51 +168,60 @@ class Function:
             try:
                 value = await self._function(cluster)  # type: ignore[misc]
             except Exception as error:
-                return _failed(error)
-            return ClientResult(0, value=value)
-        return ClientResult(None)
+                return _describe_failure(error)
+            return ClientResult(exit=0, value=value)
+        return ClientResult(exit=None)
 
     def _call(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         try:
-            found: Any = self._function(cluster)
+            value: Any = self._function(cluster)
             if self._is_async:
                 # The cancellation only ends the thread. It comes later than the timeout, which reports the hang.
-                found = asyncio.run(asyncio.wait_for(found, seconds + 1))
+                value = asyncio.run(asyncio.wait_for(value, seconds + 1))
         except BaseException as error:
             # pytest's outcomes do not derive from Exception.
-            return _failed(error)
-        if inspect.iscoroutine(found):
-            found.close()
-            return ClientResult(1, "pass the async function itself, not a function that calls it")
-        return ClientResult(0, value=found)
+            return _describe_failure(error)
+        if inspect.iscoroutine(value):
+            value.close()
+            return ClientResult(exit=1, output="pass the async function itself, not a function that calls it")
+        return ClientResult(exit=0, value=value)
 
 
-def _failed(error: BaseException) -> ClientResult:
-    return ClientResult(1, "".join(traceback.format_exception(error))[-_OUTPUT_BYTES:])
+def _describe_failure(error: BaseException) -> ClientResult:
+    stack_trace = "".join(traceback.format_exception(error))
+    return ClientResult(exit=1, output=stack_trace[-_OUTPUT_BYTES:])
 
 
-def _value(cluster: AsyncMockCluster, found: re.Match[str]) -> str:
-    if found[2] is None:
+def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str:
+    placeholder = match[0]
+    if match["voter_id"] is None:
         facts = cluster.cluster.ready_facts
-        if found[1] not in facts:
-            raise OptionError(f"{found[0]}: this file requires --tls auto")
-        return str(facts[found[1]])
-    # The voters at the start, since the command may run again after it removed one.
-    beginning = cluster.cluster.plan.beginning
-    image = None if beginning is None else beginning.image
-    voters = {} if image is None else {voter.voter_id: voter for voter in image.quorum.recorded_voters}
-    if int(found[2]) not in voters:
-        raise OptionError(f"{found[0]}: the voters are {', '.join(map(str, voters)) or 'in no record'}")
-    return uuid_to_text(voters[int(found[2])].directory_id)
+        if match["name"] not in facts:
+            raise OptionError(f"{placeholder}: this file requires --tls auto")
+        return str(facts[match["name"]])
+    voter_id = int(match["voter_id"])
+    directory_ids = _list_initial_directory_ids(cluster.cluster.plan)
+    if voter_id not in directory_ids:
+        voters = ", ".join(map(str, directory_ids)) or "in no record"
+        raise OptionError(f"{placeholder}: the voters are {voters}")
+    return directory_ids[voter_id]
 
 
-async def _until_disconnected(cluster: AsyncMockCluster) -> None:
+def _list_initial_directory_ids(plan: Plan) -> dict[int, str]:
+    """Return the voters' directory ids at the start, since the command may run again after it has removed a voter."""
+    if plan.beginning is None or plan.beginning.image is None:
+        return {}
+    return {voter.voter_id: uuid_to_text(voter.directory_id) for voter in plan.beginning.image.quorum.recorded_voters}
+
+
+async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
     """Return once the last request of a client that is gone was handled."""
-    with trio.move_on_after(_CONNECTIONS_END_WITHIN_S):
+    with trio.move_on_after(_DISCONNECT_TIMEOUT_S):
         for node in cluster.cluster.nodes.values():
             await node.server.until_deserted()
 
 
-def _end_of(output: IO[bytes]) -> str:
-    output.seek(max(0, output.seek(0, os.SEEK_END) - _OUTPUT_BYTES))
+def _read_tail(output: IO[bytes]) -> str:
+    size = output.seek(0, os.SEEK_END)
+    output.seek(max(0, size - _OUTPUT_BYTES))
     return output.read().decode("utf-8", "replace")

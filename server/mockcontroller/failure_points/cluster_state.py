@@ -23,18 +23,20 @@ if TYPE_CHECKING:
     from mockcontroller.node.cluster import Cluster
 
 SETTLED_WITHIN_S = 10.0
-"""A leader that was killed is missed after two seconds. What takes longer than this never comes."""
+"""The longest wait for an idle cluster. It is well above the two seconds after which a killed leader is replaced."""
 
-_DRAWN = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
+_VOLATILE_FIELD = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
 """Fields with a time, an offset, an epoch or a random id."""
 _OFFSET_FIELDS = ("groupId", "topicId", "partition", "offset", "metadata")
-_ADDRESSES = frozenset({"endPoints", "endpoints"})
-_NODE_IDS = frozenset({"controllerId", "voterId", "brokerId"})
-_LEADERSHIP = frozenset(
+_ADDRESS_FIELDS = frozenset({"endPoints", "endpoints"})
+_NODE_ID_FIELDS = frozenset({"controllerId", "voterId", "brokerId"})
+_LEADERSHIP_FIELDS = frozenset(
     {"leader", "isr", "leaderRecoveryState", "eligibleLeaderReplicas", "lastKnownElr", "fenced", "inControlledShutdown"}
 )
 """Fields that change by themselves when a broker dies."""
-_IDENTIFYING = frozenset({"topicId", "partition", "offset", "resourceName", "name", "entity", "key", "mechanism"})
+_IDENTIFYING_FIELDS = frozenset(
+    {"topicId", "partition", "offset", "resourceName", "name", "entity", "key", "mechanism"}
+)
 """Fields that tell records of one type apart, besides the first. None of them is secret."""
 
 
@@ -45,9 +47,12 @@ class Record(NamedTuple):
     fields: tuple[tuple[str, str], ...]
 
     def __str__(self) -> str:
-        """Its type, and the fields that identify it."""
-        about = [*self.fields[:1], *(field for field in self.fields[1:] if field[0] in _IDENTIFYING)]
-        return " ".join([self.name, *(f"{name.removesuffix('Id')}={value}" for name, value in about)])
+        """Format the record's type, and the fields that identify it."""
+        parts = [self.name]
+        for position, (name, value) in enumerate(self.fields):
+            if position == 0 or name in _IDENTIFYING_FIELDS:
+                parts.append(f"{name.removesuffix('Id')}={value}")
+        return " ".join(parts)
 
 
 State = Counter[Record]
@@ -55,7 +60,8 @@ State = Counter[Record]
 
 
 def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> State:
-    """The state without the PartitionRecords of these topics and indexes."""
+    """Return the state without the PartitionRecords of these topics and indexes."""
+    # These are the first two fields of a PartitionRecord.
     keys = {(("partitionId", str(index)), ("topicId", json.dumps(topic))) for topic, index in partitions}
     return Counter({record: count for record, count in state.items() if record.fields[:2] not in keys})
 
@@ -88,32 +94,35 @@ def _is_settled(cluster: Cluster) -> bool:
     nodes = cluster.nodes
     leader = nodes.get(cluster.active_id)
     if leader is None or not leader.controller.state.is_active:
+        # If no node can be elected, nothing changes any more.
         return not any(node.controller.state.may_lead for node in nodes.values())
     if cluster.raft.broker_state.endpoints and build_next_batch(leader.controller.state):
         return False
+    if cluster.raft.high_watermark != cluster.raft.log.end_offset:
+        return False
     image = leader.controller.state.committed
-    return cluster.raft.high_watermark == cluster.raft.log.end_offset and (
-        not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
-        or all(
-            node_id in image.registrations
-            and image.registrations[node_id].incarnation_id == node.controller.state.incarnation_id
-            for node_id, node in nodes.items()
-        )
-    )
+    if not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
+        return True
+    for node_id, node in nodes.items():
+        registration = image.registrations.get(node_id)
+        if registration is None or registration.incarnation_id != node.controller.state.incarnation_id:
+            return False
+    return True
 
 
 def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterable[ReceivedRequest] = ()) -> State:
-    """The committed state, without epochs, log offsets, times and random ids.
+    """Return the committed state, without epochs, log offsets, times and random ids.
 
     With ``base`` it is the difference from that image, in which removed records have negative counts. Groups and
     their offsets are in no image, so they are always included. Partitions that ``base`` lacks have only a replication
     factor, unless the client's ``requests`` assigned their replicas.
     """
-    image, own = cluster.state.committed, {node.node_id for node in cluster.plan.nodes}
+    image = cluster.state.committed
+    mock_ids = {node.node_id for node in cluster.plan.nodes}
     placement = Placement(image, base or image, requests)
     base = base or Image()
-    state = _count_records(image, base, own, placement)
-    state.subtract(_count_records(base, image, own, Placement(base, base, ())))
+    state = _count_records(image, base, mock_ids, placement)
+    state.subtract(_count_records(base, image, mock_ids, Placement(base, base, requests=())))
     state.update(_list_group_records(cluster))
     return Counter({record: count for record, count in state.items() if count})
 
@@ -128,97 +137,136 @@ def _list_group_records(cluster: Cluster) -> Iterator[Record]:
                 yield Record("CommittedOffset", tuple(zip(_OFFSET_FIELDS, values, strict=True)))
 
 
-def _count_records(image: Image, other: Image, own: Collection[int], placement: Placement) -> State:
+def _count_records(image: Image, other: Image, mock_ids: Collection[int], placement: Placement) -> State:
+    """Count the normalized records of ``image``, except those of the sections that it shares with ``other``."""
     level = image.features.metadata_version or 0
     codec = SchemaSet.bundled("static-configs")
-    messages = chain(image.quorum.records(level), image.unshared_records(other))
-    records = [
-        (record.NAME, placement.normalize(record, codec.to_json(record, record_version(record, level))))
-        for record in messages
-    ]
-    topics = {str(data["topicId"]): str(data["name"]) for name, data in records if name == "TopicRecord"}
-    return Counter(Record(name, tuple(_fields(data, topics, own))) for name, data in records)
+    forms = []
+    for message in chain(image.quorum.records(level), image.unshared_records(other)):
+        form = codec.to_json(message, record_version(message, level))
+        form = placement.normalize(message, form)
+        forms.append((message.NAME, _drop_volatile_fields(form, mock_ids)))
+    topic_names = {form["topicId"]: form["name"] for record_type, form in forms if record_type == "TopicRecord"}
+    return Counter(_build_record(record_type, form, topic_names) for record_type, form in forms)
 
 
-def _fields(data: Mapping[str, Any], topics: Mapping[str, str], own: Collection[int]) -> Iterator[tuple[str, str]]:
-    for name, value in _plain(data, own).items():
-        yield name, json.dumps(topics.get(value, value) if name == "topicId" else value)
+def _build_record(record_type: str, form: Mapping[str, Any], topic_names: Mapping[str, str]) -> Record:
+    fields = []
+    for name, value in form.items():
+        if name == "topicId":
+            # A topic gets another random id in each run.
+            value = topic_names.get(value, value)
+        fields.append((name, json.dumps(value)))
+    return Record(record_type, tuple(fields))
 
 
-def _plain(data: Any, own: Collection[int]) -> Any:
-    if isinstance(data, list):
-        return [_plain(entry, own) for entry in data]
-    if not isinstance(data, dict):
-        return data
-    is_own = any(data.get(key) in own for key in _NODE_IDS)
-    return {
-        name: _plain(value, own)
-        for name, value in data.items()
-        if not (_DRAWN.search(name) or (is_own and name in _ADDRESSES))
-    }
+def _drop_volatile_fields(form: Any, mock_ids: Collection[int]) -> Any:
+    """Return a JSON form without the fields that differ between runs, which include the ports of the mock's nodes."""
+    if isinstance(form, list):
+        return [_drop_volatile_fields(element, mock_ids) for element in form]
+    if not isinstance(form, dict):
+        return form
+    is_mock_node = any(form.get(name) in mock_ids for name in _NODE_ID_FIELDS)
+    stable_fields = {}
+    for name, value in form.items():
+        is_mock_address = is_mock_node and name in _ADDRESS_FIELDS
+        if not is_mock_address and not _VOLATILE_FIELD.search(name):
+            stable_fields[name] = _drop_volatile_fields(value, mock_ids)
+    return stable_fields
+
+
+class _FieldLocation(NamedTuple):
+    """A field of a particular record, which the stable fields before it identify."""
+
+    record_type: str
+    preceding_fields: tuple[tuple[str, str], ...]
+    name: str
 
 
 class Comparison:
-    """Compares states without what differs between two runs in which the client did the same, such as its own salts.
-
-    Of a record that differs, it leaves out the fields that do. The record is known by the fields before them.
-    """
+    """Compares states, ignoring the fields that a client sets differently in each run, such as its salts."""
 
     def __init__(self, one: State, other: State) -> None:
-        """Both are states after such a run."""
-        self._left_out: set[tuple[str, tuple[tuple[str, str], ...], str]] = set()
-        for first, second in zip(sorted((one - other).elements()), sorted((other - one).elements()), strict=False):
+        """Learn the fields to ignore from the states after two runs without faults."""
+        self._ignored_fields: set[_FieldLocation] = set()
+        for first, second in zip(_list_surplus(one, other), _list_surplus(other, one), strict=False):
             if first.name != second.name:
                 break
-            same: list[tuple[str, str]] = []
-            for field, value in first.fields:
-                if (field, value) in second.fields:
-                    same.append((field, value))
-                elif same or value.startswith('"'):
-                    # A name may be drawn too. But where the first field is a number, this is about something else.
-                    self._left_out.add((first.name, tuple(same), field))
+            self._ignore_differences(first, second)
+
+    def _ignore_differences(self, first: Record, second: Record) -> None:
+        equal_fields: list[tuple[str, str]] = []
+        for name, value in first.fields:
+            is_string = value.startswith('"')
+            if (name, value) in second.fields:
+                equal_fields.append((name, value))
+            elif equal_fields or is_string:
+                # A leading name may be random too, but a leading number that differs identifies another object.
+                self._ignored_fields.add(_FieldLocation(first.name, tuple(equal_fields), name))
 
     def same(self, one: State, other: State, *, killed: bool = False) -> bool:
         """Whether the states are equal. Partition leadership is ignored if a node was ``killed``."""
-        return self._view(one, killed) == self._view(other, killed)
+        return self._mask_state(one, killed) == self._mask_state(other, killed)
 
     def difference(self, found: State, wanted: State, *, killed: bool = False) -> list[str]:
-        """The different, the unexpected and the missing records, as lines of text."""
-        actual, other = self._view(found, killed), self._view(wanted, killed)
-        surplus, missing = sorted((actual - other).elements()), sorted((other - actual).elements())
+        """Describe the different, the unexpected and the missing records, one per line."""
+        actual = self._mask_state(found, killed)
+        expected = self._mask_state(wanted, killed)
+        surplus = _list_surplus(actual, expected)
+        missing = _list_surplus(expected, actual)
         return list(_describe_difference(surplus, missing))
 
-    def _view(self, state: State, killed: bool) -> State:
-        view = State()
+    def _mask_state(self, state: State, killed: bool) -> State:
+        masked = State()
         for record, count in state.items():
-            view[self._reduced(record, killed)] += count
-        return view
+            masked[self._mask_record(record, killed)] += count
+        return masked
 
-    def _reduced(self, record: Record, killed: bool) -> Record:
-        kept: list[tuple[str, str]] = []
-        for field, value in record.fields:
-            if (record.name, tuple(kept), field) not in self._left_out and not (killed and field in _LEADERSHIP):
-                kept.append((field, value))
-        return Record(record.name, tuple(kept))
+    def _mask_record(self, record: Record, killed: bool) -> Record:
+        compared_fields: list[tuple[str, str]] = []
+        for name, value in record.fields:
+            if killed and name in _LEADERSHIP_FIELDS:
+                continue
+            if _FieldLocation(record.name, tuple(compared_fields), name) not in self._ignored_fields:
+                compared_fields.append((name, value))
+        return Record(record.name, tuple(compared_fields))
+
+
+def _list_surplus(state: State, other: State) -> list[Record]:
+    """Return the records that ``state`` has and ``other`` lacks, sorted."""
+    return sorted((state - other).elements())
 
 
 def _describe_difference(surplus: Sequence[Record], missing: Sequence[Record]) -> Iterator[str]:
-    """A record that is identified once on each side is the same one with other values."""
-    found, wanted = Counter(map(str, surplus)), Counter(map(str, missing))
-    counterparts = {str(record): record for record in missing if found[str(record)] == wanted[str(record)] == 1}
+    """Yield a line per record. One that is identified once on each side is the same record with other values."""
+    surplus_counts = Counter(map(str, surplus))
+    missing_counts = Counter(map(str, missing))
+    counterparts = {}
+    for record in missing:
+        identity = str(record)
+        if surplus_counts[identity] == 1 and missing_counts[identity] == 1:
+            counterparts[identity] = record
     for record in surplus:
-        if str(record) in counterparts:
-            yield f"different: {record}: {'; '.join(_describe_fields(record, counterparts[str(record)]))}"
-        else:
+        counterpart = counterparts.get(str(record))
+        if counterpart is None:
             yield f"unexpected: {record}"
-    yield from (f"missing: {record}" for record in missing if str(record) not in counterparts)
+        else:
+            yield f"different: {record}: {'; '.join(_describe_fields(record, counterpart))}"
+    for record in missing:
+        if str(record) not in counterparts:
+            yield f"missing: {record}"
 
 
-def _describe_fields(found: Record, wanted: Record) -> Iterator[str]:
-    actual, expected = dict(found.fields), dict(wanted.fields)
-    for name in actual | expected:
-        values = actual.get(name, "absent"), expected.get(name, "absent")
-        if values[0] != values[1]:
+def _describe_fields(actual: Record, expected: Record) -> Iterator[str]:
+    actual_fields = dict(actual.fields)
+    expected_fields = dict(expected.fields)
+    for name in actual_fields | expected_fields:
+        actual_value = actual_fields.get(name, "absent")
+        expected_value = expected_fields.get(name, "absent")
+        if actual_value == expected_value:
+            continue
+        if '"' in actual_value or '"' in expected_value:
             # A string may be a password or a key.
-            has_string = any('"' in value for value in values)
-            yield f"{name} differs" if has_string else f"{name} is {values[0]}, expected {values[1]}"
+            yield f"{name} differs"
+        else:
+            yield f"{name} is {actual_value}, expected {expected_value}"

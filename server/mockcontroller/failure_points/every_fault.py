@@ -20,14 +20,14 @@ from mockcontroller.failure_points.client_under_test import Function
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.runner import Settings, run_every_fault
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, OptionError, Scope, default_of
+from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, OptionError, Scope, default_of
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report
     from mockcontroller.options.typed import ClusterOptions
 
     class EveryFaultOptions(ClusterOptions, total=False):
-        """How it is tried, and the options of the mock."""
+        """The options of the runner and of the mock."""
 
         release: str
         behaviour: str
@@ -45,15 +45,19 @@ TYPICAL_IDS = (3000, 3001, 3002)
 SETTINGS = Settings._fields
 """The runner's options. All others are the mock's."""
 
-_OF_EACH_CASE = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
-USABLE = {
-    name: option
-    for name, option in OPTIONS.items()
-    if name not in _OF_EACH_CASE
-    and option.scope is not Scope.PROCESS
-    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller", "schemas", *CLIENT_OPTIONS))
-}
-"""The mock's options that make sense here: each case has clusters of its own, in memory, and faults of its own."""
+_PER_CASE_OPTIONS = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
+_COPY_OPTIONS = frozenset({"from_", "from_controller", "schemas", *CLIENT_OPTIONS})
+
+
+def _is_usable(name: str, option: Option) -> bool:
+    """Whether an option fits clusters that exist only in memory, for one case, with that case's faults."""
+    if name in _PER_CASE_OPTIONS or option.scope is Scope.PROCESS:
+        return False
+    return option.scope is not Scope.STORAGE or name in _COPY_OPTIONS
+
+
+USABLE = {name: option for name, option in OPTIONS.items() if _is_usable(name, option)}
+"""The mock's options that ``every-fault`` accepts."""
 
 
 def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
@@ -80,22 +84,28 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
 async def aevery_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
     """Like `every_fault`, in the trio run that calls it."""
     require_trio("aevery_fault()", "`await asyncio.to_thread(every_fault, ...)`")
-    given: dict[str, Any] = {**options}
-    settings = Settings(**{name: given.pop(name) for name in SETTINGS if given.get(name) is not None})
-    setup = given.pop("setup", None)
+    remaining_options: dict[str, Any] = {**options}
+    runner_options = {}
+    for name in SETTINGS:
+        if remaining_options.get(name) is not None:
+            runner_options[name] = remaining_options.pop(name)
+    settings = Settings(**runner_options)
+    setup = remaining_options.pop("setup", None)
     if setup is not None and not callable(setup):
         raise OptionError("setup: expected a function that takes the mock")
-    of_mock = mock_options(given)
-    preparation = None if setup is None else Function(setup)
-    report = await run_every_fault(Function(function), of_mock, settings, setup=preparation)
-    return Redactor(of_mock).report(report)
+    cluster_options = mock_options(remaining_options)
+    setup_client = None if setup is None else Function(setup)
+    report = await run_every_fault(Function(function), cluster_options, settings, setup=setup_client)
+    return Redactor(cluster_options).report(report)
 
 
 def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:
-    """The options of the clusters: of three nodes, unless others are named. `OptionError` for one without use."""
-    found = {name: value for name, value in with_scenario(said).items() if value is not None and name != "scenario"}
-    for name in found:
+    """Return the options of each case's cluster, by default of three nodes. Raises `OptionError` for unusable ones."""
+    options = {name: value for name, value in with_scenario(said).items() if value is not None and name != "scenario"}
+    for name in options:
         if name in OPTIONS and name not in USABLE:
             raise OptionError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")
-    own = [str(found.pop(name, default_of(name))) for name in ("release", "behaviour")]
-    return {"nodes": ",".join("/".join((f"{node_id}={own[0]}", own[1])) for node_id in TYPICAL_IDS), **found}
+    release = options.pop("release", default_of("release"))
+    behaviour = options.pop("behaviour", default_of("behaviour"))
+    default_nodes = ",".join(f"{node_id}={release}/{behaviour}" for node_id in TYPICAL_IDS)
+    return {"nodes": default_nodes, **options}

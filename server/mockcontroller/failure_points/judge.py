@@ -20,31 +20,43 @@ if TYPE_CHECKING:
 
 
 class Judge:
-    """``first`` and ``second`` are the runs without faults. Some verdicts need another run of the ``client``."""
+    """Classifies the runs with faults.
+
+    ``first`` and ``second`` are the runs without faults. Some verdicts need another run of the ``client``.
+    """
 
     def __init__(self, client: ClientRunner, first: ClientRun, second: ClientRun) -> None:
         self.comparison = Comparison(first.after, second.after)
-        self.outputs = OutputComparison(first.lines, second.lines)
+        self.outputs = OutputComparison(first.output_lines, second.output_lines)
         self._client = client
-        self._before = first.before
-        self._wanted = first.after
+        self._initial_state = first.before
+        self._expected_state = first.after
         self._baseline_requests = first.requests
         # A function without a result returns None.
-        self.has_output = list(first.lines) not in ([], ["None"])
+        self.has_output = list(first.output_lines) not in ([], ["None"])
 
     @property
     def changes_state(self) -> bool:
         """Whether the client changes the cluster when no fault interferes."""
-        return not self.comparison.same(self._before, self._wanted)
+        return not self.comparison.same(self._initial_state, self._expected_state)
 
     async def judge(self, case: Case, cluster: AnyCluster, run: ClientRun, *, all_triggered: bool) -> Result:
-        """The result of one run. The case's faults must have been removed from the cluster."""
+        """Return the result of one run. The case's faults must have been removed from the cluster."""
         killed = any(injection.kills for injection in case)
         is_permanent = any(injection.lasts for injection in case)
         requests = [request_shape(offset, request) for offset, request in enumerate(run.requests)]
-        difference = self.comparison.difference(run.after, self._wanted, killed=killed)
+        difference = self.comparison.difference(run.after, self._expected_state, killed=killed)
         outcome = self._classify(run, killed=killed) if all_triggered else Outcome.NOT_MET
-        result = Result(case, outcome, 0, 1, run.ended.exit, run.ended.output, requests, difference)
+        result = Result(
+            case,
+            outcome,
+            wrong=0,
+            tries=1,
+            exit=run.result.exit,
+            output=run.result.output,
+            requests=requests,
+            difference=difference,
+        )
         if outcome is Outcome.SAME:
             return await self._judge_output(cluster, run, result)
         if outcome is Outcome.NOT_MET or (outcome is Outcome.CLEAN_FAILURE and is_permanent):
@@ -52,54 +64,59 @@ class Judge:
         return await self._judge_failure(cluster, run, result, killed=killed)
 
     async def _judge_output(self, cluster: AnyCluster, run: ClientRun, result: Result) -> Result:
-        """Output must match the baseline, or show the cluster as the fault left it, such as with another leader."""
-        if self.outputs.matches(run.lines):
+        """Accept output that matches the baseline, or shows the cluster as the fault left it."""
+        if self.outputs.matches(run.output_lines):
             return result
         if self._can_rerun_as_reference(cluster.cluster):
             await wait_until_fenced(cluster.cluster)
-            again = await self._client.run(cluster, earlier=run.requests)
+            rerun = await self._client.run(cluster, earlier=run.requests)
             # A rerun that reached no node, for example because its bootstrap node is dead, is wrong in the same way.
-            is_reference = again.ended.exit == 0 and _got_response(again)
-            if is_reference and OutputComparison(*self.outputs.references, again.lines).matches(run.lines):
+            is_reference = rerun.result.exit == 0 and _got_response(rerun)
+            if is_reference and OutputComparison(*self.outputs.references, rerun.output_lines).matches(
+                run.output_lines
+            ):
                 return result
-        return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self.outputs.difference(run.lines))
+        return result._replace(
+            outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self.outputs.difference(run.output_lines)
+        )
 
     def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
-        """A rerun of a write has other output. One that reads an offline partition would be just as incomplete."""
+        """Whether a rerun prints correct output. It does not for a write, or for a read of an offline partition."""
         reads = [request for request in self._baseline_requests if request.api in LEADER_APIS]
         return not self.changes_state and not list_offline_partitions(cluster, reads)
 
     async def _judge_failure(self, cluster: AnyCluster, run: ClientRun, result: Result, *, killed: bool) -> Result:
         """Run the client again without faults, and decide whether the failure is the client's."""
         offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
-        again = await self._client.run(cluster, earlier=run.requests)
-        is_done = self.comparison.same(again.after, self._wanted, killed=killed)
-        result = result._replace(rerun=is_done, rerun_exit=again.ended.exit)
-        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and again.ended.exit == 0):
+        rerun = await self._client.run(cluster, earlier=run.requests)
+        is_done = self.comparison.same(rerun.after, self._expected_state, killed=killed)
+        result = result._replace(rerun=is_done, rerun_exit=rerun.result.exit)
+        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and rerun.result.exit == 0):
             return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
         return result._replace(wrong=1)
 
     def _is_explained_by(self, offline: Sequence[tuple[str, int]], run: ClientRun, *, rerun_succeeds: bool) -> bool:
         """Whether these offline partitions can be the cause of the run's outcome."""
-        if run.ended.exit == 0:
+        if run.result.exit == 0:
             # They are no reason to report success for any other change that was not made.
-            found, wanted = omit_partitions(run.after, offline), omit_partitions(self._wanted, offline)
-            return self.comparison.same(found, wanted, killed=True)
+            actual = omit_partitions(run.after, offline)
+            expected = omit_partitions(self._expected_state, offline)
+            return self.comparison.same(actual, expected, killed=True)
         # A rerun that does all the work shows that the client does not need them.
-        is_unchanged = self.comparison.same(run.after, self._before, killed=True)
+        is_unchanged = self.comparison.same(run.after, self._initial_state, killed=True)
         return not (is_unchanged and rerun_succeeds)
 
     def _classify(self, run: ClientRun, *, killed: bool) -> Outcome:
-        def now_like(state: State) -> bool:
+        def ended_in(state: State) -> bool:
             return self.comparison.same(run.after, state, killed=killed)
 
-        if run.ended.exit is None:
+        if run.result.exit is None:
             return Outcome.HUNG
-        if run.ended.exit == 0:
-            return Outcome.SAME if now_like(self._wanted) else Outcome.FALSE_SUCCESS
-        if now_like(self._before):
+        if run.result.exit == 0:
+            return Outcome.SAME if ended_in(self._expected_state) else Outcome.FALSE_SUCCESS
+        if ended_in(self._initial_state):
             return Outcome.CLEAN_FAILURE
-        return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
+        return Outcome.FALSE_FAILURE if ended_in(self._expected_state) else Outcome.HALF_DONE
 
 
 def _got_response(run: ClientRun) -> bool:

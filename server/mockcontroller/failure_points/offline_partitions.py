@@ -15,6 +15,7 @@ from mockcontroller.failure_points.broker_apis import LEADER_APIS
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.metadata.log import PendingBatch
+    from mockcontroller.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.state.node import NodeState
 
@@ -25,23 +26,31 @@ _REPLICA_APIS = LEADER_APIS | _LISTING_APIS | {"AlterPartitionReassignments", "A
 
 
 def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest]) -> list[tuple[str, int]]:
-    """The topic and index of each such partition, among the topics of these requests."""
-    dead = cluster.raft.dead
-    killed = dead - (set() if cluster.plan.beginning is None else cluster.plan.beginning.dead)
-    if not killed:
+    """Return the topic and index of each partition that a fault took offline, among the topics of these requests."""
+    dead_ids = cluster.raft.dead
+    initially_dead_ids = set() if cluster.plan.beginning is None else cluster.plan.beginning.dead
+    killed_ids = dead_ids - initially_dead_ids
+    if not killed_ids:
         return []
-    relevant = [request for request in requests if request.api in _REPLICA_APIS]
-    uses_all = any(map(_is_for_all_topics, relevant))
-    named = {text for request in relevant for text in _list_strings(request.json)}
-    return [
-        (topic.name, index)
-        for topic in cluster.state.committed.topics.all()
-        if uses_all or topic.name in named or uuid_to_text(topic.topic_id) in named
-        for index, partition in sorted(topic.partitions.items())
-        # A replica that is being added cannot catch up without a leader.
-        if dead.union(partition.adding_replicas).issuperset(partition.replicas)
-        and not killed.isdisjoint(partition.replicas)
-    ]
+    offline = []
+    for topic in _list_used_topics(cluster, requests):
+        for index, partition in sorted(topic.partitions.items()):
+            # A replica that is being added cannot catch up without a leader.
+            unavailable_ids = dead_ids.union(partition.adding_replicas)
+            has_killed_replica = not killed_ids.isdisjoint(partition.replicas)
+            if has_killed_replica and unavailable_ids.issuperset(partition.replicas):
+                offline.append((topic.name, index))
+    return offline
+
+
+def _list_used_topics(cluster: Cluster, requests: Iterable[ReceivedRequest]) -> list[Topic]:
+    """Return the topics whose replicas these requests need."""
+    topics = cluster.state.committed.topics.all()
+    replica_requests = [request for request in requests if request.api in _REPLICA_APIS]
+    if any(_is_for_all_topics(request) for request in replica_requests):
+        return list(topics)
+    strings = {text for request in replica_requests for text in _list_strings(request.json)}
+    return [topic for topic in topics if topic.name in strings or uuid_to_text(topic.topic_id) in strings]
 
 
 async def move_partitions(cluster: Cluster, partitions: Sequence[tuple[str, int]], broker_id: int) -> None:
@@ -54,21 +63,27 @@ async def move_partitions(cluster: Cluster, partitions: Sequence[tuple[str, int]
 
 def _build_moves(partitions: Iterable[tuple[str, int]], broker_id: int, node: NodeState) -> list[PendingBatch]:
     states = [find_partition(node, topic, index) for topic, index in partitions]
-    return [data_batch(node, *(build_replica_move(node, state, [broker_id], [broker_id]) for state in states))]
+    records = [build_replica_move(node, state, [broker_id], [broker_id]) for state in states]
+    return [data_batch(node, *records)]
 
 
 def _is_for_all_topics(request: ReceivedRequest) -> bool:
     if request.api not in _LISTING_APIS:
         return False
     topics = request.json.get("topicPartitions" if request.api == "ElectLeaders" else "topics")
-    is_nullable = request.api != "DescribeTopicPartitions" and (request.api, request.api_version) != ("Metadata", 0)
-    return topics is None if is_nullable else not topics
+    # Where the array cannot be null, an empty one means all topics.
+    if request.api == "DescribeTopicPartitions" or (request.api == "Metadata" and request.api_version == 0):
+        return not topics
+    return topics is None
 
 
 def _list_strings(data: object) -> Iterator[str]:
-    """All strings in a JSON value, since each API has its own field for a topic's name or id."""
+    """Yield all strings in a JSON value, since each API has its own field for a topic's name or id."""
     if isinstance(data, str):
         yield data
-    elif isinstance(data, dict | list):
-        for value in data.values() if isinstance(data, dict) else data:
+    elif isinstance(data, dict):
+        for value in data.values():
             yield from _list_strings(value)
+    elif isinstance(data, list):
+        for element in data:
+            yield from _list_strings(element)

@@ -8,54 +8,71 @@ from collections.abc import Iterable, Sequence
 
 from mockcontroller.failure_points.report import strip_control_codes
 
-_UUID = r"(?<![\w-])(?:(?=[\w-]*[A-Z])[\w-]{21}[AQgw]|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?![\w-])"
-_TIME = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?|\b1\d{12}\b"
+# Kafka's form: 22 characters of base64, of which the last has only two bits. A capital tells it from a long word.
+_BASE64_UUID = r"(?=[\w-]*[A-Z])[\w-]{21}[AQgw]"
+_HEX_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_UUID = rf"(?<![\w-])(?:{_BASE64_UUID}|{_HEX_UUID})(?![\w-])"
+_TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
+_EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 
+_Place = tuple[tuple[str, ...], int]
+"""Identifies a number across runs: the texts around the numbers of its line, and its position among those numbers."""
+
 
 def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
-    """The lines without the mock's ports, ids, times and padding. They are sorted, as responses come in any order."""
-    varying = "|".join([_UUID, _TIME, _OBJECT_ADDRESS, *(rf"\b{port}\b" for port in ports)])
+    """Return the lines without the mock's ports, ids, times and padding; sorted, as responses come in any order."""
+    port_patterns = [rf"\b{port}\b" for port in ports]
+    varying = "|".join([_UUID, _TIME_OF_DAY, _EPOCH_MILLISECONDS, _OBJECT_ADDRESS, *port_patterns])
     lines = re.sub(varying, "*", strip_control_codes(text)).splitlines()
     return sorted(" ".join(line.split()) for line in lines if line.strip())
 
 
 class OutputComparison:
-    """Ignores each number that differs between the references, like a duration. Its place in a line identifies it."""
+    """Compares output with references, ignoring each number that differs between them, such as a duration."""
 
     def __init__(self, *references: Sequence[str]) -> None:
-        """The references are the normalized outputs of runs without faults."""
+        """Learn the numbers to ignore from the normalized outputs of runs without faults."""
         self.references = references
+        self._varying_places: set[_Place] = set()
         first, *others = map(_collect_numbers, references)
-        self._varying = {
-            place for other in others for place in first.keys() & other.keys() if first[place] != other[place]
-        }
+        for other in others:
+            common_places = first.keys() & other.keys()
+            self._varying_places.update(place for place in common_places if first[place] != other[place])
 
     def matches(self, lines: Sequence[str]) -> bool:
         """Whether the lines equal one of the references."""
         return any(self._mask(lines) == self._mask(reference) for reference in self.references)
 
     def difference(self, lines: Sequence[str]) -> list[str]:
-        """The lines that the first reference lacks, and those that only it has."""
-        found, wanted = self._mask(lines), self._mask(self.references[0])
-        surplus = [f"unexpected output: {line}" for line in found - wanted]
-        return surplus + [f"missing output: {line}" for line in wanted - found]
+        """Describe the lines that the first reference lacks, and those that only it has."""
+        actual = self._mask(lines)
+        expected = self._mask(self.references[0])
+        surplus = [f"unexpected output: {line}" for line in actual - expected]
+        missing = [f"missing output: {line}" for line in expected - actual]
+        return surplus + missing
 
     def _mask(self, lines: Sequence[str]) -> Counter[str]:
         return Counter(map(self._mask_line, lines))
 
     def _mask_line(self, line: str) -> str:
+        """Replace the varying numbers of a line with asterisks."""
         texts = tuple(_NUMBER.split(line))
-        numbers = ["*" if (texts, at) in self._varying else number for at, number in enumerate(_NUMBER.findall(line))]
-        return "".join(text + number for text, number in zip(texts, [*numbers, ""], strict=True))
+        parts = []
+        for position, number in enumerate(_NUMBER.findall(line)):
+            is_varying = (texts, position) in self._varying_places
+            parts.append(texts[position])
+            parts.append("*" if is_varying else number)
+        parts.append(texts[-1])
+        return "".join(parts)
 
 
-def _collect_numbers(lines: Sequence[str]) -> dict[tuple[tuple[str, ...], int], Counter[str]]:
-    """The numbers at each place: the text of a line around its numbers, and the position among them."""
-    numbers: dict[tuple[tuple[str, ...], int], Counter[str]] = defaultdict(Counter)
+def _collect_numbers(lines: Sequence[str]) -> dict[_Place, Counter[str]]:
+    """Count the numbers at each place."""
+    numbers: dict[_Place, Counter[str]] = defaultdict(Counter)
     for line in lines:
         texts = tuple(_NUMBER.split(line))
-        for at, number in enumerate(_NUMBER.findall(line)):
-            numbers[texts, at][number] += 1
+        for position, number in enumerate(_NUMBER.findall(line)):
+            numbers[texts, position][number] += 1
     return numbers

@@ -60,8 +60,10 @@ _SEVERITIES = {
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
     """Write the report. ``commands`` has the command that reproduces each case, by its name."""
     counts = Counter(map(_get_severity, report.results))
-    totals = ", ".join(f"{counts[name]} {name}" for name in dict.fromkeys(_SEVERITIES.values()) if counts[name])
-    selection = "".join(
+    severities = dict.fromkeys(_SEVERITIES.values())
+    totals = ", ".join(f"{counts[severity]} {severity}" for severity in severities if counts[severity])
+    notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in report.notes)
+    selection_style = "".join(
         f"main:has(> #case-{number}:target) #cell-{number} {{ outline: 3px solid CanvasText; outline-offset: 1px; }}\n"
         for number in range(len(report.results))
     )
@@ -72,14 +74,14 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
   <meta charset="utf-8">
   <meta name="viewport" content="width=device-width, initial-scale=1">
   <title>{escape(title)}</title>
-  <style>{_SHARED_STYLE.read_text("utf-8")}{_STYLE}{selection}</style>
+  <style>{_SHARED_STYLE.read_text("utf-8")}{_STYLE}{selection_style}</style>
 </head>
 <body>
 <header><h1>Every fault at every request</h1></header>
 <main>
   <p><code>{escape(title)}</code></p>
   <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
-  {"".join(f'<p class="warning">{escape(note)}</p>' for note in report.notes)}
+  {notes}
   {"".join(_render_tables(report))}
   {_render_legend()}
   {cases}
@@ -87,20 +89,22 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 </body>
 </html>
 """
-    Path(path).write_text(text, "utf-8", "replace")
+    Path(path).write_text(text, encoding="utf-8", errors="replace")
 
 
 def _render_tables(report: Report) -> Iterator[str]:
+    """Yield the table of the cases with one fault, and that of the cases with two."""
     links = {result.name: _render_link(number, result) for number, result in enumerate(report.results)}
     singles = [result.case[0] for result in report.results if len(result.case) == 1]
     faults = list(dict.fromkeys(single.fault for single in singles))
     if singles:
-        heads = "".join(f"<th>{escape(heading)}</th>" for heading in ("request", *faults))
+        headings = "".join(f"<th>{escape(heading)}</th>" for heading in ("request", *faults))
         rows = ""
         for point in dict.fromkeys(single.point for single in singles):
-            cells = (links.get(f"{fault}@{point}", "") for fault in faults)
-            rows += f"<tr><td>{point}</td>{''.join(f'<td>{cell}</td>' for cell in cells)}</tr>"
-        yield f'<section><table id="points"><tr>{heads}</tr>{rows}</table></section>'
+            row_links = [links.get(f"{fault}@{point}", "") for fault in faults]
+            cells = "".join(f"<td>{link}</td>" for link in row_links)
+            rows += f"<tr><td>{point}</td>{cells}</tr>"
+        yield f'<section><table id="points"><tr>{headings}</tr>{rows}</table></section>'
     pairs = [result for result in report.results if len(result.case) > 1]
     if pairs:
         rows = "".join(f"<tr><td>{escape(pair.name)}</td><td>{links[pair.name]}</td></tr>" for pair in pairs)
@@ -109,6 +113,7 @@ def _render_tables(report: Report) -> Iterator[str]:
 
 def _render_legend() -> str:
     entries = [(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
+    # Under a permanent fault a clean failure passes, so that outcome has a second entry, after "ok".
     entries.insert(
         1, (Outcome.CLEAN_FAILURE.shown, "passed", "it failed and changed nothing, and a retry could not help")
     )
@@ -133,16 +138,20 @@ def _render_link(number: int, result: Result) -> str:
 
 
 def _render_case(number: int, result: Result, command: str) -> str:
-    start = (result.requests[0].get("time") or 0) if result.requests else 0
+    start = 0.0
+    if result.requests:
+        start = result.requests[0].get("time") or 0.0
     requests = "".join(_render_request(request, start) for request in result.requests) or "<li>none</li>"
     output = escape(strip_control_codes(result.output).strip())
+    full_output = f"<details><summary>Full output</summary><pre>{output}</pre></details>" if output else ""
+    evidence = "\n".join((*result.difference, *last_lines(result.output)))
     severity = _get_severity(result)
     return f"""
   <section class="case" id="case-{number}">
     <h2>{escape(result.name)}</h2>
     <p><span class="badge {severity}">{severity}</span> {escape(describe_result(result))}</p>
-    <pre>{escape(chr(10).join((*result.difference, *last_lines(result.output))))}</pre>
-    {output and f"<details><summary>Full output</summary><pre>{output}</pre></details>"}
+    <pre>{escape(evidence)}</pre>
+    {full_output}
     <h3>To reproduce</h3>
     <pre>{escape(command)}</pre>
     <h3>Requests</h3>
@@ -151,15 +160,20 @@ def _render_case(number: int, result: Result, command: str) -> str:
 
 
 def _render_request(request: RequestShape, start: float) -> str:
-    errors, duration = request.get("errors"), request.get("duration_ms")
+    errors = request.get("errors")
     if errors is None:
-        style, outcome = "warning", "no response"
+        style = "warning"
+        outcome = "no response"
     elif errors:
-        style, outcome = "bad", ", ".join(f"{name} ({code})" for name, code in errors.items())
+        style = "bad"
+        outcome = ", ".join(f"{name} ({code})" for name, code in errors.items())
     else:
-        style, outcome = "good", "NONE (0)"
+        style = "good"
+        outcome = "NONE (0)"
+    arrival_time = request.get("time") or start
+    duration = request.get("duration_ms")
     columns = (
-        ("muted", f"+{(request.get('time') or start) - start:.3f} s"),
+        ("muted", f"+{arrival_time - start:.3f} s"),
         ("api", f"{request['api']} v{request['version']}"),
         ("duration", "" if duration is None else f"{duration:.1f} ms"),
         (f"outcome {style}", outcome),

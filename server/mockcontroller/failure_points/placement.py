@@ -16,7 +16,10 @@ _BROKER_FIELDS = frozenset({"replicas", "isr", "leader", "directories", "eligibl
 
 
 class Placement:
-    """The controller placed each partition that ``base`` lacks, unless one of the requests named its replicas."""
+    """Hides the controller's choice of replicas.
+
+    The controller placed each partition that ``base`` lacks, unless one of the requests named its replicas.
+    """
 
     def __init__(self, image: Image, base: Image, requests: Iterable[ReceivedRequest]) -> None:
         self._topics = image.topics
@@ -24,28 +27,30 @@ class Placement:
         self._assigned = {partition for request in requests for partition in _list_assigned(request.body)}
 
     def normalize(self, record: Message, data: dict[str, Any]) -> dict[str, Any]:
-        """The JSON form ``data`` of a record, with a replication factor in place of brokers that were chosen."""
-        if not isinstance(record, messages.PartitionRecord) or not self._is_chosen(record):
+        """Return the JSON form ``data`` of a record, with a replication factor in place of the chosen brokers."""
+        if not isinstance(record, messages.PartitionRecord) or not self._is_placed_by_controller(record):
             return data
-        kept = {name: value for name, value in data.items() if name not in _BROKER_FIELDS}
-        return {**kept, "replicationFactor": len(record.replicas)}
+        other_fields = {name: value for name, value in data.items() if name not in _BROKER_FIELDS}
+        return {**other_fields, "replicationFactor": len(record.replicas)}
 
-    def _is_chosen(self, partition: messages.PartitionRecord) -> bool:
+    def _is_placed_by_controller(self, partition: messages.PartitionRecord) -> bool:
         name = self._topics[partition.topic_id]
-        before = self._base.find(name) if partition.topic_id in self._base else None
-        existed = before is not None and partition.partition_id in before.partitions
+        base_topic = self._base.find(name) if partition.topic_id in self._base else None
+        existed = base_topic is not None and partition.partition_id in base_topic.partitions
         return not existed and (name, partition.partition_id) not in self._assigned
 
 
 def _list_assigned(body: Message) -> Iterator[tuple[str, int]]:
-    """The topic and index of each partition for which the request names replicas."""
+    """Yield the topic and index of each partition for which the request names replicas."""
     if isinstance(body, messages.CreateTopicsRequest):
-        for created in body.topics:
-            yield from ((created.name, assignment.partition_index) for assignment in created.assignments)
+        for new_topic in body.topics:
+            yield from ((new_topic.name, assignment.partition_index) for assignment in new_topic.assignments)
     elif isinstance(body, messages.CreatePartitionsRequest):
-        for grown in body.topics:
-            first = grown.count - len(grown.assignments or ())
-            yield from ((grown.name, index) for index in range(first, grown.count))
+        for extended_topic in body.topics:
+            first_index = extended_topic.count - len(extended_topic.assignments or ())
+            yield from ((extended_topic.name, index) for index in range(first_index, extended_topic.count))
     elif isinstance(body, messages.AlterPartitionReassignmentsRequest):
-        for moved in body.topics:
-            yield from ((moved.name, target.partition_index) for target in moved.partitions if target.replicas)
+        for moved_topic in body.topics:
+            yield from (
+                (moved_topic.name, target.partition_index) for target in moved_topic.partitions if target.replicas
+            )

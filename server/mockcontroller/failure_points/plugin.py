@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report import Report
+    from mockcontroller.failure_points.report import Report, Result
 
 EveryFault = Callable[..., Any]
 """``every_fault`` in a test. In a trio test the call is awaited."""
@@ -24,36 +24,38 @@ EveryFault = Callable[..., Any]
 def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     """Call a function once for each fault at each of its requests: ``every_fault(function, register=["9990=4.0"])``.
 
-    It takes what `mockcontroller.every_fault` does, and returns the same report. pytest 9 has the subtests that it
-    makes. Before that, the test fails as a whole.
+    It has the arguments and the report of `mockcontroller.every_fault`. From pytest 9 on, each case is a subtest.
+    Before that, the test fails as a whole.
     """
     try:
         subtests = request.getfixturevalue("subtests")
     except pytest.FixtureLookupError:
         subtests = None
 
-    def told(report: Report) -> Report:
-        if subtests is None and report.wrong:
+    def check_report(report: Report) -> Report:
+        if subtests is not None:
+            for result in report.results:
+                with subtests.test(result.name):
+                    _check_result(result)
+        elif report.wrong:
             pytest.fail(str(report), pytrace=False)
-        for result in report.results if subtests is not None else ():
-            with subtests.test(result.name):
-                _tell(result)
         return report
 
     def run(function: Callable[[Any], object], **options: Any) -> Report:
         from mockcontroller.failure_points.every_fault import every_fault
 
-        return told(every_fault(function, **options))
+        return check_report(every_fault(function, **options))
 
     async def run_in_trio(function: Callable[[Any], object], **options: Any) -> Report:
         from mockcontroller.failure_points.every_fault import aevery_fault
 
-        return told(await aevery_fault(function, **options))
+        return check_report(await aevery_fault(function, **options))
 
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
 
 
-def _tell(result: Any) -> None:
+def _check_result(result: Result) -> None:
+    """Skip or fail the subtest of one case."""
     from mockcontroller.failure_points.report import describe_result
 
     if not result.is_counted:

@@ -20,7 +20,7 @@ DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
 """Without `BROKER_ERRORS`: a further default would fail runs that pass with a released version."""
 _BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 
-_PLACE = re.compile(r"(\w+)(?:#([1-9]\d{0,5}))?")
+_POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
 
 class Point(NamedTuple):
@@ -47,12 +47,10 @@ class Injection(NamedTuple):
     def lasts(self) -> bool:
         """Whether the fault is permanent, so that failing without a change is correct."""
         error = self.words.get("error")
-        return (
-            self.words.get("times", 1) is None
-            or "hold" in self.words
-            or self.words.get("commit") == "hold"
-            or (error is not None and not ErrorCode[error].retriable)
-        )
+        is_fatal_error = error is not None and not ErrorCode[error].retriable
+        repeats_forever = self.words.get("times", 1) is None
+        holds_forever = "hold" in self.words or self.words.get("commit") == "hold"
+        return is_fatal_error or repeats_forever or holds_forever
 
     @property
     def kills(self) -> bool:
@@ -65,7 +63,7 @@ Case = tuple[Injection, ...]
 
 
 def format_case(case: Case) -> str:
-    """The case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between two."""
+    """Format a case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between two."""
     return "+".join(map(str, case))
 
 
@@ -77,7 +75,7 @@ class BaselineRequest(NamedTuple):
     at_broker: bool = False
 
 
-class _Wanted(NamedTuple):
+class _FaultSpec(NamedTuple):
     """A fault as a user named it, with the requests that it is for: any, those of an API, or a single one."""
 
     fault: str
@@ -85,105 +83,111 @@ class _Wanted(NamedTuple):
     nth: int | None
 
     @classmethod
-    def parse(cls, text: str) -> _Wanted:
-        fault, at, place = text.strip().partition("@")
+    def parse(cls, text: str) -> _FaultSpec:
+        """Parse ``FAULT``, ``FAULT@API`` or ``FAULT@API#N``."""
+        fault, separator, point_text = text.strip().partition("@")
         if fault != BROKER_ERRORS:
             _check_action(fault, text)
-        if not at:
-            return cls(fault, None, None)
-        found = _PLACE.fullmatch(place)
-        if found is None or found[1] not in api_keys():
-            raise OptionError(
-                f"--faults {text}: invalid request {place}{suggest_name(place.partition('#')[0], api_keys())}"
-            )
-        return cls(fault, found[1], int(found[2]) if found[2] else None)
+        if not separator:
+            return cls(fault, api=None, nth=None)
+        match = _POINT.fullmatch(point_text)
+        if match is None or match["api"] not in api_keys():
+            api, _, _ = point_text.partition("#")
+            raise OptionError(f"--faults {text}: invalid request {point_text}{suggest_name(api, api_keys())}")
+        nth = int(match["nth"]) if match["nth"] else None
+        return cls(fault, match["api"], nth)
 
-    def strikes(self, seen: Iterable[BaselineRequest]) -> Iterator[Injection]:
-        for point, rejection, at_broker in seen:
-            if self.api in (None, point.api) and self.nth in (None, point.nth):
-                fault = self.fault
-                if fault == BROKER_ERRORS:
-                    if not at_broker or point.api not in _BROKER_FAULTS:
-                        continue
-                    fault = _BROKER_FAULTS[point.api]
-                words = {"api": point.api, "skip": point.nth - 1, **parse_fault(fault)}
-                if words.get("error") == "NOT_CONTROLLER":
-                    # Clients get this from a follower alone, and in its form.
-                    if rejection is None:
-                        continue
-                    words["error"] = rejection
-                yield Injection(fault, point, words)
+    def iter_injections(self, requests: Iterable[BaselineRequest]) -> Iterator[Injection]:
+        """Yield an injection for each request to which the fault applies."""
+        for request in requests:
+            point = request.point
+            if self.api not in (None, point.api) or self.nth not in (None, point.nth):
+                continue
+            fault = self.fault
+            if fault == BROKER_ERRORS:
+                if not request.at_broker or point.api not in _BROKER_FAULTS:
+                    continue
+                fault = _BROKER_FAULTS[point.api]
+            parameters = {"api": point.api, "skip": point.nth - 1, **parse_fault(fault)}
+            if parameters.get("error") == "NOT_CONTROLLER":
+                # Only a follower returns this error, and for some APIs it returns another one, or none.
+                if request.refusal is None:
+                    continue
+                parameters["error"] = request.refusal
+            yield Injection(fault, point, parameters)
 
-    def first_strike(self, seen: Sequence[BaselineRequest]) -> Injection | None:
-        """At the first request that fits, or else at one that only comes because of another fault."""
-        later = (
-            [BaselineRequest(Point(self.api, self.nth), "NOT_CONTROLLER", at_broker=True)]
-            if self.api and self.nth
-            else []
-        )
-        return next(self.strikes([*seen, *later]), None)
+    def find_first_injection(self, requests: Sequence[BaselineRequest]) -> Injection | None:
+        """Return the injection at the first matching request."""
+        candidates = list(requests)
+        if self.api and self.nth:
+            # The named request may be a retry, which only the case's other fault causes.
+            candidates.append(BaselineRequest(Point(self.api, self.nth), refusal="NOT_CONTROLLER", at_broker=True))
+        return next(self.iter_injections(candidates), None)
 
 
 def _check_action(fault: str, text: str) -> None:
-    words = split_parameters(fault)
-    if words.get("api") == BROKER_ERRORS:
+    parameters = split_parameters(fault)
+    if parameters.get("api") == BROKER_ERRORS:
         raise OptionError(f"--faults {text}: {BROKER_ERRORS} takes no parameters")
-    if "api" in words:
-        suggestion = suggest_name(words["api"], {*ACTIONS, BROKER_ERRORS})
-        raise OptionError(f"--faults {text}: unknown fault {words['api']}{suggestion}")
-    if not parse_fault(words).keys() <= ACTIONS | {"times"}:
+    if "api" in parameters:
+        suggestion = suggest_name(parameters["api"], {*ACTIONS, BROKER_ERRORS})
+        raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
+    if not parse_fault(parameters).keys() <= ACTIONS | {"times"}:
         raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 
 
 def check_faults(text: str) -> None:
-    """Raise `OptionError` if ``--faults`` can't be read."""
-    _parsed(text)
+    """Raise `OptionError` if ``--faults`` is invalid."""
+    _parse_faults(text)
 
 
-def _parsed(text: str) -> list[list[_Wanted]]:
-    return [[_Wanted.parse(part) for part in several.split("+")] for several in text.split(",")]
+def _parse_faults(text: str) -> list[list[_FaultSpec]]:
+    """Parse ``--faults``, in which commas separate the cases, and a plus joins the faults of one case."""
+    combinations = []
+    for case_text in text.split(","):
+        combinations.append([_FaultSpec.parse(part) for part in case_text.split("+")])
+    return combinations
 
 
 def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
-    """The cases of ``--faults``, in request order. Raises `OptionError` if there is none."""
-    found: list[Case] = []
-    for several in _parsed(text):
-        if len(several) == 1:
-            found += [(injection,) for injection in several[0].strikes(seen)]
+    """Return the cases of ``--faults`` for the requests ``seen``, in their order. Raises `OptionError` without any."""
+    cases: list[Case] = []
+    for specs in _parse_faults(text):
+        if len(specs) == 1:
+            cases += [(injection,) for injection in specs[0].iter_injections(seen)]
             continue
-        injections = [strike for spec in several if (strike := spec.first_strike(seen)) is not None]
-        if len(injections) == len(several):
-            found.append(tuple(injections))
-    if not found:
-        arrived = ", ".join(str(request.point) for request in seen) or "none"
-        raise OptionError(f"--faults {text}: matches no request; the baseline run sent {arrived}")
-    order = {request.point: number for number, request in enumerate(seen)}
-    return sorted(found, key=lambda case: (len(case), order.get(case[0].point, len(order))))
+        first_injections = [spec.find_first_injection(seen) for spec in specs]
+        injections = tuple(injection for injection in first_injections if injection is not None)
+        if len(injections) == len(specs):
+            cases.append(injections)
+    if not cases:
+        sent_points = ", ".join(str(request.point) for request in seen) or "none"
+        raise OptionError(f"--faults {text}: matches no request; the baseline run sent {sent_points}")
+    positions = {request.point: position for position, request in enumerate(seen)}
+    # Single faults come first, and a request that the baseline lacks comes last.
+    return sorted(cases, key=lambda case: (len(case), positions.get(case[0].point, len(positions))))
 
 
 def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
-    """Random pairs of these faults. The second may hit the retry of the first one's request."""
-    injections = [injection for case in singles if len(case) == 1 for injection in case]
-    possible = {
-        format_case(case): case
-        for first in injections
-        for second in (
-            *injections,
-            *(_at_the_next_try(first, injection) for injection in injections if _fits_retry(first, injection)),
-        )
-        if first.point != second.point
-        for case in [(first, second)]
-    }
-    found = list(possible.values())
-    return random.Random(seed).sample(found, min(count, len(found)))
+    """Return random pairs of these faults. The second may hit the retry of the first one's request."""
+    injections = [case[0] for case in singles if len(case) == 1]
+    pairs_by_name: dict[str, Case] = {}
+    for first in injections:
+        retry_injections = [_move_to_retry(first, other) for other in injections if _fits_retry(first, other)]
+        for second in injections + retry_injections:
+            if first.point != second.point:
+                pair = (first, second)
+                pairs_by_name[format_case(pair)] = pair
+    pairs = list(pairs_by_name.values())
+    return random.Random(seed).sample(pairs, min(count, len(pairs)))
 
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
-    """A broker's error must not move to an API that never returns it."""
+    """Whether ``other`` can hit the retry of ``first``. A broker's error fits only the APIs that return it."""
     return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 
 
-def _at_the_next_try(first: Injection, other: Injection) -> Injection:
-    """The other fault, when the request of the first one comes again."""
+def _move_to_retry(first: Injection, other: Injection) -> Injection:
+    """Return the fault of ``other`` at the retry of the request of ``first``."""
     api, nth = first.point
     return Injection(other.fault, Point(api, nth + 1), {**other.words, "api": api, "skip": nth})

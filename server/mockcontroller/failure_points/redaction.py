@@ -16,13 +16,17 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report
 
 _NAME = r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass|secret|token|keystore\.key)"
+# Double-quoted, single-quoted or bare. Exactly one of the three groups matches.
 _VALUE = r"""(?:"((?:\\.|[^"\\])+)"|'([^']+)'|([^\s"',;\]]+))"""
-_ASSIGNMENT = re.compile(
-    rf"(?:(?:{_NAME}|\buser_[^\s=]{{1,99}})\s*=\s*|(?<!\S)-[\w.-]*{_NAME}\s+){_VALUE}", re.IGNORECASE
-)
+# `password=`, or `user_alice=` in a JAAS config
+_PROPERTY_PREFIX = rf"(?:{_NAME}|\buser_[^\s=]{{1,99}})\s*=\s*"
+# `--password ` inside a shell command
+_FLAG_PREFIX = rf"(?<!\S)-[\w.-]*{_NAME}\s+"
+_ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.IGNORECASE)
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
-_SHORT = 8
+_NEVER_MATCHES = "(?!)"
+_MIN_DISTINCTIVE_LENGTH = 8
 """A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
 
 
@@ -30,15 +34,18 @@ class Redactor:
     """Hides the passwords in the mock's options and settings, and those that the client's command names as such."""
 
     def __init__(self, options: Mapping[str, Any], command: Sequence[str] = ()) -> None:
-        secrets = sorted({*_in_options(options), *_in_arguments(command)} - {""}, key=len, reverse=True)
-        patterns = (re.escape(text) if len(text) >= _SHORT else rf"(?<!\w){re.escape(text)}(?!\w)" for text in secrets)
-        self._pattern = re.compile("|".join(patterns) or "(?!)")
+        secrets = {*_find_secrets_in_options(options), *_find_secrets_in_arguments(command)}
+        secrets.discard("")
+        # Longest first, since one secret may begin with another.
+        patterns = [_build_pattern(secret) for secret in sorted(secrets, key=len, reverse=True)]
+        self._pattern = re.compile("|".join(patterns) or _NEVER_MATCHES)
 
     def text(self, text: str) -> str:
+        """Return the text without passwords."""
         return self._pattern.sub(HIDDEN, text)
 
     def report(self, report: Report) -> Report:
-        """The report without passwords in the client's output."""
+        """Return the report without passwords in the client's output."""
         results = [
             result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
             for result in report.results
@@ -46,17 +53,27 @@ class Redactor:
         return report._replace(results=results)
 
 
-def _in_options(options: Mapping[str, Any]) -> Iterator[str]:
+def _build_pattern(secret: str) -> str:
+    if len(secret) >= _MIN_DISTINCTIVE_LENGTH:
+        return re.escape(secret)
+    return rf"(?<!\w){re.escape(secret)}(?!\w)"
+
+
+def _find_secrets_in_options(options: Mapping[str, Any]) -> Iterator[str]:
     users = options.get("sasl_user", ())
-    yield from (user.partition("=")[2] for user in ([users] if isinstance(users, str) else users))
+    if isinstance(users, str):
+        users = [users]
+    for user in users:
+        _, _, password = user.partition("=")
+        yield password
     settings = ResolvedProperties(read(options.get("config"), options.get("override", ())))
     for name in settings:
         if _SECRET_NAME.fullmatch(name) or name.endswith("jaas.config"):
             with suppress(ValueError):  # unresolvable, and so unused
-                yield from _in_arguments([f"{name}={settings[name].strip()}"])
+                yield from _find_secrets_in_arguments([f"{name}={settings[name].strip()}"])
 
 
-def _in_arguments(arguments: Iterable[str]) -> Iterator[str]:
+def _find_secrets_in_arguments(arguments: Iterable[str]) -> Iterator[str]:
     for previous, argument in pairwise(["", *arguments]):
         name, _, value = argument.partition("=")
         if previous.startswith("-") and _SECRET_NAME.fullmatch(previous):

@@ -31,7 +31,7 @@ class Outcome(enum.Enum):
 
     @property
     def shown(self) -> str:
-        """How people read it."""
+        """The outcome's name in reports."""
         return "ok" if self is Outcome.SAME else self.value
 
 
@@ -67,7 +67,9 @@ class Result(NamedTuple):
         """The text of its cell."""
         if self.offline:
             return OFFLINE
-        return self.outcome.shown + (f" {self.wrong}/{self.tries}" if self.wrong else "")
+        if self.wrong:
+            return f"{self.outcome.shown} {self.wrong}/{self.tries}"
+        return self.outcome.shown
 
     @property
     def right(self) -> bool:
@@ -76,30 +78,36 @@ class Result(NamedTuple):
 
     @property
     def name(self) -> str:
-        """As ``--faults`` takes it."""
+        """The case in ``--faults`` syntax."""
         return format_case(self.case)
 
     def as_json(self) -> dict[str, Any]:
-        """For programs. A second fault of the same run is under ``and``."""
-        (first, *others) = (
+        """Return the JSON form. A second fault of the same run is under ``and``."""
+        faults = [
             {"fault": injection.fault, "api": injection.point.api, "nth": injection.point.nth}
             for injection in self.case
+        ]
+        form: dict[str, Any] = dict(faults[0])
+        if len(faults) > 1:
+            form["and"] = faults[1:]
+        rerun = None
+        if self.rerun is not None:
+            rerun = "done" if self.rerun else "not-done"
+        form.update(
+            outcome=self.outcome.value,
+            right=self.right,
+            exit=self.exit,
+            rerun=rerun,
+            tries=self.tries,
+            wrong=self.wrong,
         )
-        return {
-            **first,
-            **({"and": others} if others else {}),
-            "outcome": self.outcome.value,
-            "right": self.right,
-            "exit": self.exit,
-            "rerun": None if self.rerun is None else "done" if self.rerun else "not-done",
-            "tries": self.tries,
-            "wrong": self.wrong,
-            **({"offline": list(self.offline)} if self.offline else {}),
-        }
+        if self.offline:
+            form["offline"] = list(self.offline)
+        return form
 
 
 class Report(NamedTuple):
-    """All cases. ``points`` are the requests that the client makes without faults."""
+    """The results of all cases. ``points`` are the requests that the client makes without faults."""
 
     points: Sequence[Point]
     results: Sequence[Result]
@@ -110,9 +118,13 @@ class Report(NamedTuple):
 
     @property
     def judged(self) -> list[str]:
-        """What tells a correct run from an incorrect one."""
-        applies = {"exit-code": True, "state": self.changes_state, "output": self.compares_output and self.has_output}
-        return [name for name in applies if applies[name]]
+        """The criteria that distinguish a correct run from an incorrect one."""
+        criteria = ["exit-code"]
+        if self.changes_state:
+            criteria.append("state")
+        if self.compares_output and self.has_output:
+            criteria.append("output")
+        return criteria
 
     @property
     def wrong(self) -> list[Result]:
@@ -134,7 +146,7 @@ class Report(NamedTuple):
         return notes
 
     def as_json(self) -> dict[str, Any]:
-        """For programs."""
+        """Return the JSON form."""
         return {
             "undisturbed": {"exit": 0, "requests": [point.api for point in self.points]},
             "cases": [result.as_json() for result in self.results],
@@ -143,7 +155,7 @@ class Report(NamedTuple):
         }
 
     def __str__(self) -> str:
-        """The same as a command prints, without colours."""
+        """Format the report as the command prints it, without colours."""
         from rich.console import Console
 
         text = io.StringIO()
@@ -151,43 +163,69 @@ class Report(NamedTuple):
         return text.getvalue()
 
     def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
-        """The table of all cases, and details of the failed ones. ``commands`` has the command that repeats each."""
-        from rich.table import Table
+        """Print the table of all cases, and details of the failed ones. ``commands`` reproduce each, by its name."""
         from rich.text import Text
 
-        singles = {
-            (result.case[0].point, result.case[0].fault): result for result in self.results if len(result.case) == 1
-        }
-        faults = list(dict.fromkeys(fault for _, fault in singles))
-        if singles:
-            table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
-            for heading in ("request", *faults):
-                table.add_column(heading, no_wrap=True)
-            for point in dict.fromkeys(point for point, _ in singles):
-                cells = (_cell(singles.get((point, fault))) for fault in faults)
-                table.add_row(str(point), *(Text(text, style) for text, style in cells))
-            console.print(table)
+        self._print_table(console)
         for result in self.wrong:
             console.print()
             console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
-            for line in (*result.difference[:_SHOWN], *last_lines(result.output)):
+            for line in (*result.difference[:_MAX_SHOWN_ITEMS], *last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             if commands:
                 console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
         for note in self.notes:
             console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
-        cases = f"{len(self.results)} case{'s' * (len(self.results) != 1)} in {self.seconds:.1f} s"
-        wrong = f"{len(self.wrong)} wrong" if self.wrong else "none wrong"
-        missed = sum(result.outcome is Outcome.NOT_MET for result in self.results)
-        reported = f", {missed} not met" if missed else ""
-        offline = sum(bool(result.offline) for result in self.results)
-        reported += f", {offline} {OFFLINE}" if offline else ""
-        console.print(Text(f"\n{cases}: {wrong}{reported}", "bold red" if self.wrong else "bold green"), soft_wrap=True)
+        style = "bold red" if self.wrong else "bold green"
+        console.print(Text(f"\n{self._format_totals()}", style), soft_wrap=True)
+
+    def _print_table(self, console: Console) -> None:
+        """Print the cases with one fault: a row per request, and a column per fault."""
+        from rich.table import Table
+        from rich.text import Text
+
+        results_by_cell = {}
+        for result in self.results:
+            if len(result.case) == 1:
+                (injection,) = result.case
+                results_by_cell[injection.point, injection.fault] = result
+        if not results_by_cell:
+            return
+        points = dict.fromkeys(point for point, _ in results_by_cell)
+        faults = dict.fromkeys(fault for _, fault in results_by_cell)
+        table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
+        for heading in ("request", *faults):
+            table.add_column(heading, no_wrap=True)
+        for point in points:
+            cells = [_format_cell(results_by_cell.get((point, fault))) for fault in faults]
+            table.add_row(str(point), *(Text(text, style) for text, style in cells))
+        console.print(table)
+
+    def _format_totals(self) -> str:
+        totals = [f"{len(self.wrong) or 'none'} wrong"]
+        untriggered_count = sum(result.outcome is Outcome.NOT_MET for result in self.results)
+        if untriggered_count:
+            totals.append(f"{untriggered_count} not met")
+        offline_count = sum(bool(result.offline) for result in self.results)
+        if offline_count:
+            totals.append(f"{offline_count} {OFFLINE}")
+        noun = "case" if len(self.results) == 1 else "cases"
+        return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
 
 
 WIDE = 1000
 """The width outside a terminal, so that nothing is truncated."""
-_SHOWN = 3
+_MAX_SHOWN_ITEMS = 3
+
+_CONTROL_CODE = re.compile(
+    r"""
+    \x1b\[ [0-?]* [ -/]* [@-~]           # a control sequence, such as a colour
+    | \x1b\] [^\a\x1b\n]* (\a|\x1b\\)    # an operating system command, such as a link
+    | \x1b\(B                            # the selection of ASCII
+    | [\x00-\x08\x0b\x0c\x0e-\x1f\x7f]   # a control character, except tabs and line ends
+    """,
+    re.VERBOSE,
+)
 
 OFFLINE = "offline"
 OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
@@ -205,25 +243,36 @@ MEANINGS = {
 
 
 def describe_result(one: Result) -> str:
-    """The result as a sentence."""
+    """Describe a result in one sentence."""
+    sentence = MEANINGS[one.outcome]
     if one.offline:
-        more = f" and {len(one.offline) - _SHOWN} more" if len(one.offline) > _SHOWN else ""
-        return f"{MEANINGS[one.outcome]}, but {OFFLINE_MEANING}: {', '.join(one.offline[:_SHOWN])}{more}"
-    exit_code = f", exit code {one.exit}" if one.exit else ""
-    often = f" (in {one.wrong} of {one.tries} tries)" if one.wrong else ""
-    return f"{MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
+        return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
+    if one.exit:
+        sentence += f", exit code {one.exit}"
+    if one.wrong:
+        sentence += f" (in {one.wrong} of {one.tries} tries)"
+    if one.rerun is not None:
+        sentence += f"; {_describe_rerun(one)}"
+    return sentence
 
 
-def _again(result: Result) -> str:
-    if result.rerun is None:
-        return ""
-    ends = "succeeds" if result.rerun_exit == 0 else "fails"
+def _abbreviate(names: Sequence[str]) -> str:
+    text = ", ".join(names[:_MAX_SHOWN_ITEMS])
+    if len(names) > _MAX_SHOWN_ITEMS:
+        text += f" and {len(names) - _MAX_SHOWN_ITEMS} more"
+    return text
+
+
+def _describe_rerun(result: Result) -> str:
+    succeeds = result.rerun_exit == 0
     if result.rerun:
-        return f"; a rerun {ends}{'' if result.rerun_exit == 0 else ' but leaves the expected state'}"
-    return f"; a rerun {ends} and does not reach the expected state"
+        return "a rerun succeeds" if succeeds else "a rerun fails but leaves the expected state"
+    verb = "succeeds" if succeeds else "fails"
+    return f"a rerun {verb} and does not reach the expected state"
 
 
-def _cell(result: Result | None) -> tuple[str, str]:
+def _format_cell(result: Result | None) -> tuple[str, str]:
+    """Return the text and the style of a table cell."""
     if result is None:
         return "", ""
     if not result.is_counted:
@@ -232,28 +281,31 @@ def _cell(result: Result | None) -> tuple[str, str]:
 
 
 def strip_control_codes(output: str) -> str:
-    """A client's output without terminal escape sequences and control characters."""
-    return re.sub(
-        r"\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b\n]*(\a|\x1b\\)|\(B)|[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]", "", output
-    )
+    """Return a client's output without terminal escape sequences and control characters."""
+    return _CONTROL_CODE.sub("", output)
 
 
 def last_lines(output: str) -> list[str]:
-    """The last meaningful lines. Indented ones belong to stack traces."""
+    """Return the last meaningful lines. Indented ones belong to stack traces, so the others are preferred."""
     output = strip_control_codes(output)
     lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
-    return [line for line in lines if not line[0].isspace()][-_SHOWN:] or lines[-_SHOWN:]
+    unindented_lines = [line for line in lines if not line[0].isspace()]
+    return (unindented_lines or lines)[-_MAX_SHOWN_ITEMS:]
 
 
 def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
-    """Write the form that CI servers read, a test case for each case."""
+    """Write the report as JUnit XML, with a test case for each case."""
     from xml.etree import ElementTree
 
     missed = [result for result in report.results if not result.is_counted]
     suite = ElementTree.Element(
-        "testsuite", name=name, tests=str(len(report.results)), failures=str(len(report.wrong)),
-        skipped=str(len(missed)), time=f"{report.seconds:.3f}",
-    )  # fmt: skip
+        "testsuite",
+        name=name,
+        tests=str(len(report.results)),
+        failures=str(len(report.wrong)),
+        skipped=str(len(missed)),
+        time=f"{report.seconds:.3f}",
+    )
     for result in report.results:
         case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
         if not result.is_counted:
@@ -262,12 +314,14 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             failure = ElementTree.SubElement(
                 case, "failure", type=result.outcome.value, message=describe_result(result)
             )
-            failure.text = _xml_text("\n".join((*result.difference, strip_control_codes(result.output))))
+            failure.text = _replace_control_characters(
+                "\n".join((*result.difference, strip_control_codes(result.output)))
+            )
     for element in suite.iter():
-        element.attrib = {key: _xml_text(value) for key, value in element.attrib.items()}
+        element.attrib = {key: _replace_control_characters(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
 
 
-def _xml_text(text: str) -> str:
-    """XML has no control characters."""
+def _replace_control_characters(text: str) -> str:
+    """Replace the characters that XML does not allow."""
     return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

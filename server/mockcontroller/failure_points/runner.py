@@ -46,9 +46,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_TRIES = 3
+_RUNS_OF_FAILING_CASE = 3
 """Runs of a failing case. Some clients pick a node at random, and fail only sometimes."""
-_REJECTIONS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
+_FOLLOWER_ERRORS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 
 class BaselineFailedError(Exception):
@@ -66,7 +66,7 @@ class Settings(NamedTuple):
     compare_output: bool = False
 
     def check(self) -> None:
-        """Raise `OptionError` if something can't be."""
+        """Raise `OptionError` if a setting is invalid."""
         check_faults(self.faults)
         for name, lowest in (("timeout", 0.001), ("jobs", 0), ("repeat", 1), ("pairs", 0)):
             if getattr(self, name) < lowest:
@@ -74,7 +74,7 @@ class Settings(NamedTuple):
 
 
 class Progress(NamedTuple):
-    """How far it is."""
+    """The numbers of finished, of all and of failed cases."""
 
     done: int
     total: int
@@ -96,7 +96,7 @@ async def run_every_fault(
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
-        plan = await _plan(options)
+        plan = await _build_plan(options)
         if setup is not None:
             plan = await _retry_in_other_library(partial(_run_setup, setup, plan, settings.timeout))
         return await _Trial(subject, plan, settings, report).run()
@@ -112,8 +112,8 @@ async def _retry_in_other_library(first_run: Callable[[], Awaitable[T]]) -> T:
     return await first_run()
 
 
-async def _plan(options: Mapping[str, Any]) -> Plan:
-    """The plan of all clusters, which then begin in one state."""
+async def _build_plan(options: Mapping[str, Any]) -> Plan:
+    """Return the plan that all clusters share, so that they begin in the same state."""
     async with trio.open_nursery() as nursery:
         from mockcontroller.embedded.cluster import AsyncMockCluster
 
@@ -144,13 +144,15 @@ async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan
     return plan
 
 
-def _check_success(ended: ClientResult, subject: str) -> None:
-    if ended.exit != 0:
-        how = "times out" if ended.exit is None else f"exits with {ended.exit}"
-        raise BaselineFailedError(f"{subject} {how}:\n{ended.output}".rstrip(":\n"))
+def _check_success(result: ClientResult, subject: str) -> None:
+    if result.exit != 0:
+        failure = "times out" if result.exit is None else f"exits with {result.exit}"
+        raise BaselineFailedError(f"{subject} {failure}:\n{result.output}".rstrip(":\n"))
 
 
 class _Trial:
+    """The baseline runs and all cases of one client."""
+
     def __init__(
         self, subject: ClientUnderTest, plan: Plan, settings: Settings, report: Callable[[Progress], None]
     ) -> None:
@@ -159,66 +161,74 @@ class _Trial:
         self._settings = settings
         self._client = ClientRunner(subject, settings.timeout, compare_output=settings.compare_output)
         self._slots = Slots(settings.jobs or subject.usual_jobs, subject.most_waiting)
-        self._report = report
+        self._report_progress = report
 
     async def run(self) -> Report:
-        began = trio.current_time()
-        points, judge = await _retry_in_other_library(self._run_baseline)
-        todo = build_cases(self._settings.faults, points)
+        start_time = trio.current_time()
+        requests, judge = await _retry_in_other_library(self._run_baseline)
+        cases = build_cases(self._settings.faults, requests)
         if self._settings.pairs:
-            todo += sample_pairs(todo, self._settings.pairs, self._plan.seed)
+            cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
         results: dict[int, Result] = {}
 
-        async def one(number: int, case: Case) -> None:
-            results[number] = await self._case(case, judge)
-            self._report(Progress(len(results), len(todo), sum(not result.right for result in results.values())))
+        async def run_and_report(number: int, case: Case) -> None:
+            results[number] = await self._run_case(case, judge)
+            failed_count = sum(not result.right for result in results.values())
+            self._report_progress(Progress(done=len(results), total=len(cases), wrong=failed_count))
 
-        self._report(Progress(0, len(todo), 0))
+        self._report_progress(Progress(done=0, total=len(cases), wrong=0))
         async with trio.open_nursery() as nursery:
-            for number, case in enumerate(todo):
-                nursery.start_soon(one, number, case)
-        seconds = trio.current_time() - began
-        ordered = [results[number] for number in range(len(todo))]
-        sent = [request.point for request in points]
-        return Report(sent, ordered, seconds, judge.changes_state, self._settings.compare_output, judge.has_output)
+            for number, case in enumerate(cases):
+                nursery.start_soon(run_and_report, number, case)
+        return Report(
+            points=[request.point for request in requests],
+            results=[results[number] for number in range(len(cases))],
+            seconds=trio.current_time() - start_time,
+            changes_state=judge.changes_state,
+            compares_output=self._settings.compare_output,
+            has_output=judge.has_output,
+        )
 
     async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
         """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
         runs: list[ClientRun] = []
-        seen: list[BaselineRequest] = []
+        requests: list[BaselineRequest] = []
         for _ in range(2):
-            async with self._cluster() as cluster:
+            async with self._start_cluster() as cluster:
                 run = await self._client.run(cluster)
-                _check_success(run.ended, "without any fault it")
-                seen = [
-                    BaselineRequest(point, await _rejection(cluster.cluster, request), request.listener == "broker")
-                    for point, request in zip(_points(run.requests), run.requests, strict=True)
-                ]
+                _check_success(run.result, "without any fault it")
+                requests = await _describe_baseline(cluster.cluster, run.requests)
             runs.append(run)
         first, second = runs
         judge = Judge(self._client, first, second)
         if not judge.comparison.same(first.after, second.after):
             lines = "\n".join(judge.comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
-        if lines := "\n".join(judge.outputs.difference(second.lines)):
+        if lines := "\n".join(judge.outputs.difference(second.output_lines)):
             raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
-        if not seen:
+        if not requests:
             raise BaselineFailedError("it sent no request to the cluster")
-        return seen, judge
+        return requests, judge
 
-    async def _case(self, case: Case, judge: Judge) -> Result:
-        found: list[Result] = []
-        while len(found) < self._settings.repeat or (
-            len(found) < _TRIES and any(not result.right or result.outcome is Outcome.NOT_MET for result in found)
-        ):
-            found.append(await self._once(case, judge))
-        met = [result for result in found if result.outcome is not Outcome.NOT_MET]
-        wrong = [outcome for outcome in met if not outcome.right]
-        judged = [result for result in met if not result.offline]
-        return next(iter((*wrong, *judged, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
+    async def _run_case(self, case: Case, judge: Judge) -> Result:
+        """Run a case as often as needed, and return its most informative result, with the totals of all runs."""
+        results: list[Result] = []
+        while self._needs_another_run(results):
+            results.append(await self._run_case_once(case, judge))
+        triggered = [result for result in results if result.outcome is not Outcome.NOT_MET]
+        failed = [result for result in triggered if not result.right]
+        judged = [result for result in triggered if not result.offline]
+        most_informative = failed or judged or triggered or results
+        return most_informative[0]._replace(wrong=len(failed), tries=len(triggered or results))
 
-    async def _once(self, case: Case, judge: Judge) -> Result:
-        async with self._cluster() as cluster:
+    def _needs_another_run(self, results: Sequence[Result]) -> bool:
+        if len(results) < self._settings.repeat:
+            return True
+        all_passed = all(result.right and result.outcome is not Outcome.NOT_MET for result in results)
+        return not all_passed and len(results) < _RUNS_OF_FAILING_CASE
+
+    async def _run_case_once(self, case: Case, judge: Judge) -> Result:
+        async with self._start_cluster() as cluster:
             run, all_triggered = await self._run_with_faults(cluster, case)
             result = await judge.judge(case, cluster, run, all_triggered=all_triggered)
             survivor_id = min(cluster.cluster.nodes, default=None)
@@ -228,7 +238,7 @@ class _Trial:
         return result._replace(offline=(), wrong=1) if is_own_failure else result
 
     async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, bool]:
-        """The run, and whether all of the case's faults triggered. They are removed afterwards."""
+        """Return the run, and whether all of the case's faults triggered. They are removed afterwards."""
         faults = [Fault(injection.words) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
@@ -238,26 +248,29 @@ class _Trial:
         return run, all(fault.hits for fault in faults)
 
     async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
-        """The control experiment: whether the fault also defeats the client if these partitions outlive it."""
-        partitions = [(topic, int(index)) for topic, _, index in (name.rpartition("-") for name in offline)]
+        """Whether the client also fails when these partitions survive the fault. This is the control experiment."""
+        partitions = []
+        for name in offline:
+            topic, _, index = name.rpartition("-")
+            partitions.append((topic, int(index)))
 
         async def fails(faults: Case) -> bool:
-            async with self._cluster() as cluster:
+            async with self._start_cluster() as cluster:
                 await move_partitions(cluster.cluster, partitions, survivor_id)
                 run, _ = await self._run_with_faults(cluster, faults)
                 # The client may have put a partition back on the broker that the fault kills.
                 is_offline_again = bool(list_offline_partitions(cluster.cluster, run.requests))
-            return run.ended.exit != 0 and not is_offline_again
+            return run.result.exit != 0 and not is_offline_again
 
         try:
             # A client that fails at the mere move depends on the placement, so the experiment says nothing about it.
-            return await fails(case) and not await fails(())
+            return await fails(faults=case) and not await fails(faults=())
         except ApiError:
             # The client creates such a partition itself, so it cannot be moved beforehand.
             return False
 
     @asynccontextmanager
-    async def _cluster(self) -> AsyncIterator[AnyCluster]:
+    async def _start_cluster(self) -> AsyncIterator[AnyCluster]:
         with unwrap_exception_group():
             async with self._slots.acquire() as slot, trio.open_nursery() as nursery:
                 cluster = self._subject.cluster(self._plan, nursery)
@@ -268,24 +281,29 @@ class _Trial:
                 nursery.cancel_scope.cancel()
 
 
-def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:
+async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedRequest]) -> list[BaselineRequest]:
+    """Number the requests of each API, and find out how a follower would reject each."""
     counts: Counter[str] = Counter()
-    found = []
+    baseline = []
     for request in requests:
         counts[request.api] += 1
-        found.append(Point(request.api, counts[request.api]))
-    return found
+        point = Point(request.api, nth=counts[request.api])
+        follower_error = await _find_follower_error(cluster, request)
+        baseline.append(BaselineRequest(point, follower_error, at_broker=request.listener == "broker"))
+    return baseline
 
 
-async def _rejection(cluster: Cluster, received: ReceivedRequest) -> str | None:
-    """The error that a follower returns for this request, if any. Brokers forward instead."""
+async def _find_follower_error(cluster: Cluster, received: ReceivedRequest) -> str | None:
+    """Return the error with which a follower rejects this request, if any. Brokers forward instead."""
     follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
         return None
     header = RequestHeader(
         request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
     )
-    client = Client(received.peer, received.peer.rpartition(":")[0], principal=received.principal)
-    response = follower.controller.answer(RequestContext(Request(header, 1, received.body), client))
+    host, _, _ = received.peer.rpartition(":")
+    client = Client(received.peer, host, principal=received.principal)
+    request = Request(header, header_version=1, body=received.body)
+    response = follower.controller.answer(RequestContext(request, client))
     reply = response if isinstance(response, Reply) else await response
-    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _REJECTIONS), None)
+    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _FOLLOWER_ERRORS), None)

@@ -12,7 +12,7 @@ _QUIET_S = 0.1
 
 
 class Slot:
-    """The right to use a CPU."""
+    """One client's permission to use a CPU."""
 
     def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
         self._free = free
@@ -20,16 +20,17 @@ class Slot:
         self._held = True
 
     async def release_when_idle(self, received: Sequence[object]) -> None:
-        """Release it as soon as the client only waits, unless the others must wait for its end."""
-        known = 0
+        """Release the slot once ``received`` stops growing, unless clients must not overlap."""
+        previous_count = 0
         while self._shared and self._held:
             await trio.sleep(_QUIET_S)
-            if len(received) == known > 0:
+            # Before its first request, a client is still busy starting.
+            if previous_count > 0 and len(received) == previous_count:
                 self.release()
-            known = len(received)
+            previous_count = len(received)
 
     def release(self) -> None:
-        """May be called more than once."""
+        """Free the slot. Further calls do nothing."""
         if self._held:
             self._held = False
             self._free.release()

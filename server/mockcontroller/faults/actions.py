@@ -1,4 +1,4 @@
-"""What a triggered fault does to its request, in the order of the parameter table."""
+"""Applies the actions of a triggered fault to its request, in the order of the parameter table."""
 
 from __future__ import annotations
 
@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger("mockcontroller.faults")
 
-_MESSAGE = "error injected by the mock"
+_DEFAULT_ERROR_MESSAGE = "error injected by the mock"
+_MAX_ERROR_MESSAGE_LENGTH = 1000
 _RESPONSE_ALTERATIONS = ("edit", "corrupt", "truncate")
 _EVERY_ITEM: Mapping[str, object] = {}
 """The pattern without fields, which every item matches."""
@@ -63,7 +64,7 @@ class FaultActions:
         self._quorum = quorum
 
     async def apply(self, fault: Fault, context: RequestContext) -> Reply:
-        """The response to a request that has triggered the fault."""
+        """Return the response to a request that has triggered the fault."""
         if fault["delay"]:
             await trio.sleep(fault["delay"])
         if fault["hold"]:
@@ -88,8 +89,9 @@ class FaultActions:
         return apply_response_fault(reply, fault)
 
     async def _inject_error(self, fault: Fault, context: RequestContext) -> Reply:
-        code, message = ErrorCode[fault["error"]], fault.parameters.get("message", _MESSAGE)
-        if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
+        code = ErrorCode[fault["error"]]
+        message = fault.parameters.get("message", _DEFAULT_ERROR_MESSAGE)
+        if context.request.api_key == ApiKey.API_VERSIONS and code == ErrorCode.UNSUPPORTED_VERSION:
             # KIP-511 requires version 0 and the supported range, which the handler knows.
             return await self._respond(replace(context, unsupported_version=True))
         reply = await self._respond_with_error(fault, context, code, message)
@@ -98,9 +100,13 @@ class FaultActions:
         return reply
 
     async def _respond_with_error(self, fault: Fault, context: RequestContext, code: ErrorCode, message: str) -> Reply:
-        request, proxied = context.request, context.client.proxied
+        """Fail the items that the fault selects, or else the whole request."""
+        request = context.request
+        proxied = context.client.proxied
         needs_broker = proxied and needs_broker_response(request.api_key, code)
-        pattern = _EVERY_ITEM if needs_broker and fault["item"] is None else fault["item"]
+        pattern = fault["item"]
+        if pattern is None and needs_broker:
+            pattern = _EVERY_ITEM
         if pattern is not None:
             schema_set = self._controller.schema_set
             errors = ItemErrors(schema_set, request, pattern, code, message, fault.find_topic, proxied=proxied)
@@ -121,7 +127,7 @@ class FaultActions:
             message = f"the fault's edit failed: {type(error).__name__}: {error}"
             logger.exception("%s: %s", fault, message)
             fault.fail(f"{type(error).__name__}: {error}")
-            return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
+            return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:_MAX_ERROR_MESSAGE_LENGTH])
         # A function may only observe, and a repeated fault need not match every response.
         if fault.hits == 1 and not callable(fault["edit"]):
             encode = self._controller.schema_set.encode
@@ -136,15 +142,15 @@ class FaultActions:
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
         committer = self._quorum.committer_of(self._controller.node_id)
-        holding = committer.holding
+        was_holding = committer.holding
 
         async def interfere() -> None:
             await committer.held()
             if fault["commit"] == "fail":
-                committer.fail(keep_holding=holding)
+                committer.fail(keep_holding=was_holding)
             else:
                 await fault.until_released()
-                committer.release(keep_holding=holding)
+                committer.release(keep_holding=was_holding)
 
         committer.hold()
         try:
@@ -153,25 +159,33 @@ class FaultActions:
                 reply = await self._respond(context)
                 nursery.cancel_scope.cancel()
         finally:
-            committer.release(keep_holding=holding)
+            committer.release(keep_holding=was_holding)
         return reply
 
     async def _change_leader(self, fault: Fault) -> None:
-        quorum, elected, killed = self._quorum, fault["elect"], fault["kill"]
+        """Apply ``elect`` and ``kill``. Each is a node id, or ``True`` if the fault names no node."""
+        node_to_elect = fault["elect"]
+        node_to_kill = fault["kill"]
         try:
-            if elected is True:
-                await quorum.resign()
-            elif elected is not None:
-                await quorum.elect(elected)
-            if killed is not None:
-                await quorum.kill(quorum.active_id if killed is True else killed)
+            if node_to_elect is True:
+                await self._quorum.resign()
+            elif node_to_elect is not None:
+                await self._quorum.elect(node_to_elect)
+            if node_to_kill is True:
+                await self._quorum.kill(self._quorum.active_id)
+            elif node_to_kill is not None:
+                await self._quorum.kill(node_to_kill)
         except ValueError as error:
             logger.warning("the fault %s changed nothing: %s", fault, error)
 
-    def _reject(self, context: RequestContext, code: ErrorCode, message: str = _MESSAGE) -> Reply:
-        request, proxied = context.request, context.client.proxied
-        body = InjectedErrorBuilder(self._controller.schema_set, request, code, message, proxied=proxied).build()
-        return Reply(body, 0 if context.unsupported_version else request.api_version)
+    def _reject(self, context: RequestContext, code: ErrorCode, message: str = _DEFAULT_ERROR_MESSAGE) -> Reply:
+        request = context.request
+        builder = InjectedErrorBuilder(
+            self._controller.schema_set, request, code, message, proxied=context.client.proxied
+        )
+        # Every client can read version 0, which KIP-511 prescribes for a request of an unsupported version.
+        version = 0 if context.unsupported_version else request.api_version
+        return Reply(builder.build(), version)
 
 
 def _report_missing_error(fault: Fault, context: RequestContext) -> None:

@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 class EditValidator:
-    """Accepts a value that some version of the response can carry, since the client's version is not known yet."""
+    """Validates the edits of one response type.
+
+    It accepts a value that any version of the response can carry, since the client's version is not known yet.
+    """
 
     def __init__(self, codec: SchemaSet, response_type: type[Message]) -> None:
         self._codec = codec
@@ -26,7 +29,7 @@ class EditValidator:
 
     def check(self, edit: Mapping[str, Any]) -> None:
         """Raise `OptionError` for an unknown field or an invalid value."""
-        self._check_struct(self._response_type.NAME, edit, (), is_pattern=False)
+        self._check_struct(self._response_type.NAME, edit, parents=(), is_pattern=False)
 
     def _check_struct(
         self, struct: str, edits: Mapping[str, Any], parents: Sequence[FieldSpec], *, is_pattern: bool
@@ -59,10 +62,11 @@ class EditValidator:
         edit = value
         for field in reversed(path):
             edit = {field.json_name: edit}
-        valid = self._schema.valid_versions
-        versions = range(valid.lowest, valid.highest + 1)
+        valid_versions = self._schema.valid_versions
         failure = None
-        for version in (version for version in versions if all(version in field.versions for field in path)):
+        for version in range(valid_versions.lowest, valid_versions.highest + 1):
+            if not all(version in field.versions for field in path):
+                continue
             try:
                 edit_response(self._codec, self._build_sample(path[:-1]), version, edit)
             except KafkaProtoError as error:
@@ -73,7 +77,7 @@ class EditValidator:
             raise OptionError(f"fault: edit: {failure}")
 
     def _build_sample(self, parents: Sequence[FieldSpec]) -> Message:
-        """A default response with one struct at each level of the path."""
+        """Return a default response with one struct at each level of the path."""
         sample = self._response_type()
         owner: Any = sample
         for field in parents:

@@ -12,15 +12,20 @@ from mockcontroller.exchange.requests import FaultyResponse, Reply
 
 
 def wrap_response(forwarded: ForwardedRequest, inner: Reply, version: int) -> Reply:
-    """A ``drop`` closes the broker's connection. It is never muted: the broker throttles the client itself."""
+    """Return the Envelope response that carries ``inner``.
+
+    A ``drop`` closes the broker's connection. That connection is never muted: the broker throttles the client itself.
+    """
     envelope = forwarded.wrap(inner.body, inner.version)
     assert isinstance(envelope, EnvelopeResponse)
     exchange = (forwarded.context, inner)
     if not isinstance(inner, FaultyResponse):
         return Reply(envelope, version, forwarded=exchange)
-    if inner.reason:
+    closes_connection = bool(inner.reason)
+    if closes_connection:
         return FaultyResponse(envelope, version, forwarded=exchange, spoil=inner.spoil, reason=inner.reason)
     # The fault selected the client's response, so the Envelope around it stays readable.
     if envelope.response_data is not None:
-        envelope.response_data = inner.spoil(with_length(envelope.response_data))[LENGTH_BYTES:]
+        altered_frame = inner.spoil(with_length(envelope.response_data))
+        envelope.response_data = altered_frame[LENGTH_BYTES:]
     return Reply(envelope, version, forwarded=exchange)

@@ -36,10 +36,10 @@ _FORGOTTEN_TOPICS = "ForgottenTopicsData"
 
 
 class InjectedErrorBuilder(ErrorResponseBuilder):
-    """For a ``proxied`` broker, an error of a topic or partition is only in their results.
+    """Builds a response that has an injected error.
 
-    At the mock's own listeners it is in the outermost error code alone, and no field is null for it, as released
-    programs expect.
+    For a ``proxied`` broker, an error of a topic or partition is only in their results. At the mock's own listeners it
+    is in the outermost error code alone, and no field is null for it, as released programs expect.
     """
 
     def __init__(
@@ -66,31 +66,40 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
 
     def is_delivered(self, result: Struct, struct: str) -> bool:
         """Whether a response or result that was built here has the error at a level where a client acts on it."""
-        children = [
-            (getattr(result, field.attribute), child.name)
-            for field in self._fields(self.schema, struct)
-            if (child := self.schema.struct_of(field)) is not None and leads_to_error(field, self.schema)
-        ]
         # A topic's own error code covers its partitions, unlike that of a group or a whole response.
         is_topic_with_error = struct.endswith("Topic") and getattr(result, "error_code", 0) == self.code
-        if is_topic_with_error or not (self._is_item_error and children):
+        nested_results = self._list_nested_results(result, struct)
+        if is_topic_with_error or not self._is_item_error or not nested_results:
             return carries_error(result, self.code)
-        return any(self.is_delivered(item, name) for items, name in children for item in items or ())
+        for item_struct, items in nested_results:
+            if any(self.is_delivered(item, item_struct) for item in items):
+                return True
+        return False
 
-    def _mark_unknown_values(self, made: Struct, struct: str) -> None:
+    def _list_nested_results(self, result: Struct, struct: str) -> list[tuple[str, list[Struct]]]:
+        """Return the struct name and the items of each array in ``result`` that can carry an error."""
+        arrays = []
         for field in self._fields(self.schema, struct):
-            value = getattr(made, field.attribute)
+            child = self.schema.struct_of(field)
+            if child is not None and leads_to_error(field, self.schema):
+                items = getattr(result, field.attribute) or []
+                arrays.append((child.name, items))
+        return arrays
+
+    def _mark_unknown_values(self, result: Struct, struct: str) -> None:
+        for field in self._fields(self.schema, struct):
+            value = getattr(result, field.attribute)
             if field.name in _UNKNOWN_NUMBERS:
-                setattr(made, field.attribute, -1)
+                setattr(result, field.attribute, -1)
             elif field.type is Primitive.RECORDS:
-                setattr(made, field.attribute, b"")
+                setattr(result, field.attribute, b"")
             elif self._proxied and field.name == _NULL_FIELDS.get(struct) and self.version in field.nullable:
-                setattr(made, field.attribute, None)
+                setattr(result, field.attribute, None)
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)
 
     def _fail_acknowledgements(self, result: Struct, partition: Struct) -> None:
-        """A ShareFetch also carries acknowledgements, which the client takes as applied unless they have an error."""
+        """Fail the acknowledgements of a ShareFetch, which the client otherwise takes as applied."""
         if getattr(partition, "acknowledgement_batches", None):
             result.acknowledge_error_code = int(self.code)  # type: ignore[attr-defined]
             result.acknowledge_error_message = self.message  # type: ignore[attr-defined]
@@ -103,7 +112,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         return field.name not in _UNCOPIED_FIELDS and super()._is_copied(field)
 
     def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
-        """The response may lack a level of the request, as the directories around the topics of AlterReplicaLogDirs."""
+        """Build the results, skipping a level that only the request has, like AlterReplicaLogDirs's directories."""
         for source in self._sources(child, requested_struct):
             group = self.request_schema.struct_of(source)
             if group is not None and self._is_extra_level(group, child):
@@ -141,7 +150,10 @@ def carries_error(value: object, code: ErrorCode) -> bool:
         return any(carries_error(element, code) for element in value)
     if not isinstance(value, Struct):
         return False
-    return any(
-        getattr(value, name) == code if name.endswith("error_code") else carries_error(getattr(value, name), code)
-        for name in value.FIELDS
-    )
+    for name in value.FIELDS:
+        field_value = getattr(value, name)
+        if name.endswith("error_code") and field_value == code:
+            return True
+        if carries_error(field_value, code):
+            return True
+    return False

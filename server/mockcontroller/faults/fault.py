@@ -26,7 +26,7 @@ class Fault:
     """
 
     def __init__(self, words: Mapping[str, Any]) -> None:
-        """Made by `parse`."""
+        """Create a fault from parameters that are already parsed. For user input, call `parse`."""
         self.id = next(_ids)
         """Unique within the process."""
         self.parameters = words
@@ -41,7 +41,7 @@ class Fault:
         """Why its action first failed, if it did."""
         self.warning: str | None = None
         """Why it cannot reach some requests that it selects, if that is so."""
-        self._fitted = 0
+        self._match_count = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
         self.on_hit: Callable[[], None] = lambda: None
@@ -60,7 +60,7 @@ class Fault:
         return cls(parse_fault(said))
 
     def __getitem__(self, word: str) -> Any:
-        """The value of a parameter, or its default."""
+        """Return the value of a parameter, or its default."""
         return self.parameters.get(word, PARAMETERS[word].default)
 
     def __str__(self) -> str:
@@ -75,8 +75,10 @@ class Fault:
 
     def count_match(self) -> bool:
         """Count a matching request, and return whether the fault is due to trigger."""
-        self._fitted += 1
-        return self._fitted > self["skip"] and (self["times"] is None or self.hits < self["times"])
+        self._match_count += 1
+        if self._match_count <= self["skip"]:
+            return False
+        return self["times"] is None or self.hits < self["times"]
 
     def hit(self) -> None:
         """Record that it triggered."""
@@ -105,22 +107,35 @@ class Fault:
 
     def matches(self, request: ReceivedRequest) -> bool:
         """Whether the parameters that select requests accept this one."""
-        wanted = self.parameters
+        parameters = self.parameters
+        if not self._matches_header(request):
+            return False
+        if "where" in parameters and not self._satisfies(request, parameters["where"]):
+            return False
+        if "item" in parameters and find_batch(self._build_form(request), parameters["item"]) is None:
+            return False
+        if "lag" in parameters:
+            # Only a broker responds from a replica of the metadata, and a release lets it catch up.
+            return request.listener == "broker" and not self._released.is_set()
+        return True
+
+    def _matches_header(self, request: ReceivedRequest) -> bool:
+        """Whether the API, version, client and node match. A parameter that was not given matches any request."""
+        parameters = self.parameters
         return (
-            (self._api_key is None or request.api_key == self._api_key)
-            and wanted.get("version", request.api_version) == request.api_version
-            and wanted.get("client_id", request.client_id) == request.client_id
-            and wanted.get("principal", request.principal) == request.principal
-            and wanted.get("node", request.node_id) == request.node_id
-            and ("where" not in wanted or self._satisfies(request, wanted["where"]))
-            and ("item" not in wanted or find_batch(self._build_form(request), wanted["item"]) is not None)
-            and ("lag" not in wanted or (request.listener == "broker" and not self._released.is_set()))
+            self._api_key in (None, request.api_key)
+            and parameters.get("version", request.api_version) == request.api_version
+            and parameters.get("client_id", request.client_id) == request.client_id
+            and parameters.get("principal", request.principal) == request.principal
+            and parameters.get("node", request.node_id) == request.node_id
         )
 
     def _satisfies(
         self, request: ReceivedRequest, where: Mapping[str, object] | Callable[[ReceivedRequest], object]
     ) -> bool:
-        return bool(where(request)) if callable(where) else matches(self._build_form(request), where)
+        if callable(where):
+            return bool(where(request))
+        return matches(self._build_form(request), where)
 
     def _build_form(self, request: ReceivedRequest) -> Any:
         return add_topic_names(request.json, self.find_topic)

@@ -54,13 +54,10 @@ class FaultInjector:
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
         request = self._describe(context)
-        if lag := self._faults.whose_turn(request, lag=True):
-            if lag.image is None:
-                lag.image = self._quorum.state.committed.clone()
-            context = replace(context, stale_image=lag.image)
-            lag.hit()
-        reader = self._envelope_reader
-        forwarded = None if reader is None else find_forwarded(reader.state, context)
+        context = self._apply_lag(request, context)
+        forwarded = None
+        if self._envelope_reader is not None:
+            forwarded = find_forwarded(self._envelope_reader.state, context)
         route = self._find_route(context)
         layers = [Layer(request, route, partial(self._can_apply, context))]
         if forwarded is not None:
@@ -76,13 +73,29 @@ class FaultInjector:
             return FaultActions(self._controller, self._quorum).apply(fault, context)
         return self._apply_inside_envelope(fault, context, forwarded)
 
+    def _apply_lag(self, request: ReceivedRequest, context: RequestContext) -> RequestContext:
+        """Return the context with stale metadata if the request triggers a ``lag`` fault, and unchanged otherwise."""
+        fault = self._faults.find_due_fault(request, lag=True)
+        if fault is None:
+            return context
+        if fault.image is None:
+            fault.image = self._quorum.state.committed.clone()
+        stale_context = replace(context, stale_image=fault.image)
+        fault.hit()
+        return stale_context
+
     def _find_route(self, context: RequestContext) -> Route:
         if context.client.proxied:
             return Route.PROXIED
-        return Route.INTERNAL if is_broker_client_id(context.request.client_id, self._proxied_ids) else Route.DIRECT
+        if is_broker_client_id(context.request.client_id, self._proxied_ids):
+            return Route.INTERNAL
+        return Route.DIRECT
 
     def _can_apply(self, context: RequestContext, fault: Fault) -> bool:
-        """At a proxy an error waits for a request that can carry it. Elsewhere, released programs count on its hit."""
+        """Whether the fault's action is possible on this request.
+
+        At a proxy, an error waits for a request that can carry it. Elsewhere, released programs expect it to trigger.
+        """
         if not context.client.proxied or fault["error"] is None:
             return True
         can_deliver = can_deliver_error(self._controller.schema_set, context.request, ErrorCode[fault["error"]])

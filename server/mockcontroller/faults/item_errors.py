@@ -43,10 +43,11 @@ class ItemErrors:
         *,
         proxied: bool = False,
     ) -> None:
-        self._codec, self._version = codec, request.api_version
+        self._codec = codec
+        self._version = request.api_version
         form: dict[str, Any] = codec.to_json(request.body, self._version)
-        named = add_topic_names(form, find_topic)
-        batch = find_batch(named, pattern)
+        named_form = add_topic_names(form, find_topic)
+        batch = find_batch(named_form, pattern)
         self.results: list[tuple[str, int, Any]] = []
         if batch is None:
             # The topic was deleted while the request was delayed, so its id has no name any more.
@@ -56,26 +57,29 @@ class ItemErrors:
         def rebuild(fields: Mapping[str, Any], items: list[Any]) -> Request:
             return replace(request, body=codec.from_json(type(request.body), self._version, {**fields, batch: items}))
 
-        kept = []
+        remaining_items = []
         for position, item in enumerate(form[batch]):
-            if not matches_item(named[batch][position], pattern):
-                kept.append(item)
+            named_item = named_form[batch][position]
+            if not matches_item(named_item, pattern):
+                remaining_items.append(item)
                 continue
-            failed, rest = _split_nested(item, named[batch][position], pattern)
-            builder = InjectedErrorBuilder(codec, rebuild(without_items, [failed]), code, message, proxied=proxied)
+            failed_part, rest = _split_nested(item, named_item, pattern)
+            failed_request = rebuild(without_items, [failed_part])
+            builder = InjectedErrorBuilder(codec, failed_request, code, message, proxied=proxied)
             response = builder.build(per_item=True)
             for name, results in _list_arrays(codec.to_json(response, self._version)):
                 self.results += [(name, position, result) for result in results]
                 # An item with its own error code fails as a whole.
                 if rest is not None and results and not results[0].get("errorCode"):
-                    kept.append(rest)
-        self.remainder = rebuild(form, kept)
+                    remaining_items.append(rest)
+        self.remainder = rebuild(form, remaining_items)
         if proxied:
             self.remainder = adapt_remainder(request, self.remainder)
-        self._nothing_remains = not any(items for _, items in _list_arrays({**form, batch: kept}))
+        remaining_arrays = _list_arrays({**form, batch: remaining_items})
+        self._nothing_remains = not any(items for _, items in remaining_arrays)
 
     def merge(self, response: Message) -> Message:
-        """The response to the remainder, with the failed items at their positions in the request."""
+        """Return the response to the remainder, with the failed items at their positions in the request."""
         form: dict[str, Any] = self._codec.to_json(response, self._version)
         if self._nothing_remains:
             # In some APIs an empty array means all items.
@@ -84,6 +88,7 @@ class ItemErrors:
                 form["nextCursor"] = None
         for name, position, result in self.results:
             form[name] = form[name] or []
+            # A result without its own error code has failed in part, so the response may have its other part.
             parent = None if result.get("errorCode") else _find_same_item(form[name], result)
             if parent is None:
                 form[name].insert(position, result)
@@ -94,7 +99,7 @@ class ItemErrors:
 
 
 def _find_same_item(results: list[Any], result: Mapping[str, Any]) -> Any:
-    """The one of the results that is about the same topic or group, or ``None``."""
+    """Return the element of ``results`` that is about the same topic or group, or ``None``."""
     key = {
         field: value
         for field, value in result.items()
@@ -104,7 +109,10 @@ def _find_same_item(results: list[Any], result: Mapping[str, Any]) -> Any:
 
 
 def _merge_children(handled: list[Any], failed: list[Any]) -> list[Any]:
-    """A share session also reports on the failed partitions, and a client expects one result for each."""
+    """Join the handled and the failed partitions' results.
+
+    A share session also reports on the failed partitions, and a client expects one result for each.
+    """
     if not failed:
         return handled
     failed_indexes = {child["partitionIndex"] for child in failed if "partitionIndex" in child}
@@ -116,11 +124,17 @@ def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:
 
 
 def _split_nested(item: Any, named_item: Any, pattern: object) -> tuple[Any, Any]:
-    """The part of an item that the pattern selects, such as some partitions of a topic, and the rest or ``None``."""
-    for name, patterns in _list_arrays(pattern) if isinstance(pattern, Mapping) else ():
-        parts: dict[bool, list[Any]] = {True: [], False: []}
+    """Split an item into the selected part, such as some partitions of a topic, and the rest or ``None``."""
+    if not isinstance(pattern, Mapping):
+        return item, None
+    for name, child_patterns in _list_arrays(pattern):
+        selected = []
+        unselected = []
         for child, named_child in zip(item[name], named_item[name], strict=True):
-            parts[any(matches(named_child, wanted) for wanted in patterns)].append(child)
-        if all(parts.values()):
-            return {**item, name: parts[True]}, {**item, name: parts[False]}
+            if any(matches(named_child, child_pattern) for child_pattern in child_patterns):
+                selected.append(child)
+            else:
+                unselected.append(child)
+        if selected and unselected:
+            return {**item, name: selected}, {**item, name: unselected}
     return item, None

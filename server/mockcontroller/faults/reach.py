@@ -47,6 +47,7 @@ class FaultReach:
         """Raise `OptionError` for a fault that asks of a real broker what only a mock node can do."""
         for action in ("elect", "kill"):
             node_id = parameters.get(action)
+            # True stands for the leader, but equals the broker id 1.
             if node_id is not True and node_id in self.broker_ids:
                 raise OptionError(f"fault: {action}={node_id}: that is a real broker, and {action} needs a controller")
         node_id = parameters.get("node")
@@ -70,7 +71,7 @@ class FaultReach:
             )
 
     def find_warning(self, parameters: Mapping[str, Any]) -> str | None:
-        """Why the fault misses requests that it selects, with the option that it needs."""
+        """Return why the fault misses requests that it selects, with the option that it needs, or ``None``."""
         return next(self._list_warnings(parameters), None)
 
     def _list_warnings(self, parameters: Mapping[str, Any]) -> Iterator[str]:
@@ -90,14 +91,14 @@ class FaultReach:
 
     def _list_api_warnings(self, api: str, version: int | None, node_id: int | None) -> Iterator[str]:
         key = api_keys()[api]
-        at_mock = self._list_mock_ranges(key, node_id)
-        at_proxy = self._list_proxy_ranges(key, node_id)
-        is_for_controller = node_id is not None and bool(at_mock)
+        mock_ranges = self._list_mock_ranges(key, node_id)
+        proxy_ranges = self._list_proxy_ranges(key, node_id)
+        is_for_controller = node_id is not None and bool(mock_ranges)
         stays_at_broker = key in self._real_broker_apis and key not in FORWARDED
         if stays_at_broker and not self.is_proxied and not is_for_controller:
             note = ", and it matches their replication of the metadata log" if key == ApiKey.FETCH else ""
             yield f"{api} requests to the real brokers need --proxy-brokers{note}"
-        ranges = at_mock + at_proxy
+        ranges = mock_ranges + proxy_ranges
         if not ranges:
             yield self._explain_missing_api(api, key, node_id)
         is_served = version is None or any(lowest <= version <= highest for lowest, highest in ranges)
@@ -106,21 +107,27 @@ class FaultReach:
             served = ", ".join(f"{lowest}-{highest}" for lowest, highest in sorted(set(ranges)))
             yield f"the served versions of {api} are {served}; see --release and --api-versions"
         has_sasl = any(listener.protocol.startswith("SASL_") for listener in self.listeners)
-        if key in PRE_AUTHENTICATION_APIS and has_sasl and not at_proxy:
+        if key in PRE_AUTHENTICATION_APIS and has_sasl and not proxy_ranges:
             yield f"on a SASL listener of the mock, faults apply only after authentication; {api} needs {_WITH_PROXY}"
-        if at_proxy and stays_at_broker and self._is_inter_broker(key):
+        if proxy_ranges and stays_at_broker and self._is_inter_broker(key):
             yield f"brokers send {api} to one another directly, so only a client's request can match"
 
     def _explain_missing_api(self, api: str, key: int, node_id: int | None) -> str:
-        if node_id is not None and self._list_mock_ranges(key, None) + self._list_proxy_ranges(key, None):
+        ranges_at_any_node = self._list_mock_ranges(key, node_id=None) + self._list_proxy_ranges(key, node_id=None)
+        if node_id is not None and ranges_at_any_node:
             return f"node {node_id} does not serve {api}"
-        if "broker" not in self._listener_kinds and any(key in gates["broker"] for gates in self._gates.values()):
+        is_broker_api = any(key in apis["broker"] for apis in self._apis_by_node.values())
+        if is_broker_api and "broker" not in self._listener_kinds:
             return f"a controller listener does not serve {api}; it needs --broker-listen, or {_WITH_PROXY}"
         return f"no listener serves {api}; see --release and --api-versions"
 
     def _list_mock_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
-        selected = [gates for owner, gates in self._gates.items() if node_id in (None, owner)]
-        return [gates[kind][key] for gates in selected for kind in self._listener_kinds if key in gates[kind]]
+        """Return the API's version range at each listener of that mock node, or of all nodes for ``None``."""
+        ranges = []
+        for serving_id, apis in self._apis_by_node.items():
+            if node_id in (None, serving_id):
+                ranges += [apis[kind][key] for kind in self._listener_kinds if key in apis[kind]]
+        return ranges
 
     def _list_proxy_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
         if self.is_proxied and node_id in (None, *self.broker_ids) and key in self._real_broker_apis:
@@ -133,10 +140,12 @@ class FaultReach:
     @cached_property
     def _listener_kinds(self) -> set[ListenerKind]:
         """The kinds of the mock nodes' listeners that clients know. The proxies take the broker listeners' place."""
-        return {"controller"} if self.is_proxied else {listener.kind for listener in self.listeners}
+        if self.is_proxied:
+            return {"controller"}
+        return {listener.kind for listener in self.listeners}
 
     @cached_property
-    def _gates(self) -> dict[int, dict[ListenerKind, Mapping[int, _VersionRange]]]:
+    def _apis_by_node(self) -> dict[int, dict[ListenerKind, Mapping[int, _VersionRange]]]:
         return {node.node_id: node.list_api_versions() for node in self.nodes}
 
     @cached_property

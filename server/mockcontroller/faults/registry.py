@@ -34,7 +34,7 @@ class Trigger(NamedTuple):
 
 
 class FaultRegistry(Mapping[int, Fault]):
-    """By their ids, the oldest first.
+    """The active faults by id, oldest first.
 
     ``changed`` is called when a fault is added or removed, and ``hit`` when one triggers. ``prepare`` gets each new
     fault, and may reject it.
@@ -50,8 +50,8 @@ class FaultRegistry(Mapping[int, Fault]):
     ) -> None:
         self._node_ids = node_ids
         self._prepare = prepare
-        self._changed = changed
-        self._hit = hit
+        self._on_change = changed
+        self._on_hit = hit
         self._by_id: dict[int, Fault] = {}
         self._failed: list[Fault] = []
 
@@ -69,23 +69,24 @@ class FaultRegistry(Mapping[int, Fault]):
         check_nodes(fault.parameters, self._node_ids)
         self._prepare(fault)
 
-        def end() -> None:
+        def unregister() -> None:
             if self._by_id.pop(fault.id, None) is not None:
-                self._changed()
+                self._on_change()
 
-        fault.on_hit, fault.on_end = self._hit, end
+        fault.on_hit = self._on_hit
+        fault.on_end = unregister
         if not fault["optional"]:
             fault.on_failure = lambda: self._failed.append(fault)
         self._by_id[fault.id] = fault
-        self._changed()
+        self._on_change()
 
-    def whose_turn(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:
-        """The fault that this request triggers, if any. Faults with ``lag`` apply in addition to the others."""
+    def find_due_fault(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:
+        """Return the fault that this request triggers, if any. Faults with ``lag`` apply in addition to the others."""
         trigger = self.find_trigger([Layer(request)], lag=lag)
         return None if trigger is None else trigger.fault
 
     def find_trigger(self, layers: Sequence[Layer], *, lag: bool = False) -> Trigger | None:
-        """The oldest fault that is due. A fault counts only the first layer that it matches."""
+        """Count the request, and return the oldest fault that is due. A fault counts only its first matching layer."""
         due = []
         for fault in self._by_id.values():
             if fault["lag"] != lag:
@@ -96,7 +97,7 @@ class FaultRegistry(Mapping[int, Fault]):
         return due[0] if due else None
 
     def clear(self) -> None:
-        """Remove all."""
+        """Remove all faults."""
         for fault in list(self._by_id.values()):
             fault.remove()
 
@@ -108,6 +109,10 @@ class FaultRegistry(Mapping[int, Fault]):
         return untriggered
 
     def take_failed(self) -> list[Fault]:
-        """The required faults that failed, each once, even if it has been removed since."""
-        failed, self._failed = self._failed, []
+        """Return the required faults that failed since the last call, including those that have been removed."""
+        failed = self._failed
+        self._failed = []
         return failed
+
+    # Released names.
+    whose_turn = find_due_fault

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def adapt_remainder(request: Request, remainder: Request) -> Request:
-    """What to send to the broker in place of ``remainder``."""
+    """Return the request to send to the broker in place of ``remainder``."""
     if request.api_key != ApiKey.FETCH:
         return _preserve_share_session(request, remainder)
     # Kafka does not wait for records once a partition has an error.

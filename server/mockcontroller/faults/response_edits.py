@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.schema.model import ArrayType, StructSpec
+from kafkaproto.schema.model import ArrayType, FieldSpec, StructSpec
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_no_topic, matches
 
 if TYPE_CHECKING:
@@ -24,45 +24,68 @@ def edit_response(
     edit: Mapping[str, Any] | Callable[[Any], object],
     find_topic: TopicLookup = find_no_topic,
 ) -> Message:
-    """An edited copy; handlers share the original's structs. Raises if the result cannot be encoded."""
+    """Return an edited copy, since handlers share the original's structs. Raises if it cannot be encoded."""
     response_type = type(response)
-
-    def apply(struct: str, form: dict[str, Any] | None, edits: Any) -> Any:
-        """Edit the form in place, or without one build a struct from the fields that this version has."""
-        if not isinstance(edits, Mapping):
-            return edits
-        fields = [field for field in schema.struct(struct).fields if version in field.versions]
-        is_selected = WHERE not in edits or matches(add_topic_names(form, find_topic), edits[WHERE])
-        if form is None or not is_selected:
-            return form or {field.json_name: edits[field.json_name] for field in fields if field.json_name in edits}
-        for field in fields:
-            if field.json_name not in edits:
-                continue
-            value, current, child = edits[field.json_name], form.get(field.json_name), schema.struct_of(field)
-            if child is not None and isinstance(value, list):
-                value = [apply(child.name, None, element) for element in value]
-            elif child is not None and isinstance(value, Mapping):
-                if isinstance(field.type, ArrayType):
-                    value = [apply(child.name, element, value) for element in current or ()]
-                else:
-                    # The form omits a tagged struct that has its defaults.
-                    value = apply(child.name, current or _list_defaults(child, version), value)
-            form[field.json_name] = value
-        return form
-
-    schema, form = response.schema(), codec.to_json(response, version)
+    form = codec.to_json(response, version)
     if callable(edit):
+        # The function may change its argument in place, or return another response.
         copy = codec.from_json(response_type, version, form)
         returned = edit(copy)
         edited = returned if isinstance(returned, response_type) else copy
     else:
-        edited = codec.from_json(response_type, version, apply(response.NAME, form, _resolve_error_names(edit)))
+        editor = _FormEditor(response, version, find_topic)
+        edited_form = editor.edit_struct(response.NAME, form, _resolve_error_names(edit))
+        edited = codec.from_json(response_type, version, edited_form)
+    # An invalid value must fail here, where the error can name the fault, and not in the listener.
     codec.encode(edited, version)
     return edited
 
 
+class _FormEditor:
+    """Applies edits to the JSON form of a response. Fields that its version lacks are ignored."""
+
+    def __init__(self, response: Message, version: int, find_topic: TopicLookup) -> None:
+        self._schema = response.schema()
+        self._version = version
+        self._find_topic = find_topic
+
+    def edit_struct(self, struct: str, form: dict[str, Any] | None, edits: object) -> Any:
+        """Edit a struct's form in place, and return it. Without a form, build one from the edits."""
+        if not isinstance(edits, Mapping):
+            return edits
+        edited_fields = [
+            field
+            for field in self._schema.struct(struct).fields
+            if self._version in field.versions and field.json_name in edits
+        ]
+        if form is None or not self._is_selected(form, edits):
+            return form or {field.json_name: edits[field.json_name] for field in edited_fields}
+        for field in edited_fields:
+            name = field.json_name
+            form[name] = self._edit_field(field, current=form.get(name), edit=edits[name])
+        return form
+
+    def _is_selected(self, form: dict[str, Any], edits: Mapping[str, object]) -> bool:
+        return WHERE not in edits or matches(add_topic_names(form, self._find_topic), edits[WHERE])
+
+    def _edit_field(self, field: FieldSpec, *, current: Any, edit: object) -> object:
+        """Return a field's new value. A list replaces an array, and an object edits each of its elements."""
+        child = self._schema.struct_of(field)
+        if child is None:
+            return edit
+        if isinstance(edit, list):
+            return [self.edit_struct(child.name, form=None, edits=element) for element in edit]
+        if not isinstance(edit, Mapping):
+            return edit
+        if isinstance(field.type, ArrayType):
+            return [self.edit_struct(child.name, element, edit) for element in current or ()]
+        # The form omits a tagged struct that has its defaults.
+        form = current or _list_defaults(child, self._version)
+        return self.edit_struct(child.name, form, edit)
+
+
 def _list_defaults(struct: StructSpec, version: int) -> dict[str, Any]:
-    """The defaults that are their own JSON form."""
+    """Return the defaults of a struct's numbers and strings, which are their own JSON form."""
     fields = [field for field in struct.fields if version in field.versions]
     return {field.json_name: field.default for field in fields if isinstance(field.default, int | float | str)}
 
@@ -73,6 +96,7 @@ def is_error_field(json_name: str) -> bool:
 
 
 def _resolve_error_names(value: Any, json_name: str = "") -> Any:
+    """Return an edit with codes in place of error names. ``json_name`` is the field that has the value."""
     if isinstance(value, Mapping):
         return {name: _resolve_error_names(child, name) for name, child in value.items()}
     if isinstance(value, list):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
@@ -12,43 +13,56 @@ if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
     from mockcontroller.faults.fault import Fault
 
-_CORRELATION_ID_ENDS = LENGTH_BYTES + 4
+_CORRELATION_ID_END = LENGTH_BYTES + 4
 """Earlier bytes stay intact, so that the client can match the response to its request."""
+
+_RESPONSE_ACTIONS = ("drop", "throttle_time_ms", "corrupt", "truncate")
 
 
 def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
-    """The response as the fault alters it."""
-    drop, throttled, corrupt, truncate = (fault[name] for name in ("drop", "throttle_time_ms", "corrupt", "truncate"))
-    if (drop, throttled, corrupt, truncate) == (None,) * 4:
+    """Return the response as the fault alters it."""
+    if all(fault[action] is None for action in _RESPONSE_ACTIONS):
         return reply
+    body = reply.body
+    mute_s = 0.0
+    throttle_time_ms = fault["throttle_time_ms"]
+    if throttle_time_ms is not None:
+        body = _add_throttle_time(body, reply.version, throttle_time_ms)
+        mute_s = throttle_time_ms / 1000
+    close_reason = "" if fault["drop"] is None else f"a fault: drop={fault['drop']}"
+    return FaultyResponse(
+        body,
+        reply.version,
+        records=reply.records,
+        forwarded=reply.forwarded,
+        spoil=partial(_alter_frame, fault),
+        reason=close_reason,
+        mute_s=mute_s,
+    )
 
-    def spoil(frame: bytes) -> bytes:
-        if drop in ("before", "after"):
-            return b""
-        start, rest = frame[:_CORRELATION_ID_ENDS], frame[_CORRELATION_ID_ENDS:]
-        if corrupt is not None:
-            rest = bytes(byte ^ 0xFF for byte in rest[:corrupt]) + rest[corrupt:]
-        if truncate is not None:
-            rest = rest[:-truncate]
-        frame = with_length((start + rest)[LENGTH_BYTES:])
-        return frame[: len(frame) // 2] if drop == "within" else frame
 
-    body = reply.body if throttled is None else _throttled(reply.body, reply.version, throttled)
-    reason = "" if drop is None else f"a fault: drop={drop}"
-    mute_s = 0.0 if throttled is None else throttled / 1000
-    return FaultyResponse(body, reply.version, reply.records, reply.forwarded, spoil, reason, mute_s)
+def _alter_frame(fault: Fault, frame: bytes) -> bytes:
+    """Return the bytes that are sent in place of a response frame."""
+    if fault["drop"] in ("before", "after"):
+        return b""
+    correlation_id = frame[LENGTH_BYTES:_CORRELATION_ID_END]
+    payload = frame[_CORRELATION_ID_END:]
+    if (corrupt_bytes := fault["corrupt"]) is not None:
+        inverted = bytes(byte ^ 0xFF for byte in payload[:corrupt_bytes])
+        payload = inverted + payload[corrupt_bytes:]
+    if (truncated_bytes := fault["truncate"]) is not None:
+        payload = payload[:-truncated_bytes]
+    altered = with_length(correlation_id + payload)
+    if fault["drop"] == "within":
+        return altered[: len(altered) // 2]
+    return altered
 
 
-def _throttled(body: Message, version: int, milliseconds: int) -> Message:
-    """The response with that throttle time, if its version has the field."""
-    schema = body.schema()
-    fields = [
-        field
-        for field in schema.struct(body.NAME).fields
-        if field.name == "ThrottleTimeMs" and version in field.versions
-    ]
-    if not fields:
+def _add_throttle_time(body: Message, version: int, milliseconds: int) -> Message:
+    """Return the response with that throttle time, if its version has the field."""
+    fields = body.schema().struct(body.NAME).fields
+    if not any(field.name == "ThrottleTimeMs" and version in field.versions for field in fields):
         return body
-    reported = copy.copy(body)
-    reported.throttle_time_ms = milliseconds  # type: ignore[attr-defined]
-    return reported
+    throttled = copy.copy(body)
+    throttled.throttle_time_ms = milliseconds  # type: ignore[attr-defined]
+    return throttled

@@ -51,4 +51,7 @@ class Route(enum.Enum):
 
 def is_broker_client_id(client_id: str | None, broker_ids: Collection[int]) -> bool:
     """Whether one of these brokers uses that client id at the controller, for its Raft client or its other requests."""
-    return client_id is not None and any(client_id.removeprefix("raft-client-") == str(node) for node in broker_ids)
+    if client_id is None:
+        return False
+    node_id_text = client_id.removeprefix("raft-client-")
+    return any(node_id_text == str(broker_id) for broker_id in broker_ids)

@@ -14,11 +14,23 @@ from mockcontroller.options.overlay import load_overlay
 
 def check_fault(words: Mapping[str, Any], nodes: Sequence[NodeConfig], proxied_ids: Collection[int] = ()) -> None:
     """Raise `OptionError` if a fault names a node that this cluster lacks, or has an invalid edit."""
-    check_nodes(words, [*(node.node_id for node in nodes), *proxied_ids])
-    if isinstance(words.get("edit"), Mapping):
-        from kafkaproto.sets import SchemaSet
-        from mockcontroller.faults.edit_validation import EditValidator
+    node_ids = [node.node_id for node in nodes]
+    check_nodes(words, [*node_ids, *proxied_ids])
+    edit = words.get("edit")
+    if isinstance(edit, Mapping):
+        # All nodes of a cluster have the same message definitions.
+        _check_edit(edit, words["api"], nodes[0])
 
-        overlay, bundled = nodes[0].values["overlay"], nodes[0].overlays
-        codec = SchemaSet.bundled(*bundled) if overlay is None else load_overlay(Path(overlay), *bundled)
-        EditValidator(codec, codec.response(api_keys()[words["api"]])).check(words["edit"])
+
+def _check_edit(edit: Mapping[str, object], api: str, node: NodeConfig) -> None:
+    # Imported here, since most mocks start without an edit.
+    from kafkaproto.sets import SchemaSet
+    from mockcontroller.faults.edit_validation import EditValidator
+
+    user_overlay = node.values["overlay"]
+    if user_overlay is None:
+        codec = SchemaSet.bundled(*node.overlays)
+    else:
+        codec = load_overlay(Path(user_overlay), *node.overlays)
+    response_type = codec.response(api_keys()[api])
+    EditValidator(codec, response_type).check(edit)

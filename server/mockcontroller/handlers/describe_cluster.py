@@ -15,7 +15,7 @@ A broker listener has only the endpoint type errors. It lists the unfenced broke
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse
 from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.protocol.api_keys import ApiKey
@@ -27,10 +27,6 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
-
-# The endpoint types.
-BROKER_ENDPOINTS = 1
-CONTROLLER_ENDPOINTS = 2
 
 
 @reads(ApiKey.DESCRIBE_CLUSTER)

@@ -32,11 +32,11 @@ from mockcontroller.real_kafka.process_group import kill_group
 from mockcontroller.real_kafka.tools import KafkaTools
 
 TIMEOUT_S = 600.0
-"""Of each JVM. It has a low priority, so it is slow on a busy machine."""
+"""The time limit of each JVM. It has a low priority, so it is slow on a busy machine."""
 
 _POLL_S = 0.1
 _SCRATCH_PREFIX = ".writing-"
-_STARTED = b"Kafka Server started"
+_STARTED_LOG_LINE = b"Kafka Server started"
 _REPORTED_LOG_BYTES = 8192
 
 
@@ -49,7 +49,10 @@ def start_writing(tools: KafkaTools) -> threading.Thread:
 
 
 class ArchiveWriter:
-    """Its JVMs end with this process. A write that is interrupted in that way is no failure, and is due again."""
+    """Writes the archive of one release.
+
+    Its JVMs end with this process. A write that is interrupted in that way does not count as failed, and is due again.
+    """
 
     def __init__(self, tools: KafkaTools) -> None:
         self._tools = copy.copy(tools)
@@ -76,9 +79,9 @@ class ArchiveWriter:
         # Not a TemporaryDirectory, which would be removed at exit while a JVM still writes into it.
         scratch = Path(tempfile.mkdtemp(prefix=_SCRATCH_PREFIX, dir=archive.directory))
         try:
-            written = self._train(scratch)
-            self._verify(scratch, written)
-            archive.install(written)
+            new_archive = self._train(scratch)
+            self._verify(scratch, new_archive)
+            archive.install(new_archive)
             archive.failure_file.unlink(missing_ok=True)
         except (NodeFailedError, subprocess.TimeoutExpired, OSError, ValueError) as error:
             # Free the space first, in case the disk is full.
@@ -90,25 +93,32 @@ class ArchiveWriter:
     def _train(self, scratch: Path) -> Path:
         """Format, start and stop the node. Returns the path at which it was to write the archive."""
         version = self._tools.version
-        config, written = scratch / "server.properties", scratch / "node.jsa"
+        config = scratch / "server.properties"
+        new_archive = scratch / "node.jsa"
         config.write_text(dumps(_build_properties()), encoding="ascii")
         log = scratch / "node.log"
         format_arguments = ["format", "--cluster-id", CLUSTER_ID, "--config", config.name]
         with self._run(log, [], main_class("kafka-storage", version), *format_arguments) as storage_tool:
             storage_tool.wait(TIMEOUT_S)
-        options = [f"-XX:ArchiveClassesAtExit={written.name}"]
+        options = [f"-XX:ArchiveClassesAtExit={new_archive.name}"]
         with self._run(log, options, main_class("kafka-server-start", version), config.name) as node:
             _wait_until_started(node, log)
             node.send_signal(signal.SIGINT)
             node.wait(TIMEOUT_S)
-        if not written.exists():
+        if not new_archive.exists():
             raise _describe_failure("the node wrote no archive", log)
-        return written
+        return new_archive
 
-    def _verify(self, scratch: Path, written: Path) -> None:
-        """A node that is killed while it writes leaves a partial file, so only a JVM can tell that it is complete."""
-        main, log = main_class("kafka-server-start", self._tools.version), scratch / "verification.log"
-        options = [f"-XX:SharedArchiveFile={written.name}", "-XX:+VerifySharedSpaces", "-Xlog:class+load", "--dry-run"]
+    def _verify(self, scratch: Path, new_archive: Path) -> None:
+        """Check that a JVM uses the archive, since a node that is killed while it writes leaves a partial file."""
+        main = main_class("kafka-server-start", self._tools.version)
+        log = scratch / "verification.log"
+        options = [
+            f"-XX:SharedArchiveFile={new_archive.name}",
+            "-XX:+VerifySharedSpaces",
+            "-Xlog:class+load",
+            "--dry-run",
+        ]
         with self._run(log, options, main) as jvm:
             jvm.wait(TIMEOUT_S)
         if f" {main} source: shared objects file".encode() not in log.read_bytes():
@@ -116,7 +126,7 @@ class ArchiveWriter:
 
     @contextmanager
     def _run(self, log: Path, jvm_options: Sequence[str], main: str, *args: str) -> Iterator[subprocess.Popen[bytes]]:
-        """The supervisor of a JVM that runs in the log's directory, and is killed at the end of the block."""
+        """Run a JVM in the log's directory until the block ends, and yield the process of its supervisor."""
         self._tools.jvm_options = jvm_options
         java = self._tools.command(main, *args, log_level="info", env=self._env)
         # The caller's nodes and tests come first.
@@ -125,9 +135,14 @@ class ArchiveWriter:
         with log.open("ab") as output:
             # In its own process group, so that Ctrl-C does not end it and count as a failure.
             process = subprocess.Popen(
-                command, cwd=log.parent, env=self._env, process_group=0,
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-            )  # fmt: skip
+                command,
+                cwd=log.parent,
+                env=self._env,
+                process_group=0,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+            )
         try:
             yield process
         finally:
@@ -155,7 +170,7 @@ def _wait_until_started(node: subprocess.Popen[bytes], log: Path) -> None:
     deadline = time.monotonic() + TIMEOUT_S
     while True:
         exited = node.poll() is not None
-        if _STARTED in log.read_bytes():
+        if _STARTED_LOG_LINE in log.read_bytes():
             return
         if exited or time.monotonic() > deadline:
             raise _describe_failure("the node did not start", log)
@@ -169,7 +184,7 @@ def _describe_failure(event: str, log: Path) -> NodeFailedError:
 
 @contextmanager
 def _try_lock(path: Path, *, wait: bool) -> Iterator[bool]:
-    """Whether this thread has the lock. Raises ``BlockingIOError`` if another has it, unless ``wait`` is set."""
+    """Lock a file, and yield whether the system has locks. Without ``wait``, a held lock raises ``BlockingIOError``."""
     if sys.platform == "win32":
         yield False
     else:

@@ -24,9 +24,9 @@ DISABLING_VARIABLE = "KAFKAPROTO_NO_CLASS_ARCHIVE"
 JVM_OPTION_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 
 KEPT_ARCHIVES = 3
-"""For each release, so that JVMs that take turns do not remove one another's archive."""
+"""The number of archives kept per release, so that JVMs that take turns do not remove one another's archive."""
 RETRY_AFTER_S = 24 * 3600
-"""After a failure. Most causes last, such as a JVM without a base archive, but a full disk may not."""
+"""The pause after a failed write. Most causes last, such as a JVM without a base archive, but a full disk may not."""
 
 # The JVM prints a warning if it has an archive and another system class loader.
 _HARMLESS_OPTION = re.compile(r"-D(?!java\.system\.class\.loader)")
@@ -55,7 +55,7 @@ class ClassArchive:
 
     @classmethod
     def locate(cls, release_directory: Path, jars: Sequence[Path], java: Path, java_version: str) -> Self:
-        """``java_version`` describes the build. It identifies a JVM behind a wrapper script too."""
+        """Return the archive for these jars and this JVM. ``java_version`` identifies a JVM behind a wrapper script."""
         launcher = java.resolve()
         base_archive = launcher.parent.parent / _BASE_ARCHIVE
         identities = [java_version, *map(_identify_file, (launcher, base_archive, *jars))]
@@ -63,17 +63,17 @@ class ClassArchive:
         return cls(release_directory / "class-archives", digest.hexdigest()[:16])
 
     def find(self) -> Path | None:
-        """The file, if it exists and is intact. A JVM can crash on a damaged one."""
+        """Return the file, if it exists and is intact. A JVM can crash on a damaged one."""
         with suppress(OSError):
             for path in self._list_files():
                 status = path.stat()
-                checksum = _recall_checksum(path, status.st_ino, status.st_ctime_ns)
+                checksum = _compute_cached_checksum(path, status.st_ino, status.st_ctime_ns)
                 if path.name == self._name_file(checksum):
                     return path
         return None
 
     def build_jvm_options(self) -> list[str]:
-        """The options that use the archive; none without an intact one."""
+        """Return the options that use the archive, or none without an intact one."""
         path = self.find()
         if path is None:
             return []
@@ -82,7 +82,7 @@ class ClassArchive:
 
     @property
     def failure_file(self) -> Path:
-        """Says why the last attempt to write the archive failed."""
+        """The file that records why the last attempt to write the archive failed."""
         return self.directory / f"{self.key}.failed"
 
     def is_due(self) -> bool:
@@ -110,7 +110,7 @@ class ClassArchive:
 
 
 def _identify_file(path: Path) -> str:
-    """What a JVM compares before it accepts an archive: the path, the size, and the modification time in seconds."""
+    """Return the path, size and modification time, which a JVM compares before it accepts an archive."""
     try:
         status = path.stat()
     except OSError:
@@ -119,8 +119,8 @@ def _identify_file(path: Path) -> str:
 
 
 @cache
-def _recall_checksum(path: Path, _inode: int, _changed_ns: int) -> int:
-    """A process reads an archive once, and again after it has changed."""
+def _compute_cached_checksum(path: Path, _inode: int, _changed_ns: int) -> int:
+    """Compute a checksum once per version of the file. The inode and the change time are only cache keys."""
     return _compute_checksum(path)
 
 

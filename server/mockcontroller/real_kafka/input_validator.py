@@ -24,21 +24,22 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import find_java, java_environment
 
 _PROGRAM = Path(__file__).with_name("InputValidator.java")
-_LENGTH = struct.Struct(">ci")
+_CONFIGS_HEADER = struct.Struct(">ci")
 _RECORD_HEADER = struct.Struct(">cqi")
 
 
 class Rejection(NamedTuple):
-    """``subject`` is a config's name, a record's position, or ``None`` for the input as a whole."""
+    """Kafka's reason for rejecting a part of the input."""
 
     subject: str | int | None
+    """A config's name, a record's position, or ``None`` for the input as a whole."""
     reason: str
     missing_plugin: bool = False
     """Whether only a class is missing that is not Kafka's own, and that the node may have."""
 
 
 class InputValidator:
-    """Calls block, and raise ``KafkaUnavailable`` if Java is missing or fails."""
+    """The running Java process. Calls block, and raise ``KafkaUnavailable`` if Java is missing or fails."""
 
     def __init__(self, jars: Sequence[Path]) -> None:
         command = [
@@ -61,7 +62,7 @@ class InputValidator:
             self.close()
             raise
         self.release: str = greeting["release"]
-        """That of the latest metadata.version, such as ``4.2``. A vendor may number the jars differently."""
+        """The release of the latest metadata.version, such as ``4.2``. A vendor may number the jars differently."""
 
     def __enter__(self) -> Self:
         return self
@@ -70,30 +71,33 @@ class InputValidator:
         self.close()
 
     def close(self) -> None:
+        """Kill the process."""
         self._process.kill()
+        # Leaving this block closes the pipes, and waits for the process.
         with suppress(OSError), self._process:
             pass
 
     def validate_node(self, configs: Mapping[str, str]) -> list[Rejection]:
-        """Each invalid value, or else the first contradiction between values."""
+        """Return a rejection for each invalid node config, or else for the first contradiction between values."""
         return self._validate_configs(b"N", configs)
 
     def validate_topic(self, configs: Mapping[str, str]) -> list[Rejection]:
+        """Return the rejections of a topic's configs."""
         return self._validate_configs(b"T", configs)
 
     def replay(self, records: Iterable[tuple[int, bytes]]) -> list[Rejection]:
-        """The first rejection of these positions and values, if there is one."""
+        """Replay records, each a position and a value. Returns the first rejection, if there is one."""
         for position, value in records:
             self._write(_RECORD_HEADER.pack(b"R", position, len(value)) + value)
         return self._request(b"E")
 
     def _validate_configs(self, kind: bytes, configs: Mapping[str, str]) -> list[Rejection]:
         body = json.dumps(dict(configs)).encode()
-        return self._request(_LENGTH.pack(kind, len(body)) + body)
+        return self._request(_CONFIGS_HEADER.pack(kind, len(body)) + body)
 
     def _request(self, request: bytes) -> list[Rejection]:
         self._write(request, flush=True)
-        return [Rejection(each["subject"], each["reason"], each["missingPlugin"]) for each in self._read_response()]
+        return [Rejection(entry["subject"], entry["reason"], entry["missingPlugin"]) for entry in self._read_response()]
 
     def _write(self, data: bytes, *, flush: bool = False) -> None:
         assert self._process.stdin is not None
@@ -105,6 +109,7 @@ class InputValidator:
             raise self._explain_exit([]) from None
 
     def _read_response(self) -> Any:
+        """Return the next line of JSON. Other lines are the JVM's own output."""
         assert self._process.stdout is not None
         other_lines = []
         for line in self._process.stdout:
@@ -114,7 +119,7 @@ class InputValidator:
         raise self._explain_exit(other_lines)
 
     def _explain_exit(self, lines: Sequence[str]) -> KafkaUnavailable:
-        """Java prints only until the program has started, so the lines hold nothing of the input."""
+        """Build the error for an early exit. Java prints only until the program starts, so ``lines`` has no input."""
         if any("jdk.compiler" in line for line in lines):
             return KafkaUnavailable("java", "this is a runtime without a compiler; set JAVA_HOME to a JDK")
         errors = [line.partition("error: ")[2] for line in lines if "error: " in line]

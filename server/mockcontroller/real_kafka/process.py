@@ -29,24 +29,27 @@ STOP_TIMEOUT_S = 20.0
 POLL_S = 0.02
 BOOT_TRIES = 3
 
+_MAX_LOG_LINE_LENGTH = 400
+_FAILURE_LOG_LINES = 60
+
 _running: dict[int, RealNode] = {}
 
 
 class NodeFailedError(Exception):
-    """A node didn't format, start or become ready. The text ends with the end of its log."""
+    """A node did not format, start or become ready. The message ends with the tail of its log."""
 
 
 class PortTakenError(NodeFailedError):
-    """Another process took the port between its choice and the node's start: worth another try."""
+    """Another process took the port between its choice and the node's start, so a retry may succeed."""
 
 
 def running_nodes() -> list[RealNode]:
-    """The nodes whose processes run now, oldest first."""
+    """Return the nodes whose processes are running, oldest first."""
     return list(_running.values())
 
 
 def random_uuid() -> str:
-    """The text of a new one."""
+    """Return a random UUID in Kafka's text form."""
     return uuids.uuid_to_text(uuids.random_uuid(random.SystemRandom()))
 
 
@@ -60,7 +63,7 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
 
 
 def free_port() -> int:
-    """A port of 127.0.0.1 that is free now. It may be taken a moment later."""
+    """Return a port of 127.0.0.1 that is free now. It may be taken a moment later."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
@@ -68,10 +71,10 @@ def free_port() -> int:
 
 
 def reserve_port() -> int:
-    """A port of 127.0.0.1 for a node that is about to start.
+    """Reserve a port of 127.0.0.1 for a node that is about to start.
 
-    A closed connection leaves the port in TIME_WAIT, for a minute on Linux. The system gives it to nobody who asks for
-    any port, but Kafka can bind it, because it sets SO_REUSEADDR.
+    A closed connection leaves the port in TIME_WAIT, for a minute on Linux. The system does not assign it as an
+    ephemeral port, but Kafka can bind it, because it sets SO_REUSEADDR.
     """
     with socket.create_server(("127.0.0.1", 0)) as server:
         port: int = server.getsockname()[1]
@@ -95,12 +98,12 @@ class RealNode:
         self.host = "127.0.0.1"
         self._fixed_port = port
         self.port = port
-        self._own_directory = folder is None
+        self._owns_directory = folder is None
         self.folder = Path(tempfile.mkdtemp(prefix=f"kafka-{self.role}-{node_id}-")) if folder is None else folder
         self.data_folder = self.folder / "data"
         self.log_file = self.folder / "node.log"
         self._process: subprocess.Popen[bytes] | None = None
-        self._launched = 0.0
+        self._launch_time = 0.0
         self.ready_after_s = 0.0
         """How long the last start took, from the process to the moment at which the node was ready."""
 
@@ -111,6 +114,7 @@ class RealNode:
 
     @property
     def alive(self) -> bool:
+        """Whether the process is running."""
         return self._process is not None and self._process.poll() is None
 
     @property
@@ -120,32 +124,33 @@ class RealNode:
         return self._process.pid
 
     def log(self) -> str:
-        """What the node logged so far, without the settings that it lists, one indented line each."""
+        """Return the node's log, without the indented lines that list its settings."""
         if not self.log_file.exists():
             return ""
         lines = self.log_file.read_text(errors="replace").splitlines()
         return "\n".join(line for line in lines if not re.match(r"\t[\w.]+ = ", line))
 
     def complaints(self) -> list[str]:
-        """The lines of the log that are warnings or errors."""
+        """Return the warnings and errors of the log."""
         return [line for line in self.log().splitlines() if re.search(r" (WARN|ERROR) ", line)]
 
     def log_tail(self, lines: int = 15) -> str:
-        """The end of the log, long lines cut."""
-        return "\n".join(line[:400] for line in self.log().splitlines()[-lines:])
+        """Return the last lines of the log, with long ones truncated."""
+        last_lines = self.log().splitlines()[-lines:]
+        return "\n".join(line[:_MAX_LOG_LINE_LENGTH] for line in last_lines)
 
     def properties(self) -> dict[str, str]:
-        """The content of server.properties."""
+        """Return the content of server.properties."""
         raise NotImplementedError
 
     def format_options(self) -> list[str]:
-        """Arguments of `kafka-storage format` beyond the cluster id and the file."""
+        """Return the arguments of `kafka-storage format` other than the cluster id and the config file."""
         raise NotImplementedError
 
     def start(self) -> Self:
         """Format, start, and wait until the node is ready.
 
-        NodeFailedError if the process ends, or isn't ready after READY_TIMEOUT_S.
+        Raises `NodeFailedError` if the process exits, or is not ready after READY_TIMEOUT_S.
         """
         for attempt in range(1, BOOT_TRIES + 1):
             try:
@@ -172,7 +177,7 @@ class RealNode:
         config.write_text("".join(f"{join_key_value(key, value)}\n" for key, value in self.properties().items()))
 
     def format(self) -> None:
-        """`configure`, and begin with a new data directory."""
+        """Write server.properties, and format a new data directory."""
         self.configure()
         shutil.rmtree(self.data_folder, ignore_errors=True)
         self.format_data()
@@ -180,20 +185,26 @@ class RealNode:
     def format_data(self) -> None:
         """Let the real storage tool format the data directory."""
         config = str(self.folder / "server.properties")
-        done = self.tools.storage(
+        result = self.tools.storage(
             "format", f"--cluster-id={self.cluster_id}", "--config", config, *self.format_options()
         )
-        if done.returncode:
-            raise NodeFailedError(f"kafka-storage format ended with {done.returncode}:\n{done.stdout}{done.stderr}")
+        if result.returncode:
+            raise NodeFailedError(
+                f"kafka-storage format ended with {result.returncode}:\n{result.stdout}{result.stderr}"
+            )
 
     def launch(self) -> None:
         """Start the process on the formatted directory, and return at once."""
         env = java_environment()
         command = self.tools.command(
-            main_class("kafka-server-start", self.version), str(self.folder / "server.properties"),
-            heap_mb=self.heap_mb, log_level="info", log_times=True, env=env,
-        )  # fmt: skip
-        self._launched = time.monotonic()
+            main_class("kafka-server-start", self.version),
+            str(self.folder / "server.properties"),
+            heap_mb=self.heap_mb,
+            log_level="info",
+            log_times=True,
+            env=env,
+        )
+        self._launch_time = time.monotonic()
         with self.log_file.open("ab") as log:
             self._process = self._spawn(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder, env=env
@@ -204,26 +215,28 @@ class RealNode:
         return subprocess.Popen(command, **options)
 
     def wait_until_ready(self) -> None:
+        """Poll `readiness`. Raises `NodeFailedError` if the process exits, or after READY_TIMEOUT_S."""
         deadline = time.monotonic() + READY_TIMEOUT_S
-        state = "no response yet"
+        pending_reason = "no response yet"
         while time.monotonic() < deadline:
             if not self.alive:
-                self._forget()
-                kind = PortTakenError if "Address already in use" in self.log() else NodeFailedError
-                raise kind(f"{self} ended while starting:\n{self.log_tail(60)}")
+                self._remove_from_running()
+                error_type = PortTakenError if "Address already in use" in self.log() else NodeFailedError
+                raise error_type(f"{self} ended while starting:\n{self.log_tail(_FAILURE_LOG_LINES)}")
             try:
-                state = self.readiness()
+                pending_reason = self.readiness()
             except (OSError, EOFError) as error:
-                state = str(error)
-            if not state:
-                self.ready_after_s = time.monotonic() - self._launched
+                pending_reason = str(error)
+            if not pending_reason:
+                self.ready_after_s = time.monotonic() - self._launch_time
                 self.tools.prepare_class_archive()
                 return
             time.sleep(POLL_S)
-        raise NodeFailedError(f"{self} wasn't ready after {READY_TIMEOUT_S:.0f} s ({state}):\n{self.log_tail(60)}")
+        log_tail = self.log_tail(_FAILURE_LOG_LINES)
+        raise NodeFailedError(f"{self} wasn't ready after {READY_TIMEOUT_S:.0f} s ({pending_reason}):\n{log_tail}")
 
     def readiness(self) -> str:
-        """Why the node is not ready yet; empty when it is. ``OSError`` and ``EOFError`` count as a reason too."""
+        """Return why the node is not ready, or an empty string. ``OSError`` and ``EOFError`` count as reasons too."""
         raise NotImplementedError
 
     def terminate(self) -> None:
@@ -250,7 +263,7 @@ class RealNode:
         if self._process is not None:
             self._process.kill()
             self._process.wait()
-            self._forget()
+            self._remove_from_running()
 
     def restart(self) -> None:
         """Start again on the same directory and port, after `stop` or `kill`, and wait until ready."""
@@ -258,7 +271,7 @@ class RealNode:
         self.launch()
         self.wait_until_ready()
 
-    def _forget(self) -> None:
+    def _remove_from_running(self) -> None:
         if self._process is not None:
             _running.pop(self._process.pid, None)
 
@@ -275,9 +288,9 @@ class RealNode:
             self.stop()
 
     def end(self, timeout: float | None = None) -> None:
-        """`stop`, and remove the directory unless it was given."""
+        """Stop the process, and remove its directory unless the caller provided it."""
         self.stop(STOP_TIMEOUT_S if timeout is None else timeout)
-        if self._own_directory:
+        if self._owns_directory:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     def __str__(self) -> str:

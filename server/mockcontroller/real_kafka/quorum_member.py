@@ -3,8 +3,8 @@
     with JoiningNode("4.4.0", "broker", find_quorum("127.0.0.1:9093")) as broker:
         broker.bootstrap
 
-Only the address of a controller has to be known.  It reports how nodes find the quorum: those of a static one need the
-list of its voters.  All calls block, so trio code makes them in a worker thread.
+Only the address of a controller has to be known. It reports how nodes find the quorum: those of a static one need the
+list of its voters. All calls block, so trio code makes them in a worker thread.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Literal, NamedTuple, Protocol, TypeVar
 
 import kafkaproto
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_PARTITION
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -26,6 +26,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.real_kafka.distribution import parse_version
@@ -38,12 +39,16 @@ ANSWER_TIMEOUT_S = 5.0
 HEARTBEAT_INTERVAL_MS = 2_000
 """The default of broker.heartbeat.interval.ms."""
 
+_MIN_RESPONSE_BYTES = LENGTH_BYTES + 4
+"""The length and the correlation id."""
+
 M = TypeVar("M", bound=Message)
 
 
 def size_internal_topics(brokers: int) -> dict[str, str]:
-    """The replication settings of internal topics for that many brokers: Kafka's defaults from three on."""
-    replicas, min_isr = str(min(brokers, 3)), "2" if brokers >= 3 else "1"
+    """Return the replication settings of internal topics for that many brokers: Kafka's defaults from three on."""
+    replicas = str(min(brokers, 3))
+    min_isr = "2" if brokers >= 3 else "1"
     return {
         "offsets.topic.replication.factor": replicas,
         "transaction.state.log.replication.factor": replicas,
@@ -54,7 +59,7 @@ def size_internal_topics(brokers: int) -> dict[str, str]:
 
 
 OF_ONE_BROKER: Mapping[str, str] = {**size_internal_topics(1), "group.initial.rebalance.delay.ms": "0"}
-"""So that one broker is enough, and a group does not wait for more members."""
+"""The properties with which one broker is enough, and a group does not wait for more members."""
 
 MANAGED_PROPERTIES = re.compile(
     r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
@@ -66,7 +71,7 @@ MANAGED_PROPERTIES = re.compile(
 class Quorum(NamedTuple):
     """The settings that a node needs to join a quorum.
 
-    ``active`` is the address of the one that leads now. ``found_by`` is the line of server.properties.
+    ``active`` is the leader's address. ``found_by`` is the name and value of the property that locates the quorum.
     """
 
     cluster_id: str
@@ -77,11 +82,13 @@ class Quorum(NamedTuple):
 
     @property
     def is_static(self) -> bool:
-        return self.found_by[0] == "controller.quorum.voters"
+        """Whether nodes need the list of voters."""
+        property_name, _ = self.found_by
+        return property_name == "controller.quorum.voters"
 
 
 def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = None) -> Quorum:
-    """Ask a controller at ``HOST:PORT``, or one of several with commas between.
+    """Read the quorum's settings from a controller, given as a comma-separated list of ``HOST:PORT``.
 
     Raises ``NodeFailedError`` without a response, a leader or permission, and for another cluster.
     """
@@ -133,17 +140,13 @@ def send_request(address: Address, request: Message, version: int, answer: type[
     with socket.create_connection((address.host, address.port), timeout=ANSWER_TIMEOUT_S) as connection:
         connection.sendall(kafkaproto.encode_request(request, version, correlation_id=1, client_id="real-kafka"))
         with connection.makefile("rb") as stream:
-            length = stream.read(4)
+            length = stream.read(LENGTH_BYTES)
             frame = length + stream.read(int.from_bytes(length, "big"))
-    if len(frame) < 8:
+    if len(frame) < _MIN_RESPONSE_BYTES:
         raise EOFError(f"{address} closed the connection")
-    found = kafkaproto.decode_response(frame, key, version).body
-    assert isinstance(found, answer)
-    return found
-
-
-def _name(error_code: int) -> str:
-    return ErrorCode(error_code).name
+    response = kafkaproto.decode_response(frame, key, version).body
+    assert isinstance(response, answer)
+    return response
 
 
 class _Mock(Protocol):
@@ -154,25 +157,25 @@ class _Mock(Protocol):
 
 
 def choose_heartbeat_interval_ms(session_timeout_ms: int) -> int:
-    """An interval that keeps a session of that length alive."""
+    """Return a heartbeat interval that keeps a session of that length alive."""
     return max(1, min(HEARTBEAT_INTERVAL_MS, session_timeout_ms // 4))
 
 
 def join_mock(
     mock: _Mock, role: Role, version: str, node_id: int, server_properties: Mapping[str, object]
 ) -> JoiningNode:
-    """A node that is not started yet. The names of properties have ``_`` for ``.``, and values are texts or numbers.
+    """Configure a node to join a mock, without starting it.
 
-    A broker sends heartbeats often enough for the mock's session timeout.
+    Property names have ``_`` for ``.``. A broker sends heartbeats often enough for the mock's session timeout.
     """
-    properties = {name.replace("_", "."): _text(value) for name, value in server_properties.items()}
+    properties = {name.replace("_", "."): _format_property_value(value) for name, value in server_properties.items()}
     if role == "broker":
         interval_ms = choose_heartbeat_interval_ms(mock.broker_session_timeout_ms)
         properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
     return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
 
 
-def _text(value: object) -> str:
+def _format_property_value(value: object) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
@@ -183,7 +186,7 @@ class JoiningNode(RealNode):
     ``data_dirs`` is reused and kept.
 
     Metadata gets its own directory: with a copied log from ``data_dirs``, the node would join the original cluster in
-    the real node's place (§8). A broker refetches it each time, and a controller keeps its own.
+    the real node's place. A broker refetches it each time, and a controller keeps its own.
     """
 
     def __init__(
@@ -209,24 +212,27 @@ class JoiningNode(RealNode):
             )
         super().__init__(version, node_id, folder=None, cluster_id=quorum.cluster_id, port=port)
         self.quorum = quorum
-        self._given = {
+        self._extra_properties = {
             name: value for name, value in (properties or {}).items() if not MANAGED_PROPERTIES.fullmatch(name)
         }
         self._data_directories = [directory.resolve() for directory in data_dirs] or [self.data_folder]
-        self._metadata_directory = (self.folder if role == "broker" else self._data_directories[0]) / "metadata"
+        metadata_parent = self.folder if role == "broker" else self._data_directories[0]
+        self._metadata_directory = metadata_parent / "metadata"
 
     def properties(self) -> dict[str, str]:
-        own = "PLAINTEXT" if self.role == "broker" else self.quorum.listener
-        protocols = dict.fromkeys((self.quorum.listener, own), "PLAINTEXT")
+        listener_name = "PLAINTEXT" if self.role == "broker" else self.quorum.listener
+        protocols = dict.fromkeys((self.quorum.listener, listener_name), "PLAINTEXT")
+        defaults = OF_ONE_BROKER if self.role == "broker" else {}
+        quorum_property, quorum_addresses = self.quorum.found_by
         return {
-            **(OF_ONE_BROKER if self.role == "broker" else {}),
-            **self._given,
+            **defaults,
+            **self._extra_properties,
             "process.roles": self.role,
             "node.id": str(self.node_id),
-            "listeners": f"{own}://{self.bootstrap}",
+            "listeners": f"{listener_name}://{self.bootstrap}",
             "controller.listener.names": self.quorum.listener,
             "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in protocols.items()),
-            self.quorum.found_by[0]: self.quorum.found_by[1],
+            quorum_property: quorum_addresses,
             "log.dirs": ",".join(map(str, self._data_directories)),
             "metadata.log.dir": str(self._metadata_directory),
         }
@@ -235,6 +241,7 @@ class JoiningNode(RealNode):
         return ["--no-initial-controllers"] if self.role == "controller" and not self.quorum.is_static else []
 
     def format(self) -> None:
+        """Write server.properties, and format the directories that are not formatted yet."""
         self.configure()
         for directory in self._data_directories:
             if (directory / METADATA_PARTITION).exists():
@@ -253,12 +260,17 @@ class JoiningNode(RealNode):
                 write_meta_properties(directory / META_PROPERTIES_FILE, meta)
 
     def readiness(self) -> str:
-        own = Address(self.host, self.port)
-        if self.role == "controller":
+        own_address = Address(self.host, self.port)
+        if self.role == "broker":
+            address = own_address
+            request = DescribeClusterRequest(endpoint_type=BROKER_ENDPOINTS)
+        else:
             # Until it has read the log, it would respond to DescribeCluster with an error, and log that as its own.
-            send_request(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
-        at, endpoint_type = (own, 1) if self.role == "broker" else (self.quorum.active, 2)
-        response = send_request(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
+            send_request(own_address, ApiVersionsRequest(), version=0, answer=ApiVersionsResponse)
+            address = self.quorum.active
+            request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
+        response = send_request(address, request, version=1, answer=DescribeClusterResponse)
         if response.error_code:
-            return f"DescribeCluster returns {_name(response.error_code)}"
-        return "" if self.node_id in [broker.broker_id for broker in response.brokers] else "it is not listed yet"
+            return f"DescribeCluster returns {ErrorCode(response.error_code).name}"
+        listed_ids = [node.broker_id for node in response.brokers]
+        return "" if self.node_id in listed_ids else "it is not listed yet"

@@ -14,7 +14,10 @@ from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 
 
 class SupervisedBroker(JoiningNode):
-    """``overrides`` replace any property, including the listeners. ``pid`` is that of the supervisor."""
+    """A broker that runs under ``supervisor.py``.
+
+    ``overrides`` replace any property, including the listeners. ``pid`` is that of the supervisor.
+    """
 
     heap_mb = 512
 
@@ -34,9 +37,10 @@ class SupervisedBroker(JoiningNode):
         return super()._spawn(supervised, **IN_NEW_GROUP, **options)
 
     def kill(self) -> None:
+        """Kill the broker through its supervisor, which does that on SIGTERM."""
         self.terminate()
         if self._process is not None and self._process.wait() != 0:
             # The supervisor itself was killed, so the broker may still run.
             kill_group(self._process)
-        self._forget()
+        self._remove_from_running()
         self._process = None

@@ -73,7 +73,7 @@ class AsyncMakeMockCluster(Protocol):
     def __call__(self, **options: Unpack[ClusterOptions]) -> Awaitable[AsyncMockCluster]: ...
 
 
-W = TypeVar("W", bound="_Handle")
+HandleT = TypeVar("HandleT", bound="_Handle")
 
 GetKafkaTools = Callable[[str], "KafkaTools"]
 """``kafka_tools`` takes a version, such as ``4.4.0``."""
@@ -83,7 +83,7 @@ _MOCKS = pytest.StashKey[list["_Handle"]]()
 """The mocks that a test has made."""
 
 
-def _noted(request: pytest.FixtureRequest, mock: W) -> W:
+def _track_mock(request: pytest.FixtureRequest, mock: HandleT) -> HandleT:
     request.node.stash.setdefault(_MOCKS, []).append(mock)
     return mock
 
@@ -105,8 +105,8 @@ def pytest_note_untriggered_faults(item: pytest.Item) -> Generator[None, Result[
     for mock in item.stash.get(_MOCKS, []):
         try:
             mock.check_faults()
-        except AssertionError as unmet:
-            error.add_note(str(unmet))
+        except AssertionError as fault_error:
+            error.add_note(str(fault_error))
 
 
 def _is_trio(request: pytest.FixtureRequest) -> bool:
@@ -115,28 +115,27 @@ def _is_trio(request: pytest.FixtureRequest) -> bool:
 
 
 @pytest.fixture
-def _requests_in_the_report() -> Iterator[None]:
+def _request_logging() -> Iterator[None]:
     """Add the mocks' requests and results to the log that pytest captures."""
     from mockcontroller.logs.formatters import request_logger
 
-    reported = [
+    unconfigured_loggers = [
         logger
         for logger in (request_logger, logging.getLogger("mockcontroller.faults"))
         if logger.level == logging.NOTSET
     ]
-    for logger in reported:
+    for logger in unconfigured_loggers:
         logger.setLevel(logging.INFO)
     yield
-    for logger in reported:
+    for logger in unconfigured_loggers:
         logger.setLevel(logging.NOTSET)
 
 
 @pytest.fixture
 def make_mock_controller(
-    request: pytest.FixtureRequest, _requests_in_the_report: None
+    request: pytest.FixtureRequest, _request_logging: None
 ) -> Iterator[MakeMockController | AsyncMakeMockController]:
-    """Start mock controllers that end with the test: ``make_mock_controller(metadata_version="3.7",
-    register=["9990=4.0"])``.
+    """Start mock controllers that stop with the test: ``make_mock_controller(register=["9990=4.0"])``.
 
     Options are those of ``mock-controller``, by name; ``listen`` defaults to any free port of 127.0.0.1. In a trio
     test the call is awaited.
@@ -144,42 +143,39 @@ def make_mock_controller(
     if _is_trio(request):
         yield request.getfixturevalue("_make_mock_controller_in_trio")
         return
-    with ExitStack() as running_ones:
+    with ExitStack() as running_mocks:
 
         def make(**options: Unpack[MockOptions]) -> MockController:
             from mockcontroller.embedded.start import running
 
-            return _noted(request, running_ones.enter_context(running(**options)))
+            return _track_mock(request, running_mocks.enter_context(running(**options)))
 
         yield make
 
 
 @pytest.fixture
 def make_mock_cluster(
-    request: pytest.FixtureRequest, _requests_in_the_report: None
+    request: pytest.FixtureRequest, _request_logging: None
 ) -> Iterator[MakeMockCluster | AsyncMakeMockCluster]:
-    """Start mocks of several nodes that end with the test: ``make_mock_cluster(nodes="3000=4.2/patched,
-    3001=4.2/vanilla")``.
+    """Start mocks of several nodes that stop with the test: ``make_mock_cluster(nodes="3000=4.2,3001=4.2")``.
 
-    As `make_mock_controller`.
+    It is used like `make_mock_controller`.
     """
     if _is_trio(request):
         yield request.getfixturevalue("_make_mock_cluster_in_trio")
         return
-    with ExitStack() as running_ones:
+    with ExitStack() as running_mocks:
 
         def make(**options: Unpack[ClusterOptions]) -> MockCluster:
             from mockcontroller.embedded.start import running_cluster
 
-            return _noted(request, running_ones.enter_context(running_cluster(**options)))
+            return _track_mock(request, running_mocks.enter_context(running_cluster(**options)))
 
         yield make
 
 
 @pytest.fixture
-def mock_controller(
-    request: pytest.FixtureRequest, _requests_in_the_report: None
-) -> MockController | AsyncMockController:
+def mock_controller(request: pytest.FixtureRequest, _request_logging: None) -> MockController | AsyncMockController:
     """A mock controller with the default options, fresh for this test."""
     if _is_trio(request):
         mock: AsyncMockController = request.getfixturevalue("_mock_controller_in_trio")
@@ -193,7 +189,7 @@ def _make_mock_controller_in_trio(request: pytest.FixtureRequest, nursery: trio.
     async def make(**options: Unpack[MockOptions]) -> AsyncMockController:
         from mockcontroller.embedded.start import start
 
-        return _noted(request, await start(nursery, **options))
+        return _track_mock(request, await start(nursery, **options))
 
     return make
 
@@ -203,7 +199,7 @@ def _make_mock_cluster_in_trio(request: pytest.FixtureRequest, nursery: trio.Nur
     async def make(**options: Unpack[ClusterOptions]) -> AsyncMockCluster:
         from mockcontroller.embedded.start import start_cluster
 
-        return _noted(request, await start_cluster(nursery, **options))
+        return _track_mock(request, await start_cluster(nursery, **options))
 
     return make
 
@@ -215,7 +211,7 @@ async def _mock_controller_in_trio(_make_mock_controller_in_trio: AsyncMakeMockC
 
 @pytest.fixture
 def received(mock_controller: MockController | AsyncMockController) -> list[ReceivedRequest]:
-    """The typed requests that `mock_controller` received so far, in order of arrival. The list grows by itself."""
+    """The live list of the requests that `mock_controller` has received, in order of arrival."""
     return mock_controller.received
 
 
@@ -225,20 +221,22 @@ def kafka_tools() -> GetKafkaTools:
 
     They are fetched once by Maven and kept. Where Java or Maven is missing the test is skipped; with CI=true it fails.
     """
-    known: dict[str, KafkaTools | str] = {}
+    tools_by_version: dict[str, KafkaTools | str] = {}
 
     def get(version: str) -> KafkaTools:
         from mockcontroller.real_kafka.errors import KafkaUnavailable
         from mockcontroller.real_kafka.tools import KafkaTools
 
-        if version not in known:
+        if version not in tools_by_version:
             try:
-                known[version] = KafkaTools(version)
+                tools_by_version[version] = KafkaTools(version)
             except KafkaUnavailable as error:
                 # The failure is kept too, because to try again would take as long.
-                known[version] = str(error)
-        found = known[version]
-        return _give_up(found) if isinstance(found, str) else found
+                tools_by_version[version] = str(error)
+        tools_or_reason = tools_by_version[version]
+        if isinstance(tools_or_reason, str):
+            _skip_or_fail(tools_or_reason)
+        return tools_or_reason
 
     return get
 
@@ -260,29 +258,31 @@ class StartRealNode(Protocol):
 def real_broker(
     request: pytest.FixtureRequest, kafka_tools: GetKafkaTools, make_mock_controller: object
 ) -> Iterator[StartRealNode]:
-    """Start real brokers that have a mock as their controller: ``real_broker(mock, version="4.2.1",
-    log_retention_ms=1000)``.
+    """Start real brokers with a mock as their controller: ``real_broker(mock, "4.2.1", log_retention_ms=1000)``.
 
     Returns once the broker is unfenced; clients use its ``bootstrap``. Keywords are server properties with ``_`` for
     ``.``. The brokers stop with the test, and their logs appear in a failure's report.
     """
     # Depending on the mock factories makes the mocks stop after their brokers.
-    yield from _real_nodes(request, kafka_tools, "broker", 1)
+    yield from _provide_real_nodes(request, kafka_tools, role="broker", first_id=1)
 
 
 @pytest.fixture
 def real_controller(
     request: pytest.FixtureRequest, kafka_tools: GetKafkaTools, make_mock_controller: object
 ) -> Iterator[StartRealNode]:
-    """Start real controllers that join a mock's quorum as observers, or as voters with
-    ``controller_quorum_auto_join_enable=True``. As `real_broker`; ready when it is registered.
+    """Start real controllers that join a mock's quorum.
+
+    They are observers, or voters with ``controller_quorum_auto_join_enable=True``. It is used like `real_broker`, and
+    returns once the controller is registered.
     """
-    yield from _real_nodes(request, kafka_tools, "controller", 3101)
+    yield from _provide_real_nodes(request, kafka_tools, role="controller", first_id=3101)
 
 
-def _real_nodes(
+def _provide_real_nodes(
     request: pytest.FixtureRequest, kafka_tools: GetKafkaTools, role: Role, first_id: int
 ) -> Iterator[StartRealNode]:
+    """Yield the function that starts nodes of that role, and stop them afterwards."""
     started: list[JoiningNode] = []
 
     def start(
@@ -294,8 +294,11 @@ def _real_nodes(
     ) -> JoiningNode:
         from mockcontroller.real_kafka.quorum_member import join_mock
 
+        # This skips the test if the release is unavailable.
         kafka_tools(version)
-        node = join_mock(mock, role, version, node_id or first_id + len(started), server_properties)
+        if node_id is None:
+            node_id = first_id + len(started)
+        node = join_mock(mock, role, version, node_id, server_properties)
         started.append(node)
         return node.start()
 
@@ -318,13 +321,13 @@ def pytest_runtest_makereport() -> Generator[None, Result[pytest.TestReport], No
     if outcome.excinfo:
         return
     report = outcome.get_result()
-    real_node = sys.modules.get("mockcontroller.real_kafka.process")
-    if report.failed and real_node is not None:
-        report.sections += [(f"log of {node}", node.log_tail()) for node in real_node.running_nodes()]
+    process_module = sys.modules.get("mockcontroller.real_kafka.process")
+    if report.failed and process_module is not None:
+        report.sections += [(f"log of {node}", node.log_tail()) for node in process_module.running_nodes()]
 
 
-def _give_up(why: str) -> NoReturn:
-    text = f"real Kafka can't be run here: {why}"
+def _skip_or_fail(reason: str) -> NoReturn:
+    text = f"real Kafka can't be run here: {reason}"
     if os.environ.get("CI", "").lower() == "true":
         pytest.fail(text)
     pytest.skip(text)
