@@ -1,4 +1,4 @@
-"""A real browser for tests of pages: headless Chromium, by selenium, which is only imported where one is wanted."""
+"""Headless Chromium for the tests of HTML pages. Selenium is imported only when a test needs it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ TIMEOUT_S = 30
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[webdriver.Chrome]:
-    """One for all tests of a module. Without Chromium the test is skipped; where the environment has CI it fails."""
+    """A browser for all tests of a module. Without Chromium they are skipped, or fail in CI."""
     program = shutil.which("chromium")
     driver = shutil.which("chromedriver")
     if program is None or driver is None:
@@ -28,30 +28,33 @@ def browser() -> Iterator[webdriver.Chrome]:
 
     options = webdriver.ChromeOptions()
     options.binary_location = program
-    for one in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--window-size=1100,900"):
-        options.add_argument(one)
-    with webdriver.Chrome(options, webdriver.ChromeService(driver)) as found:
-        yield found
+    for argument in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--window-size=1100,900"):
+        options.add_argument(argument)
+    with webdriver.Chrome(options, webdriver.ChromeService(driver)) as chrome:
+        yield chrome
 
 
 def wait_for_text(browser: webdriver.Chrome, selector: str, text: str) -> WebElement:
-    """The first element there that has the text."""
+    """Wait for an element that matches the CSS selector and contains the text, and return it."""
     from selenium.webdriver.common.by import By
     from selenium.webdriver.support.ui import WebDriverWait
 
     def find(_: object) -> WebElement | None:
-        return next((one for one in browser.find_elements(By.CSS_SELECTOR, selector) if text in one.text), None)
+        for element in browser.find_elements(By.CSS_SELECTOR, selector):
+            if text in element.text:
+                return element
+        return None
 
-    found = WebDriverWait(browser, TIMEOUT_S, ignored_exceptions=[Exception]).until(find, f"no {text} in {selector}")
-    assert found is not None
-    return found
+    # The page may replace an element while it is being read.
+    wait = WebDriverWait(browser, TIMEOUT_S, ignored_exceptions=[Exception])
+    return wait.until(find, message=f"no {text} in {selector}")
 
 
 def keep_picture(browser: webdriver.Chrome, name: str) -> None:
     """Save what the browser shows, if ``make pictures`` runs the test."""
-    folder = os.environ.get("KAFKAPROTO_PICTURES")
-    if folder:
-        browser.save_screenshot(f"{folder}/{name}.png")
+    directory = os.environ.get("KAFKAPROTO_PICTURES")
+    if directory:
+        browser.save_screenshot(f"{directory}/{name}.png")
 
 
 def fits_its_window(browser: webdriver.Chrome) -> bool:

@@ -15,35 +15,35 @@ PASSWORD = "store-password-51c7"
 
 @dataclass(frozen=True)
 class Certificates:
-    """An authority, and the settings that name what it signed. The files are in ``folder``."""
+    """A certificate authority that writes its stores to a directory."""
 
     folder: Path
     authority: trustme.CA
 
     def trust(self) -> dict[str, str]:
-        """A trust store with the authority."""
+        """Write a trust store with the authority, and return its settings."""
         path = self.folder / "ca.pem"
         self.authority.cert_pem.write_to_path(path)
         return {"ssl.truststore.location": str(path), "ssl.truststore.type": "PEM"}
 
     def key(self, *names: str, not_after: datetime | None = None) -> dict[str, str]:
-        """A key store of PKCS12 with a key whose certificate has these names."""
+        """Write a PKCS12 key store whose certificate has these names, and return its settings."""
         signed = self.authority.issue_cert(*names, not_after=not_after)
-        chain = [x509.load_pem_x509_certificate(one.bytes()) for one in signed.cert_chain_pems]
-        path = self.folder / f"{names[0]}{'-expired' if not_after else ''}.p12"
-        path.write_bytes(
-            pkcs12.serialize_key_and_certificates(
-                b"own",
-                load_pem_private_key(signed.private_key_pem.bytes(), None),  # type: ignore[arg-type]
-                chain[0],
-                chain[1:],
-                BestAvailableEncryption(PASSWORD.encode()),
-            )
+        chain = [x509.load_pem_x509_certificate(pem.bytes()) for pem in signed.cert_chain_pems]
+        key_store = pkcs12.serialize_key_and_certificates(
+            name=b"own",
+            key=load_pem_private_key(signed.private_key_pem.bytes(), password=None),
+            cert=chain[0],
+            cas=chain[1:],
+            encryption_algorithm=BestAvailableEncryption(PASSWORD.encode()),
         )
+        suffix = "-expired" if not_after else ""
+        path = self.folder / f"{names[0]}{suffix}.p12"
+        path.write_bytes(key_store)
         return {"ssl.keystore.location": str(path), "ssl.keystore.password": PASSWORD, "ssl.keystore.type": "PKCS12"}
 
     def write_controller_properties(self, *names: str, client_auth: str = "none") -> Path:
-        """The server.properties of a mock whose controller listener has a certificate with these names."""
+        """Write the server.properties of a mock whose controller listener has a certificate with these names."""
         properties = {
             "listeners": "CONTROLLER://127.0.0.1:0",
             "controller.listener.names": "CONTROLLER",

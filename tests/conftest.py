@@ -1,4 +1,4 @@
-"""What holds for all tests."""
+"""Shared fixtures, and the division into quick and extended tests."""
 
 import logging
 import os
@@ -10,7 +10,7 @@ from hypothesis import settings
 from tests import browser as _browser
 from tests.seeding import SEED
 
-# A slow machine is no fault of what is tested.
+# No deadline, since a slow machine must not fail a test.
 settings.register_profile("untimed", deadline=None, derandomize="KAFKAPROTO_SEED" not in os.environ)
 settings.load_profile("untimed")
 
@@ -45,37 +45,39 @@ def pytest_configure(config):
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     for item in items:
-        slow = item.nodeid.startswith(EXTENDED) or item.get_closest_marker("interop") or "browser" in item.fixturenames
-        if slow and not item.nodeid.startswith(ALWAYS_QUICK):
+        is_slow = (
+            item.nodeid.startswith(EXTENDED) or item.get_closest_marker("interop") or "browser" in item.fixturenames
+        )
+        if is_slow and not item.nodeid.startswith(ALWAYS_QUICK):
             item.add_marker("extended")
 
 
 @pytest.fixture
 def seed() -> int:
-    """For a test that makes random things. pytest shows the line that repeats it if the test fails."""
+    """The seed of a randomized test. It is printed, so that a failure can be reproduced."""
     print(f"KAFKAPROTO_SEED={SEED}")
     return SEED
 
 
 @pytest.fixture
 def pytester(pytester, monkeypatch):
-    """Without pytest-asyncio, which warns unless it is configured. `WITH_ASYNCIO` in ``pages.py`` loads it."""
+    """Disable pytest-asyncio, which warns unless it is configured. `WITH_ASYNCIO` in ``pages.py`` loads it."""
     monkeypatch.setenv("PYTEST_ADDOPTS", "-p no:asyncio")
     return pytester
 
 
 @pytest.fixture(autouse=True)
-def _logging_as_it_was() -> Iterator[None]:
-    """The commands of this project configure the log of the whole process, and some tests run them in their own."""
+def _restore_logging() -> Iterator[None]:
+    """Undo the logging configuration of commands that a test runs in this process."""
     root = logging.getLogger()
-    own = logging.getLogger("mockcontroller")
+    mock_logger = logging.getLogger("mockcontroller")
     handlers = list(root.handlers)
     level = root.level
-    own_level = own.level
+    mock_level = mock_logger.level
     yield
     root.handlers[:] = handlers
     root.setLevel(level)
-    own.setLevel(own_level)
+    mock_logger.setLevel(mock_level)
     logging.raiseExceptions = True
 
 

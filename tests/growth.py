@@ -1,6 +1,6 @@
-"""K5: whether work grows in proportion to its input, by processor time of an input and one eight times as large.
+"""K5: checks that work grows linearly, by comparing the CPU time for an input with that for a larger one.
 
-Only the ratio counts, so neither the machine nor what else it does decides.
+Only the ratio counts, so the result depends on neither the machine nor its load.
 """
 
 from __future__ import annotations
@@ -12,28 +12,29 @@ from typing import TypeVar
 
 T = TypeVar("T")
 
-TIMES = 8
-MOST = 3 * TIMES
-"""In proportion is 8, with the square is 64."""
+SIZE_FACTOR = 8
+MAX_TIME_FACTOR = 3 * SIZE_FACTOR
+"""Linear growth gives 8, and quadratic growth 64."""
 
 
 def grows_in_proportion(make: Callable[[int], T], work: Callable[[T], object], size: int) -> bool:
-    """``make`` gives an input of a size, ``work`` is what is measured; it should take a millisecond at least."""
-    small, large = (_least_time(make(n), work) for n in (size, TIMES * size))
-    print(f"{1000 * small:.1f} ms for {size}, {1000 * large:.1f} ms for {TIMES * size}")
-    return large < MOST * small
+    """Whether ``work`` is linear in the size of the input that ``make`` builds. It should take a millisecond or so."""
+    small = _measure_cpu_time(make(size), work)
+    large = _measure_cpu_time(make(SIZE_FACTOR * size), work)
+    print(f"{1000 * small:.1f} ms for {size}, {1000 * large:.1f} ms for {SIZE_FACTOR * size}")
+    return large < MAX_TIME_FACTOR * small
 
 
-def _least_time(given: T, work: Callable[[T], object]) -> float:
-    """Of some runs the shortest: the others were disturbed."""
-    taken = []
+def _measure_cpu_time(data: T, work: Callable[[T], object]) -> float:
+    """Return the shortest of three runs, which is the least disturbed."""
+    durations = []
     gc.collect()
     gc.disable()
     try:
         for _ in range(3):
             start = time.process_time()
-            work(given)
-            taken.append(time.process_time() - start)
+            work(data)
+            durations.append(time.process_time() - start)
     finally:
         gc.enable()
-    return min(taken)
+    return min(durations)

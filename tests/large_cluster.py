@@ -8,7 +8,14 @@ import uuid
 from itertools import islice
 
 from kafkaproto import messages
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.constants import (
+    METADATA_PARTITION,
+    AclOperation,
+    AclPermission,
+    AclResourceType,
+    ConfigResourceType,
+    PatternType,
+)
 from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.messages.register_broker_record import BrokerEndpoint, BrokerFeature
 from kafkaproto.records.entries import control_batch, metadata_batch
@@ -17,38 +24,85 @@ from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 
+PARTITIONS_PER_TOPIC = 10
+REPLICATION_FACTOR = 3
+RECORDS_PER_BATCH = 15
+
+METADATA_VERSION_4_0 = 25
+SUPPORTED_BY_4_4 = {"name": "metadata.version", "min_supported_version": 7, "max_supported_version": 33}
+ALLOW_LITERAL_TOPIC = {
+    "resource_type": AclResourceType.TOPIC.value,
+    "pattern_type": PatternType.LITERAL.value,
+    "permission_type": AclPermission.ALLOW.value,
+}
+
+RECORD_VERSIONS = {"RegisterBrokerRecord": 3, "PartitionRecord": 2}
+"""All other records have version 0."""
+
 
 def generate_records(partitions, brokers):
-    source = random.Random(1)
-    directories = {broker: uuid.UUID(int=1000 + broker) for broker in range(1, brokers + 1)}
-    yield messages.FeatureLevelRecord(name="metadata.version", feature_level=25), 0
-    yield messages.RegisterControllerRecord(controller_id=9990), 0
-    for broker, directory in directories.items():
+    """Yield each record of the cluster with its version."""
+    for record in _generate_cluster(partitions, brokers):
+        yield record, RECORD_VERSIONS.get(record.NAME, 0)
+
+
+def _generate_cluster(partition_count, broker_count):
+    rng = random.Random(1)
+    directory_ids = {broker_id: _build_directory_id(broker_id) for broker_id in range(1, broker_count + 1)}
+    yield messages.FeatureLevelRecord(name="metadata.version", feature_level=METADATA_VERSION_4_0)
+    yield messages.RegisterControllerRecord(controller_id=9990)
+    for broker_id, directory_id in directory_ids.items():
         yield messages.RegisterBrokerRecord(
-            broker_id=broker, incarnation_id=directory, broker_epoch=broker, fenced=False, log_dirs=[directory],
+            broker_id=broker_id,
+            incarnation_id=directory_id,
+            broker_epoch=broker_id,
+            fenced=False,
+            log_dirs=[directory_id],
             end_points=[BrokerEndpoint(name="PLAINTEXT", host="127.0.0.1", port=1)],
-            features=[BrokerFeature(name="metadata.version", min_supported_version=7, max_supported_version=33)],
-        ), 3  # fmt: skip
-    for number in range(partitions // 10):
-        name = f"topic-{number}"
-        topic_id = uuid.UUID(int=source.getrandbits(128))
-        yield messages.TopicRecord(name=name, topic_id=topic_id), 0
-        for index in range(10):
-            replicas = source.sample(range(1, brokers + 1), 3)
-            yield messages.PartitionRecord(
-                topic_id=topic_id, partition_id=index, replicas=replicas, isr=replicas, leader=replicas[0],
-                leader_epoch=0, partition_epoch=0, directories=[directories[replica] for replica in replicas],
-            ), 2  # fmt: skip
-        for config, value in (("retention.ms", str(60_000 + number)), ("min.insync.replicas", "2")):
-            yield messages.ConfigRecord(resource_type=2, resource_name=name, name=config, value=value), 0
-        for operation in (3, 4):
-            yield messages.AccessControlEntryRecord(
-                id=uuid.UUID(int=source.getrandbits(128)), resource_type=2, resource_name=name, pattern_type=3,
-                principal=f"User:app-{number}", host="*", operation=operation, permission_type=3,
-            ), 0  # fmt: skip
+            features=[BrokerFeature(**SUPPORTED_BY_4_4)],
+        )
+    for number in range(partition_count // PARTITIONS_PER_TOPIC):
+        yield from _generate_topic(number, directory_ids, rng)
+
+
+def _generate_topic(number, directory_ids, rng):
+    name = f"topic-{number}"
+    topic_id = uuid.UUID(int=rng.getrandbits(128))
+    broker_ids = list(directory_ids)
+    yield messages.TopicRecord(name=name, topic_id=topic_id)
+    for index in range(PARTITIONS_PER_TOPIC):
+        replicas = rng.sample(broker_ids, REPLICATION_FACTOR)
+        yield messages.PartitionRecord(
+            topic_id=topic_id,
+            partition_id=index,
+            replicas=replicas,
+            isr=replicas,
+            leader=replicas[0],
+            leader_epoch=0,
+            partition_epoch=0,
+            directories=[directory_ids[replica] for replica in replicas],
+        )
+    for config, value in (("retention.ms", str(60_000 + number)), ("min.insync.replicas", "2")):
+        yield messages.ConfigRecord(
+            resource_type=ConfigResourceType.TOPIC.value, resource_name=name, name=config, value=value
+        )
+    for operation in (AclOperation.READ, AclOperation.WRITE):
+        yield messages.AccessControlEntryRecord(
+            id=uuid.UUID(int=rng.getrandbits(128)),
+            resource_name=name,
+            principal=f"User:app-{number}",
+            host="*",
+            operation=operation.value,
+            **ALLOW_LITERAL_TOPIC,
+        )
+
+
+def _build_directory_id(broker_id):
+    return uuid.UUID(int=1000 + broker_id)
 
 
 def write_cluster(root, partitions, brokers=30):
+    """Write the metadata directory of controller 3000, and return its path."""
     root.mkdir(exist_ok=True)
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 3000, uuid.UUID(int=3000)))
     voters = [Voter(voter_id=voter_id) for voter_id in (3000, 3001, 3002)]
@@ -57,16 +111,18 @@ def write_cluster(root, partitions, brokers=30):
     records = generate_records(partitions, brokers)
     with LogWriter(root / METADATA_PARTITION) as log:
         log.append(control_batch([leader], **header), 1)
-        while batch := list(islice(records, 15)):
+        while batch := list(islice(records, RECORDS_PER_BATCH)):
             log.append(metadata_batch(batch, **header), 1)
     return root
 
 
 def build_registration(broker_id):
-    """The request of a real broker that starts on a copy of its directory."""
+    """Build the request of a real broker that starts on a copy of its directory."""
     structs = messages.BrokerRegistrationRequest.STRUCTS
     return messages.BrokerRegistrationRequest(
-        broker_id=broker_id, cluster_id=CLUSTER_ID, log_dirs=[uuid.UUID(int=1000 + broker_id)],
+        broker_id=broker_id,
+        cluster_id=CLUSTER_ID,
+        log_dirs=[_build_directory_id(broker_id)],
         listeners=[structs["Listener"](name="PLAINTEXT", host="127.0.0.1", port=1)],
-        features=[structs["Feature"](name="metadata.version", min_supported_version=7, max_supported_version=33)],
-    )  # fmt: skip
+        features=[structs["Feature"](**SUPPORTED_BY_4_4)],
+    )

@@ -1,4 +1,4 @@
-"""Writes a metadata directory with any records, also such that the mock would not write."""
+"""Writes a metadata directory with any records, including those that the mock would not write."""
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.records.entries import control_batch, metadata_batch
@@ -10,7 +10,7 @@ from tests.large_cluster import CLUSTER_ID
 
 
 def write_log(root, records):
-    """Controller 1 is the only voter. The records have version 0, and begin at offset 1."""
+    """Write the records in version 0, from offset 1 on. Controller 1 is the only voter."""
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1))
     header = {"base_offset": 0, "leader_epoch": 1, "timestamp": 1_790_000_000_000}
     with LogWriter(root / METADATA_PARTITION) as log:

@@ -19,17 +19,19 @@ import pytest
 from mockcontroller.real_kafka.process import free_port
 from tests.unit.docs.console import PATH, ROOT
 
-_FILE = (ROOT / "Containerfile").read_text("utf-8")
+_CONTAINERFILE = (ROOT / "Containerfile").read_text("utf-8")
 
 
-def test_what_it_copies_is_enough_for_a_wheel(tmp_path: Path) -> None:
-    for words in re.findall(r"^COPY (?!--)(.*)$", _FILE, re.MULTILINE):
-        *names, folder = words.split()
+def test_copied_files_suffice_to_build_the_wheel(tmp_path: Path) -> None:
+    for arguments in re.findall(r"^COPY (?!--)(.*)$", _CONTAINERFILE, re.MULTILINE):
+        *names, destination = arguments.split()
         for name in names:
             if (ROOT / name).is_dir():
-                shutil.copytree(ROOT / name, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__", "*.so"))
+                shutil.copytree(
+                    ROOT / name, tmp_path / destination, ignore=shutil.ignore_patterns("__pycache__", "*.so")
+                )
             else:
-                shutil.copy(ROOT / name, tmp_path / folder)
+                shutil.copy(ROOT / name, tmp_path / destination)
     build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel"]
     subprocess.run(build, cwd=tmp_path, env=os.environ | {"KAFKAPROTO_PURE": "1"}, check=True)
     (wheel,) = (tmp_path / "dist").iterdir()
@@ -37,7 +39,9 @@ def test_what_it_copies_is_enough_for_a_wheel(tmp_path: Path) -> None:
 
 
 def _read_command(instruction: str, port: int) -> list[str]:
-    return json.loads(re.findall(rf"\b{instruction} (\[.*\])$", _FILE, re.MULTILINE)[0].replace("9093", str(port)))
+    """Return the arguments of an instruction in exec form, with another port."""
+    arguments_json = re.search(rf"\b{instruction} (\[.*\])$", _CONTAINERFILE, re.MULTILINE)[1]
+    return json.loads(arguments_json.replace("9093", str(port)))
 
 
 def _check_health(port: int) -> int:

@@ -1,4 +1,4 @@
-"""The pure parts of the importer: what it takes from a definition, the form of files, and what it says changed (K2)."""
+"""K2: the importer reads definitions, writes them in canonical form, and reports what has changed."""
 
 from __future__ import annotations
 
@@ -62,66 +62,70 @@ RENDERED = """\
 TEXTS = {"": "Ours.", "Topics": "Our topics.", "State.Offset": "Our offset.", "Topics.Gone": "Of a field that went."}
 
 
-def sample() -> definitions.Definition:
+def parse_sample() -> definitions.Definition:
     return definitions.parse_texts([("message", "Sample.json", SOURCE)])["message/Sample.json"]
 
 
-def test_facts_only() -> None:
-    assert definitions.collect_abouts(sample()) == {}
-    assert '"prose"' not in definitions.render(sample())
+def test_import_drops_the_prose_of_a_definition() -> None:
+    assert definitions.collect_abouts(parse_sample()) == {}
+    assert '"prose"' not in definitions.render(parse_sample())
 
 
 def test_own_texts_are_put_in_and_read_back() -> None:
-    texted = definitions.replace_abouts(sample(), TEXTS)
-    assert definitions.render(texted) == RENDERED
-    assert definitions.collect_abouts(texted) == {path: text for path, text in TEXTS.items() if path != "Topics.Gone"}
-    assert definitions.strip_abouts(texted) == sample()
+    described = definitions.replace_abouts(parse_sample(), TEXTS)
+    assert definitions.render(described) == RENDERED
+    assert definitions.collect_abouts(described) == {
+        path: text for path, text in TEXTS.items() if path != "Topics.Gone"
+    }
+    assert definitions.strip_abouts(described) == parse_sample()
 
 
 def test_a_definition_without_fields_is_one_line() -> None:
-    gone: definitions.Definition = {"apiKey": 4, "type": "request", "name": "Gone", "validVersions": "none"}
+    removed: definitions.Definition = {"apiKey": 4, "type": "request", "name": "Gone", "validVersions": "none"}
     expected = '{"apiKey": 4, "type": "request", "name": "Gone", "validVersions": "none"}\n'
-    assert definitions.render(gone) == expected
+    assert definitions.render(removed) == expected
 
 
-def bundled_files() -> Iterator[Path]:
+def iter_bundled_files() -> Iterator[Path]:
     yield from sorted(SCHEMAS.glob("kafka-*/*/*.json"))
     yield from sorted(SCHEMAS.glob("overlays/*/*.json"))
 
 
-def test_every_bundled_file_has_the_one_form() -> None:
-    files = list(bundled_files())
+def test_every_bundled_definition_is_in_canonical_form() -> None:
+    files = list(iter_bundled_files())
     assert len(files) >= 291
     for file in files:
         text = file.read_text(encoding="utf-8")
-        known = load_object(text, file.name)
-        assert definitions.render(known) == text, file
+        definition = load_object(text, file.name)
+        assert definitions.render(definition) == text, file
         # Texts stand where an import would put them, so that importing again moves none.
-        assert definitions.render(definitions.replace_abouts(known, definitions.collect_abouts(known))) == text, file
+        assert (
+            definitions.render(definitions.replace_abouts(definition, definitions.collect_abouts(definition))) == text
+        ), file
 
 
-def test_every_bundled_facts_file_has_the_one_form() -> None:
+def test_every_bundled_facts_file_is_in_canonical_form() -> None:
     files = sorted(SCHEMAS.glob("releases/kafka-*.json"))
     assert [file.stem for file in files] == [
         f"kafka-{release}" for release in ("3.9.1", "4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
     ]
     for file in files:
-        known = facts.read(file)
-        assert known is not None
-        assert facts.render(known) == file.read_text(encoding="utf-8")
+        release_facts = facts.read(file)
+        assert release_facts is not None
+        assert facts.render(release_facts) == file.read_text(encoding="utf-8")
 
 
-def test_no_jar_with_definitions() -> None:
+def test_release_without_definitions_is_rejected() -> None:
     with pytest.raises(ImportReleaseError, match="no message definitions"):
         definitions.parse_texts([])
 
 
-def test_fields_that_are_no_list() -> None:
+def test_fields_that_are_not_a_list_are_rejected() -> None:
     with pytest.raises(ImportReleaseError, match="Sample: fields is not a list of objects"):
         definitions.parse_texts([("message", "Sample.json", '{"name": "Sample", "fields": {"name": "A"}}')])
 
 
-def test_modules_and_folders_of_jars(tmp_path: Path) -> None:
+def test_definitions_are_found_by_jar_name_and_directory(tmp_path: Path) -> None:
     for jar, members in {
         "kafka-clients-4.4.0.jar": ["common/message/A.json", "common/other/B.json", "common/message/A.class"],
         "kafka-metadata-4.4.0.jar": ["common/metadata/C.json"],
@@ -139,16 +143,20 @@ def test_modules_and_folders_of_jars(tmp_path: Path) -> None:
     ]
 
 
-def test_changes_of_definitions() -> None:
-    before = {"message/Sample.json": sample(), "message/Old.json": sample(), "message/Same.json": sample()}
+def test_comparison_lists_changed_definitions_and_fields() -> None:
+    before = {
+        "message/Sample.json": parse_sample(),
+        "message/Old.json": parse_sample(),
+        "message/Same.json": parse_sample(),
+    }
     newer = load_object(
         SOURCE.replace('"0-1"', '"0-2"')
         .replace('"versions": "1+", "ignorable": true, "tag": "0"', '"versions": "1+"')
         .replace('"name": "Note"', '"name": "Memo"'),
         "Sample.json",
     )
-    after = {"message/Sample.json": newer, "message/New.json": sample()}
-    after["message/Same.json"] = definitions.replace_abouts(sample(), TEXTS)
+    after = {"message/Sample.json": newer, "message/New.json": parse_sample()}
+    after["message/Same.json"] = definitions.replace_abouts(parse_sample(), TEXTS)
     assert list(changes.compare_definitions(before, after)) == [
         "+ message/New (versions 0-1)",
         "- message/Old",
@@ -162,13 +170,13 @@ def test_changes_of_definitions() -> None:
 
 
 def test_fields_in_another_order_are_a_change() -> None:
-    fields = definitions.get_nested(sample(), "fields")
-    turned = sample() | {"fields": fields[::-1]}
-    found = list(changes.compare_definitions({"m/Sample.json": sample()}, {"m/Sample.json": turned}))
-    assert found == ["~ m/Sample", "    order of fields"]
+    fields = definitions.get_nested(parse_sample(), "fields")
+    reordered = parse_sample() | {"fields": fields[::-1]}
+    lines = list(changes.compare_definitions({"m/Sample.json": parse_sample()}, {"m/Sample.json": reordered}))
+    assert lines == ["~ m/Sample", "    order of fields"]
 
 
-def api(key: int, highest: int, *, unstable: int | None = None) -> Api:
+def build_api(key: int, highest: int, *, unstable: int | None = None) -> Api:
     return {
         "key": key,
         "name": f"Api{key}",
@@ -181,13 +189,13 @@ def api(key: int, highest: int, *, unstable: int | None = None) -> Api:
     }
 
 
-def some_facts(*apis: Api, of: str = "4.4.0") -> ReleaseFacts:
-    return {"release": of, "apis": list(apis), "metadata_versions": [], "features": [], "errors": []}
+def build_facts(*apis: Api, version: str = "4.4.0") -> ReleaseFacts:
+    return {"release": version, "apis": list(apis), "metadata_versions": [], "features": [], "errors": []}
 
 
-def test_changes_of_facts() -> None:
-    before = some_facts(api(1, 2), api(2, 0), api(3, -1))
-    after = some_facts(api(1, 3), api(3, -1, unstable=0), api(4, 0))
+def test_comparison_lists_changed_apis() -> None:
+    before = build_facts(build_api(1, 2), build_api(2, 0), build_api(3, -1))
+    after = build_facts(build_api(1, 3), build_api(3, -1, unstable=0), build_api(4, 0))
     assert list(changes.compare_facts(before, before)) == []
     assert list(changes.compare_facts(before, after)) == [
         "~ api 1 Api1: versions 0-2 → 0-3",
@@ -197,18 +205,18 @@ def test_changes_of_facts() -> None:
     ]
 
 
-def put(schemas: Path, number: str, text: str) -> None:
+def write_release(schemas: Path, number: str, text: str) -> None:
     file = schemas / f"kafka-{number}" / "message" / "Sample.json"
     file.parent.mkdir(parents=True)
     file.write_text(
-        definitions.render(definitions.replace_abouts(sample(), {"": text, "State": text})), encoding="utf-8"
+        definitions.render(definitions.replace_abouts(parse_sample(), {"": text, "State": text})), encoding="utf-8"
     )
 
 
-def test_base_and_texts_of_an_import(tmp_path: Path) -> None:
+def test_import_builds_on_the_same_release_or_else_the_newest(tmp_path: Path) -> None:
     assert release.choose_base(tmp_path, "4.4.0") is None
-    put(tmp_path, "4.9.0", "of 4.9")
-    put(tmp_path, "4.10.0", "of 4.10")
+    write_release(tmp_path, "4.9.0", "of 4.9")
+    write_release(tmp_path, "4.10.0", "of 4.10")
     assert release.list_present_releases(tmp_path) == ["4.9.0", "4.10.0"]
     assert release.choose_base(tmp_path, "4.9.0") == "4.9.0"
     assert release.choose_base(tmp_path, "4.11.0") == "4.10.0"
@@ -216,10 +224,10 @@ def test_base_and_texts_of_an_import(tmp_path: Path) -> None:
     assert release.collect_own_texts(tmp_path, "4.9.0")["Sample"] == {"": "of 4.9", "State": "of 4.9"}
 
 
-def test_writing_deletes_what_the_release_has_no_more(tmp_path: Path) -> None:
-    put(tmp_path, "4.9.0", "ours")
+def test_writing_deletes_the_definitions_that_the_release_removed(tmp_path: Path) -> None:
+    write_release(tmp_path, "4.9.0", "ours")
     imported = release.Import(
-        tmp_path, "4.9.0", {"raft/Other.json": sample()}, some_facts(api(1, 0), of="4.9.0"), "4.9.0"
+        tmp_path, "4.9.0", {"raft/Other.json": parse_sample()}, build_facts(build_api(1, 0), version="4.9.0"), "4.9.0"
     )
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: as below",
@@ -228,7 +236,7 @@ def test_writing_deletes_what_the_release_has_no_more(tmp_path: Path) -> None:
     ]
     imported.write()
     assert list(definitions.read_directory(imported.directory)) == ["raft/Other.json"]
-    assert facts.read(imported.facts_file) == some_facts(api(1, 0), of="4.9.0")
+    assert facts.read(imported.facts_file) == build_facts(build_api(1, 0), version="4.9.0")
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: no changes",
         "Facts, against those of 4.9.0 in schemas: no changes",
@@ -236,7 +244,7 @@ def test_writing_deletes_what_the_release_has_no_more(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("text", ["4.4", "4.4.0/../..", ""])
-def test_wrong_release(text: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_version_is_a_usage_error(text: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as exit_:
         main([text])
     assert exit_.value.code == 2

@@ -1,4 +1,4 @@
-"""The codec in C is built wherever it can be, and it is said where it can't; the sources here are a small stand-in."""
+"""The C extension is built where possible, and otherwise the reason is reported. A small source stands in for it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _SOURCE = """
 #include <stdlib.h>
 #include "answer.h"
 
-/* Reads beside the array where the index is its length, which no compiler sees beforehand. */
+/* Reads out of bounds for index 4, which the compiler cannot detect. */
 static PyObject *pick(PyObject *Py_UNUSED(module), PyObject *index) {
     int *numbers = malloc(4 * sizeof(int));
     for (int i = 0; i < 4; i++) numbers[i] = ANSWER;
@@ -40,39 +40,39 @@ _PICK = "from kafkaproto.native._native import pick; print(pick({}))"
 
 
 class Checkout:
-    """A copy of what builds, with a virtual environment that is ready."""
+    """A copy of the build scripts, with a virtual environment that is ready."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.native = folder / "kafkaproto/native"
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.native = directory / "kafkaproto/native"
         self.binary = self.native / "_native.abi3.so"
         self.native.mkdir(parents=True)
         (self.native / "answer.h").write_text(_HEADER, encoding="utf-8")
         (self.native / "source.c").write_text(_SOURCE, encoding="utf-8")
-        shutil.copytree(_ROOT / "scripts/native", folder / "scripts/native")
-        # The folders must be whole packages, or those of the real checkout would be found in their place.
+        shutil.copytree(_ROOT / "scripts/native", directory / "scripts/native")
+        # These must be regular packages, or those of the real checkout would be found in their place.
         for package in ("kafkaproto", "scripts"):
-            (folder / package / "__init__.py").touch()
+            (directory / package / "__init__.py").touch()
         shutil.copyfile(_ROOT / "kafkaproto/native/__init__.py", self.native / "__init__.py")
         for name in ("Makefile", "pyproject.toml", "requirements.lock"):
-            shutil.copyfile(_ROOT / name, folder / name)
-        (folder / ".venv").mkdir()
+            shutil.copyfile(_ROOT / name, directory / name)
+        (directory / ".venv").mkdir()
         for name in ("bin", "lib", "pyvenv.cfg"):
-            (folder / ".venv" / name).symlink_to(Path(sys.prefix, name))
-        (folder / ".venv/.ready").write_text(f"{folder}\n", encoding="utf-8")
+            (directory / ".venv" / name).symlink_to(Path(sys.prefix, name))
+        (directory / ".venv/.ready").write_text(f"{directory}\n", encoding="utf-8")
 
     def run(self, *command: str, **environment: str) -> subprocess.CompletedProcess[str]:
-        """Without what the tests themselves were started with."""
+        """Run a command without the build variables of this test run."""
         env = {name: value for name, value in os.environ.items() if name not in {"CC", "CI", "KAFKAPROTO_PURE"}}
         env = {name: value for name, value in env.items() if not name.startswith("MAKE")} | environment
         return subprocess.run(
-            command, cwd=self.folder, env=env, capture_output=True, text=True, timeout=120, check=False
+            command, cwd=self.directory, env=env, capture_output=True, text=True, timeout=120, check=False
         )
 
     def make(self, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
         return self.run("make", *arguments, **environment)
 
-    def answer(self) -> str:
+    def read_compiled_constant(self) -> str:
         return self.run(sys.executable, "-c", _PICK.format(0)).stdout
 
 
@@ -82,61 +82,59 @@ def checkout(tmp_path: Path) -> Checkout:
 
 
 def test_a_changed_source_is_built_again(checkout: Checkout) -> None:
-    """Any target does it, and nothing is built where nothing changed."""
     assert checkout.make("setup").returncode == 0
-    built = checkout.binary.stat().st_mtime_ns
-    assert checkout.answer() == "41\n"
+    build_time = checkout.binary.stat().st_mtime_ns
+    assert checkout.read_compiled_constant() == "41\n"
     assert checkout.make("setup").returncode == 0
-    assert checkout.binary.stat().st_mtime_ns == built
+    assert checkout.binary.stat().st_mtime_ns == build_time
     (checkout.native / "answer.h").write_text("#define ANSWER 42", encoding="utf-8")
     assert checkout.make("setup").returncode == 0
-    assert checkout.answer() == "42\n"
+    assert checkout.read_compiled_constant() == "42\n"
 
 
 @pytest.mark.parametrize("environment", [{"CC": "no-such-compiler"}, {"CC": "false"}, {"PATH": "/nowhere"}])
-def test_without_a_compiler_one_line_says_so(checkout: Checkout, environment: dict[str, str]) -> None:
-    """An older binary does not stay, and where CI is set it is an error."""
+def test_missing_compiler_is_reported_in_one_line(checkout: Checkout, environment: dict[str, str]) -> None:
+    """An outdated binary is removed. In CI, the missing compiler is an error."""
     checkout.binary.touch()
     build = [sys.executable, "-m", "scripts.native"]
-    done = checkout.run(*build, **environment)
-    assert done.returncode == 0
-    assert done.stdout == ""
+    result = checkout.run(*build, **environment)
+    assert result.returncode == 0
+    assert result.stdout == ""
     reason = f"{environment.get('CC', 'cc')} can't compile C (on Debian: apt-get install gcc python3-dev)"
-    assert done.stderr == f"make: the codec is the pure Python one: {reason}\n"
+    assert result.stderr == f"make: the codec is the pure Python one: {reason}\n"
     assert not checkout.binary.exists()
     assert checkout.run(*build, **environment, CI="true").returncode == 1
 
 
-def test_make_goes_on_without_a_compiler(checkout: Checkout) -> None:
-    """So all targets work on such a machine."""
-    done = checkout.make("setup", CC="no-such-compiler")
-    assert done.returncode == 0
-    assert done.stderr.count("\n") == 1
+def test_make_continues_without_a_compiler_except_in_ci(checkout: Checkout) -> None:
+    result = checkout.make("setup", CC="no-such-compiler")
+    assert result.returncode == 0
+    assert result.stderr.count("\n") == 1
     assert checkout.make("setup", CC="no-such-compiler", CI="true").returncode != 0
 
 
-def test_without_the_headers_of_python(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The folder that lacks them is named."""
+def test_missing_python_headers_are_reported_with_their_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(sysconfig, "get_path", lambda name: str(tmp_path))
     with pytest.raises(CannotBuildError, match=rf"{tmp_path} has no Python\.h \(on Debian: apt-get "):
         compile_native(tmp_path / "_native.abi3.so")
 
 
 def test_a_source_that_does_not_compile_is_an_error(checkout: Checkout) -> None:
-    """What the compiler says is shown, and no binary of the sources before stays."""
+    """The compiler's output is shown, and the outdated binary is removed."""
     assert checkout.make("setup").returncode == 0
     (checkout.native / "answer.h").write_text("#define ANSWER unheard_of", encoding="utf-8")
-    done = checkout.make("setup")
-    assert done.returncode != 0
-    assert "unheard_of" in done.stderr
+    result = checkout.make("setup")
+    assert result.returncode != 0
+    assert "unheard_of" in result.stderr
     assert not checkout.binary.exists()
 
 
-def test_what_the_sanitizers_report_is_an_error(checkout: Checkout) -> None:
-    """Also in a process whose end nobody looks at."""
+def test_sanitizer_report_of_an_unchecked_subprocess_fails_the_run(checkout: Checkout) -> None:
     program = f"import subprocess, sys; subprocess.run([sys.executable, '-c', '{_PICK.format(4)}'])"
-    (checkout.folder / "test_pick.py").write_text(f"def test_pick():\n    {program}\n", encoding="utf-8")
-    done = checkout.run(
+    (checkout.directory / "test_pick.py").write_text(f"def test_pick():\n    {program}\n", encoding="utf-8")
+    result = checkout.run(
         sys.executable,
         "-m",
         "scripts.native.sanitize",
@@ -147,6 +145,6 @@ def test_what_the_sanitizers_report_is_an_error(checkout: Checkout) -> None:
         "test_pick.py",
         PYTEST_DISABLE_PLUGIN_AUTOLOAD="1",
     )
-    assert "1 passed" in done.stdout, done.stderr
-    assert done.returncode == 1
-    assert "source.c:10 in pick" in done.stderr
+    assert "1 passed" in result.stdout, result.stderr
+    assert result.returncode == 1
+    assert "source.c:10 in pick" in result.stderr

@@ -38,8 +38,8 @@ def test_the_code_type_checks(platform: str) -> None:
     # Guarded code is unreachable on some platforms.
     options += ["--no-warn-unreachable", "--no-warn-unused-ignores"]
     command = [sys.executable, "-m", "mypy", *options, "kafkaproto", "server/mockcontroller"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_no_module_always_imports_a_posix_module() -> None:

@@ -18,11 +18,19 @@ PYRIGHT = "pyright@1.1.414"
 SEARCH_PATH = [str(ROOT), str(ROOT / "server")]
 ERROR_MARK = "# error"
 
-LAZY_MODULES = sorted(
-    name.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-    for name, path in {**SOURCES, "kafkaproto/messages/__init__.py": ROOT / "kafkaproto/messages/__init__.py"}.items()
-    if "def __getattr__(name" in path.read_text("utf-8") and not name.startswith("kafkaproto/generate/")
-)
+
+def list_lazy_modules():
+    """Return the names of the modules that import their members on first use."""
+    sources = {**SOURCES, "kafkaproto/messages/__init__.py": ROOT / "kafkaproto/messages/__init__.py"}
+    modules = []
+    for name, path in sources.items():
+        # The generator has this text only in a template.
+        if "def __getattr__(name" in path.read_text("utf-8") and not name.startswith("kafkaproto/generate/"):
+            modules.append(name.removesuffix(".py").removesuffix("/__init__").replace("/", "."))
+    return sorted(modules)
+
+
+LAZY_MODULES = list_lazy_modules()
 
 TYPED_USES = """
 from typing import assert_type
@@ -92,9 +100,9 @@ def test_mypy_reports_exactly_the_marked_lines(programs, tmp_path):
     options = ["--strict", "--follow-imports=silent", "--cache-dir", ROOT / ".mypy_cache/samples"]
     environment = {**os.environ, "MYPYPATH": os.pathsep.join(SEARCH_PATH)}
     command = [sys.executable, "-m", "mypy", *options, *programs]
-    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
-    errors = {(name, int(line)) for name, line in re.findall(r"^(\S+):(\d+): error", done.stdout, re.MULTILINE)}
-    assert errors == list_marked_lines(programs), done.stdout + done.stderr
+    result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    errors = {(name, int(line)) for name, line in re.findall(r"^(\S+):(\d+): error", result.stdout, re.MULTILINE)}
+    assert errors == list_marked_lines(programs), result.stdout + result.stderr
 
 
 def test_pyright_reports_exactly_the_marked_lines(programs, tmp_path):
@@ -105,9 +113,9 @@ def test_pyright_reports_exactly_the_marked_lines(programs, tmp_path):
     subprocess.run(install, check=True)
     (tmp_path / "pyrightconfig.json").write_text(json.dumps({"extraPaths": SEARCH_PATH}), "utf-8")
     command = [tmp_path / "node_modules/.bin/pyright", "--outputjson", "--pythonpath", sys.executable, *programs]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     errors = {
         (Path(diagnostic["file"]).name, diagnostic["range"]["start"]["line"] + 1)
-        for diagnostic in json.loads(done.stdout)["generalDiagnostics"]
+        for diagnostic in json.loads(result.stdout)["generalDiagnostics"]
     }
-    assert errors == list_marked_lines(programs), done.stdout
+    assert errors == list_marked_lines(programs), result.stdout

@@ -16,7 +16,7 @@ from scripts.metadata_hook import IndexHook
 _ROOT = Path(__file__).resolve().parents[2]
 _URL = "https://example.com/kafkaproto"
 
-_CODEC = """
+_CODEC_PROGRAM = """
 import pathlib, sys
 import kafkaproto
 from kafkaproto.schema.directories import data_folder
@@ -31,11 +31,11 @@ print(message.controller_id, kafkaproto.encode(message, 0).hex(), len(overlaid.n
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with what the source distribution holds."""
-    folder = tmp_path_factory.mktemp("source")
-    archive = _build(_ROOT, "sdist", folder, KAFKAPROTO_URL=_URL)
-    subprocess.run(["tar", "-xf", str(archive), "-C", str(folder)], check=True, timeout=60)
-    (unpacked,) = (path for path in folder.iterdir() if path.is_dir())
+    """The unpacked source distribution."""
+    directory = tmp_path_factory.mktemp("source")
+    archive = _build(_ROOT, "sdist", directory, KAFKAPROTO_URL=_URL)
+    subprocess.run(["tar", "-xf", str(archive), "-C", str(directory)], check=True, timeout=60)
+    (unpacked,) = (path for path in directory.iterdir() if path.is_dir())
     return unpacked
 
 
@@ -47,26 +47,27 @@ def backend(request: pytest.FixtureRequest) -> str:
 
 @pytest.fixture(scope="module")
 def wheel(backend: str, source: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return _build(source, "wheel", tmp_path_factory.mktemp("wheel"), KAFKAPROTO_PURE=str(int(backend == "pure")))
+    pure = "1" if backend == "pure" else "0"
+    return _build(source, "wheel", tmp_path_factory.mktemp("wheel"), KAFKAPROTO_PURE=pure)
 
 
 @pytest.fixture(scope="module")
 def installed(wheel: Path) -> Path:
-    """A folder with what the wheel holds; an editable install has no copy of the definitions, so it proves nothing."""
+    """The unpacked wheel. An editable install has no copy of the definitions, so it would prove nothing."""
     with zipfile.ZipFile(wheel) as archive:
         archive.extractall(wheel.parent / "site")
     return wheel.parent / "site"
 
 
-def _build(source: Path, target: str, folder: Path, **environment: str) -> Path:
-    build = [sys.executable, "-m", "hatchling", "build", "--target", target, "--directory", str(folder)]
+def _build(source: Path, target: str, directory: Path, **environment: str) -> Path:
+    build = [sys.executable, "-m", "hatchling", "build", "--target", target, "--directory", str(directory)]
     subprocess.run(build, cwd=source, env=os.environ | environment, check=True, capture_output=True, timeout=120)
-    (built,) = folder.iterdir()
+    (built,) = directory.iterdir()
     return built
 
 
 def _run(installed: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    # Ahead of everything else on the path, and away from the checkout, which would be found from its own folder.
+    # The wheel comes first on the path, and the working directory is outside the checkout.
     env = {**os.environ, "PYTHONPATH": str(installed)}
     command = [sys.executable, *arguments]
     return subprocess.run(command, cwd=installed, env=env, capture_output=True, text=True, timeout=60, check=False)
@@ -74,9 +75,9 @@ def _run(installed: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 def test_the_codec_runs_from_the_wheel(backend: str, wheel: Path, installed: Path) -> None:
     """Definitions come from inside the package, and so does the codec in C, which ties the wheel to a platform."""
-    done = _run(installed, "-c", _CODEC, str(installed))
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.split() == ["9990", "0000270600", "286", backend], done.stderr
+    result = _run(installed, "-c", _CODEC_PROGRAM, str(installed))
+    assert result.returncode == 0, result.stderr
+    assert result.stdout.split() == ["9990", "0000270600", "286", backend], result.stderr
     assert wheel.name.endswith("-py3-none-any.whl") == (backend == "pure")
 
 
@@ -85,7 +86,7 @@ def test_the_commands_are_in_the_wheel(installed: Path) -> None:
     (entry_points,) = installed.glob("kafkaproto-*.dist-info/entry_points.txt")
     text = entry_points.read_text(encoding="utf-8")
     assert "[pytest11]\nmockcontroller = mockcontroller.testing.plugin" in text
-    modules = [line.split(" = ")[1].split(":")[0] for line in text.splitlines() if " = " in line]
+    modules = re.findall(r" = ([\w.]+)", text)
     assert len(modules) >= 3
     for module in modules:
         assert (installed / Path(*module.split("."))).with_suffix(".py").is_file(), module

@@ -1,4 +1,4 @@
-"""The control port that the tests of this folder share."""
+"""The control port that the tests of this directory share."""
 
 from __future__ import annotations
 
@@ -11,5 +11,5 @@ from tests.unit.control.harness import Port, control_port
 
 @pytest.fixture(scope="package")
 def port() -> Iterator[Port]:
-    with control_port() as found:
-        yield found
+    with control_port() as shared_port:
+        yield shared_port

@@ -1,4 +1,4 @@
-"""A control port in a thread of its own, and a client of it as any language has one."""
+"""A control port in a thread of its own, and a plain HTTP client for it."""
 
 from __future__ import annotations
 
@@ -18,36 +18,38 @@ from mockcontroller.embedded.portal import run_in_thread
 TIMEOUT_S = 60.0
 
 
-class Answer(NamedTuple):
+class HttpResponse(NamedTuple):
     status: int
     body: Any
 
 
 class Port(NamedTuple):
+    """A client of the control port at ``url``."""
+
     url: str
 
-    def ask(self, method: str, path: str, body: object = None, **headers: str) -> Answer:
-        """Send a request with a body as JSON, or with these bytes. In names of headers ``_`` is for ``-``."""
+    def ask(self, method: str, path: str, body: object = None, **headers: str) -> HttpResponse:
+        """Send a request. A body other than bytes is encoded as JSON. In header names, ``_`` stands for ``-``."""
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
-        said = {"Content-Type": "application/json"} if data is not None else {}
-        said |= {name.replace("_", "-"): value for name, value in headers.items()}
-        request = urllib.request.Request(self.url + path, data, said, method=method)
+        request_headers = {"Content-Type": "application/json"} if data is not None else {}
+        request_headers |= {name.replace("_", "-"): value for name, value in headers.items()}
+        request = urllib.request.Request(self.url + path, data, request_headers, method=method)
         try:
             with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
-                return Answer(response.status, _json(response.read()))
+                return HttpResponse(response.status, _parse_body(response.read()))
         except urllib.error.HTTPError as error:
             with error:
-                return Answer(error.code, _json(error.read()))
+                return HttpResponse(error.code, _parse_body(error.read()))
 
     def make(self, **options: object) -> dict[str, Any]:
-        """Start a cluster."""
+        """Start a cluster, and return its description."""
         status, body = self.ask("POST", "/clusters", options)
         assert status == 201, body
         assert isinstance(body, dict)
         return body
 
 
-def _json(data: bytes) -> Any:
+def _parse_body(data: bytes) -> Any:
     return json.loads(data) if data else None
 
 

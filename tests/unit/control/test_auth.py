@@ -1,4 +1,4 @@
-"""P2: no web page can ask the control port, nor who reaches it from elsewhere without the token."""
+"""P2: the control port rejects web pages, clients without the token, and invalid requests."""
 
 from __future__ import annotations
 
@@ -18,22 +18,27 @@ from tests.unit.control.harness import Port, control_port
         ({"Origin": "null"}, 403),
         ({"Content_Type": "text/plain"}, 415),
         ({"Content_Type": "application/x-www-form-urlencoded"}, 415),
-        ({"Content_Type": "application/json; charset=utf-8"}, 201),
     ],
 )
-def test_what_a_page_can_send_is_refused(port: Port, headers: dict[str, str], status: int) -> None:
-    before = len(port.ask("GET", "/clusters").body)
+def test_request_that_a_web_page_can_send_is_rejected(port: Port, headers: dict[str, str], status: int) -> None:
+    cluster_count = len(port.ask("GET", "/clusters").body)
     assert port.ask("POST", "/clusters", b"{}", **headers).status == status
-    assert len(port.ask("GET", "/clusters").body) == before + (status == 201)
+    assert len(port.ask("GET", "/clusters").body) == cluster_count
 
 
-def test_its_own_origin_is_served(port: Port) -> None:
+def test_json_content_type_may_have_a_charset(port: Port) -> None:
+    cluster_count = len(port.ask("GET", "/clusters").body)
+    assert port.ask("POST", "/clusters", b"{}", Content_Type="application/json; charset=utf-8").status == 201
+    assert len(port.ask("GET", "/clusters").body) == cluster_count + 1
+
+
+def test_own_origin_and_localhost_are_accepted(port: Port) -> None:
     assert port.ask("GET", "/clusters", Origin=port.url).status == 200
-    by_name = port.url.replace("127.0.0.1", "localhost").removeprefix("http://")
-    assert port.ask("GET", "/clusters", Host=by_name).status == 200
+    localhost_header = port.url.replace("127.0.0.1", "localhost").removeprefix("http://")
+    assert port.ask("GET", "/clusters", Host=localhost_header).status == 200
 
 
-def test_who_has_the_token_is_served() -> None:
+def test_token_is_required_and_allows_any_host_header() -> None:
     with control_port("open sesame") as port:
         assert port.ask("GET", "/clusters").status == 401
         assert port.ask("GET", "/clusters", Authorization="Bearer open").status == 401
@@ -55,19 +60,19 @@ def test_who_has_the_token_is_served() -> None:
         ("GET", "/clusters?wait=1", None, 400, "wait: unknown or repeated query parameter"),
     ],
 )
-def test_wrong_requests_are_told_what_is_wrong(
+def test_invalid_request_reports_reason(
     port: Port, method: str, path: str, body: bytes | None, status: int, error: str
 ) -> None:
-    found = port.ask(method, path, body)
-    assert found.status == status
-    assert error in found.body["error"]
+    response = port.ask(method, path, body)
+    assert response.status == status
+    assert error in response.body["error"]
 
 
 @pytest.mark.parametrize(
-    "sent", [b"\0" * 100, b"GET / HTTP/1.1\r\nUpgrade: websocket\r\n", b"POST /clusters HTTP/1.1\r\n\r\nx"]
+    "data", [b"\0" * 100, b"GET / HTTP/1.1\r\nUpgrade: websocket\r\n", b"POST /clusters HTTP/1.1\r\n\r\nx"]
 )
-def test_clients_that_break_the_protocol_hurt_nobody(port: Port, sent: bytes) -> None:
-    host, _, number = port.url.removeprefix("http://").partition(":")
-    with socket.create_connection((host, int(number)), timeout=30) as client:
-        client.sendall(sent)
+def test_malformed_http_does_not_affect_other_clients(port: Port, data: bytes) -> None:
+    host, _, tcp_port = port.url.removeprefix("http://").partition(":")
+    with socket.create_connection((host, int(tcp_port)), timeout=30) as client:
+        client.sendall(data)
     assert port.ask("GET", "/clusters").status == 200

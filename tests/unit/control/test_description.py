@@ -1,4 +1,4 @@
-"""P2: the description for other languages is right, and says all that the port serves."""
+"""P2: the OpenAPI description is valid, and covers every route and fault parameter."""
 
 from __future__ import annotations
 
@@ -13,5 +13,5 @@ def test_the_description_is_valid_and_complete(port: Port) -> None:
     description = port.ask("GET", "/openapi.json").body
     validate(description)
     described = {(method.upper(), path) for path, item in description["paths"].items() for method in item}
-    assert described == {(one.method, one.path) for one in OPERATIONS}
+    assert described == {(operation.method, operation.path) for operation in OPERATIONS}
     assert description["components"]["schemas"]["FaultBody"]["properties"].keys() == PARAMETERS.keys()

@@ -5,20 +5,28 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 
 from kafkaproto.client import AdminClient, ClientConfig
+from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import IncrementalAlterConfigsRequest
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.control.harness import Port
 from tests.unit.storage.client import Client
 
 
-async def test_a_fault_is_set_met_and_removed(port: Port) -> None:
-    made = port.make(register=["9990=4.0"])
-    path = f"/clusters/{made['id']}/faults"
-    words = {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": None}
-    status, fault = port.ask("POST", path, words)
+def connect(cluster) -> Client:
+    return Client(Address.parse(cluster["bootstrap_controller"]).port)
+
+
+async def test_fault_is_injected_triggered_and_removed(port: Port) -> None:
+    cluster = port.make(register=["9990=4.0"])
+    path = f"/clusters/{cluster['id']}/faults"
+    parameters = {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": None}
+    status, fault = port.ask("POST", path, parameters)
     assert status == 201
     assert fault["hits"] == 0
-    assert fault["words"] == words
+    assert fault["words"] == parameters
     failures: list[Exception] = []
 
     def remove(error: Exception) -> None:
@@ -27,37 +35,47 @@ async def test_a_fault_is_set_met_and_removed(port: Port) -> None:
         assert port.ask("DELETE", f"{path}/{fault['id']}").status == 204
 
     config = ClientConfig(retry_backoff_ms=1)
-    async with AdminClient(bootstrap_controllers=made["bootstrap_controller"], config=config, on_retry=remove) as admin:
+    async with AdminClient(
+        bootstrap_controllers=cluster["bootstrap_controller"], config=config, on_retry=remove
+    ) as admin:
         await admin.unregister_controller(9990)
-    assert ["NOT_CONTROLLER" in str(one) for one in failures] == [True]
+    (failure,) = failures
+    assert "NOT_CONTROLLER" in str(failure)
     assert port.ask("GET", path).body == []
     assert port.ask("GET", f"{path}/{fault['id']}").status == 404
 
 
-def test_requests_are_waited_for(port: Port) -> None:
-    made = port.make(register=["9990=4.0"])
-    path = f"/clusters/{made['id']}/requests"
-    with ThreadPoolExecutor() as pool, Client(int(made["bootstrap_controller"].rpartition(":")[2])) as client:
-        waiting = pool.submit(port.ask, "GET", f"{path}?api=94&wait=30")
+def test_request_and_its_record_are_listed_until_the_history_is_cleared(port: Port) -> None:
+    cluster = port.make(register=["9990=4.0"])
+    path = f"/clusters/{cluster['id']}/requests"
+    with ThreadPoolExecutor() as pool, connect(cluster) as client:
+        pending_query = pool.submit(port.ask, "GET", f"{path}?api={ApiKey.UNREGISTER_CONTROLLER:d}&wait=30")
         client.listed()
-        assert client.retire(9990) == 0
-        (came,) = waiting.result().body
-    assert came.pop("time") > 0
-    assert came.pop("duration_ms") >= 0
-    assert came.pop("errors") == {}
-    assert came == {
-        "offset": 1, "api": "UnregisterController", "version": 0, "client_id": "test", "principal": "User:ANONYMOUS",
-        "node": 3000, "body": {"controllerId": 9990},
-    }  # fmt: skip
-    assert [one["api"] for one in port.ask("GET", path).body] == ["DescribeCluster", "UnregisterController"]
+        assert client.retire(9990) == ErrorCode.NONE
+        (received,) = pending_query.result().body
+    assert received.pop("time") > 0
+    assert received.pop("duration_ms") >= 0
+    assert received.pop("errors") == {}
+    assert received == {
+        "offset": 1,
+        "api": "UnregisterController",
+        "version": 0,
+        "client_id": "test",
+        "principal": "User:ANONYMOUS",
+        "node": 3000,
+        "body": {"controllerId": 9990},
+    }
+    assert [request["api"] for request in port.ask("GET", path).body] == ["DescribeCluster", "UnregisterController"]
+
     explained = port.ask("GET", f"{path}/1").body
     assert [row["value"] for row in explained["rows"] if row["path"] == "body.controller_id"] == [9990]
     assert port.ask("GET", f"{path}/2").status == 404
-    (record,) = port.ask("GET", f"/clusters/{made['id']}/records?type=UnregisterControllerRecord").body
+
+    (record,) = port.ask("GET", f"/clusters/{cluster['id']}/records?type=UnregisterControllerRecord").body
     assert record["data"] == {"controllerId": 9990}
-    after = f"/clusters/{made['id']}/records?offset={record['offset'] + 1}"
-    assert port.ask("GET", after).body == []
-    assert port.ask("GET", f"{after}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
+    later_records = f"/clusters/{cluster['id']}/records?offset={record['offset'] + 1}"
+    assert port.ask("GET", later_records).body == []
+    assert port.ask("GET", f"{later_records}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
 
     assert port.ask("DELETE", path).status == 204
     assert port.ask("GET", path).body == []
@@ -68,26 +86,26 @@ def test_requests_are_waited_for(port: Port) -> None:
 
 
 def test_a_fault_holds_until_it_is_released(port: Port) -> None:
-    made = port.make(register=["9990=4.0"])
-    path = f"/clusters/{made['id']}/faults"
-    fault = port.ask("POST", path, {"api": 94, "hold": True}).body
-    with ThreadPoolExecutor() as pool, Client(int(made["bootstrap_controller"].rpartition(":")[2])) as client:
-        answer = pool.submit(client.retire, 9990)
+    cluster = port.make(register=["9990=4.0"])
+    path = f"/clusters/{cluster['id']}/faults"
+    fault = port.ask("POST", path, {"api": ApiKey.UNREGISTER_CONTROLLER, "hold": True}).body
+    with ThreadPoolExecutor() as pool, connect(cluster) as client:
+        error_code = pool.submit(client.retire, 9990)
         assert port.ask("GET", f"{path}/{fault['id']}?wait=30").body["hits"] == 1
-        assert not answer.done()
+        assert not error_code.done()
         assert port.ask("POST", f"{path}/{fault['id']}/release").status == 200
-        assert answer.result() == 0
+        assert error_code.result() == ErrorCode.NONE
 
 
 def test_secrets_are_hidden(port: Port) -> None:
-    made = port.make()
+    cluster = port.make()
     canary = "swordfish"
-    config = AlterableConfig(name="ssl.keystore.password", config_operation=0, value=canary)
-    resource = AlterConfigsResource(resource_type=4, resource_name="", configs=[config])
-    with Client(int(made["bootstrap_controller"].rpartition(":")[2])) as client:
+    config = AlterableConfig(name="ssl.keystore.password", config_operation=ConfigOperation.SET, value=canary)
+    resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="", configs=[config])
+    with connect(cluster) as client:
         client.ask(IncrementalAlterConfigsRequest(resources=[resource]), 1)
-    for what in ("requests", "records", "state"):
-        text = str(port.ask("GET", f"/clusters/{made['id']}/{what}").body)
+    for route in ("requests", "records", "state"):
+        text = str(port.ask("GET", f"/clusters/{cluster['id']}/{route}").body)
         assert "ssl.keystore.password" in text
         assert "[hidden]" in text
         assert canary not in text

@@ -12,13 +12,14 @@ from kafkaproto import encode_request
 from kafkaproto.client import blocking
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.browser import fits_its_window, keep_picture, wait_for_text
 from tests.unit.control.harness import Port, control_port
 from tests.unit.storage.client import Client
 
 
 def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdriver.Chrome) -> None:
-    made = port.make(
+    cluster = port.make(
         nodes="3000=4.4,3001=4.4,3002=4.4",
         metadata_version="4.0",
         register=["9990=4.0"],
@@ -31,13 +32,13 @@ def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdr
     wait_for_text(browser, "#brokers tr", "unfenced")
     wait_for_text(browser, "#topics tr", "orders 6 1 in sync")
 
-    words = browser.find_element(By.ID, "parameters")
-    words.send_keys("UnregisterController error=NOT_CONTROLLER", Keys.ENTER)
+    fault_input = browser.find_element(By.ID, "parameters")
+    fault_input.send_keys("UnregisterController error=NOT_CONTROLLER", Keys.ENTER)
     wait_for_text(browser, "#faults tr", "UnregisterController")
-    with Client(int(made["nodes"]["3000"].rpartition(":")[2])) as client:
-        assert client.retire(9990) == 41
-        assert client.retire(3001) != 0
-    with blocking.AdminClient(bootstrap_controllers=made["bootstrap_controller"]) as admin:
+    with Client(Address.parse(cluster["nodes"]["3000"]).port) as client:
+        assert client.retire(9990) == ErrorCode.NOT_CONTROLLER
+        assert client.retire(3001) != ErrorCode.NONE
+    with blocking.AdminClient(bootstrap_controllers=cluster["bootstrap_controller"]) as admin:
         admin.describe_cluster()
     wait_for_text(browser, "#requests summary", "DescribeCluster")
     wait_for_text(browser, "#faults tr", "1 Remove")
@@ -70,8 +71,12 @@ def test_history_and_topics_are_bounded(browser):
             request = wait_for_text(browser, "#requests summary", "pending")
             port.ask("POST", f"/clusters/1/faults/{fault['id']}/release")
             wait_for_text(browser, "#requests summary", "NONE (0)")
+
+        # Markup in the rack, the cluster id and the client id stays text.
         assert "<b>client" in request.text
         assert browser.find_elements(By.TAG_NAME, "b") == []
+
+        # The state is loaded once, since it has not changed.
         urls = browser.execute_script("return performance.getEntriesByType('resource').map((entry) => entry.name)")
         assert sum("/state" in url for url in urls) == 1
         browser.get("about:blank")
@@ -85,7 +90,7 @@ def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> 
     wait_for_text(browser, "#message", "did you mean UnregisterController?")
 
 
-def test_it_fits_a_narrow_window(port: Port, browser: webdriver.Chrome) -> None:
+def test_page_fits_a_narrow_window(port: Port, browser: webdriver.Chrome) -> None:
     port.make(nodes="3000=4.4,3001=4.4,3002=4.4")
     # Discard what earlier pages logged.
     browser.get("about:blank")

@@ -1,3 +1,5 @@
+"""Shortens the waits of ``--reregister`` in the manual's examples."""
+
 import pytest
 
 from kafkaproto.client import decommission

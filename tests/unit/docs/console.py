@@ -1,10 +1,10 @@
-"""A page's console blocks as a session: its commands run in order, and what they print is compared with the page.
+"""Runs the commands of a page's console blocks in order, and compares their output with the page.
 
-On the page ``…`` alone is any lines, and within a line any text; runs of blanks count as one.  An id of 22 characters,
-and a port of 127.0.0.1, is whatever was printed in its place first.
+On the page, a line of ``…`` matches any lines, and ``…`` within a line any text. Runs of spaces count as one. An id of
+22 characters, or a port of 127.0.0.1, stands for the value that was first printed in its place.
 
-Servers listen on any free port, and run until they are killed or the session ends.  One that the page doesn't put into
-the background runs in another terminal of the reader's.
+Servers listen on any free port, and run until they are killed or the session ends. One that the page does not put into
+the background is taken to run in another terminal.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ from mockcontroller.command import kafka_upgrade
 from mockcontroller.command import main as mock_controller
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
-"""With the programs of this project, as in an activated environment."""
+"""The search path with this project's programs, as in an activated environment."""
 
 ROOT = Path(__file__).resolve().parents[3]
 
-_ELSE = "…"
+_ELLIPSIS = "…"
 _TIMEOUT_S = 60.0
 _PORT = r"(?<=\b127\.0\.0\.1[: ])\d{4,5}\b"
 _ID = r"(?<![\w-])(?=[\w-]*[A-Z])(?=[\w-]*[0-9])[\w-]{22}(?![\w-])"
-_NAME = re.compile(f"({_PORT}|{_ID})")
-"""What is another at each run; the page has a name for it."""
+_VARIABLE = re.compile(f"({_PORT}|{_ID})")
+"""A value that differs in each run, for which the page shows an example."""
 
 _MAINS: dict[str, Callable[[Sequence[str]], int]] = {
     "kafka-cluster": kafka_cluster.main,
@@ -51,14 +51,14 @@ _MAINS: dict[str, Callable[[Sequence[str]], int]] = {
     "mock-controller": mock_controller.main,
 }
 _REAL_KAFKA = "mockcontroller.command.real_kafka"
-_READY = ('{"event": "ready"', "listening on ")
+_READY_PREFIXES = ('{"event": "ready"', "listening on ")
 _SERVERS = {
     "kafkaproto": ("kafkaproto.tools.inspect.kafkaproto_command", "--listen", "127.0.0.1:0"),
     "mock-controller": ("mockcontroller", "--listen", "127.0.0.1:0"),
     "mock-broker": ("mockcontroller.broker",),
     "real-kafka": (_REAL_KAFKA,),
 }
-"""Module, and options that go behind those of the page, and so count."""
+"""For each server, its module, and the options that are appended to override those of the page."""
 _PROGRAMS = {"cp", "grep", "rm", "sed"}
 
 
@@ -71,25 +71,21 @@ class Step:
 
     @property
     def ports(self) -> set[str]:
-        """Where the server listens that this starts, as the page has it; none for other commands."""
+        """The ports that the page shows for the server that this step starts, if any."""
         return {*re.findall(_PORT, self.shown[0])} if self.starts_a_server else set()
 
     @property
     def starts_a_server(self) -> bool:
-        return self.shown[:1] != () and self.shown[0].startswith(_READY)
+        return bool(self.shown) and self.shown[0].startswith(_READY_PREFIXES)
 
 
-def steps(block: str) -> Iterator[Step]:
-    """All of a block, in order."""
-    command, *lines = block.splitlines()
-    assert command.startswith("$ "), command
-    for line in [*lines, "$ "]:
-        if line.startswith("$ "):
-            first, *shown = command.split("\n")
-            yield Step(first[2:], tuple(shown))
-            command = line
-        else:
-            command += f"\n{line}"
+def parse_steps(block: str) -> Iterator[Step]:
+    """Yield the steps of a console block, in order."""
+    preamble, *step_texts = re.split(r"^\$ ", block, flags=re.MULTILINE)
+    assert not preamble, preamble
+    for text in step_texts:
+        command, *shown = text.splitlines()
+        yield Step(command, tuple(shown))
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,14 +95,14 @@ class _Server:
 
 
 class Session:
-    """A folder, and the servers that run in it; a context manager that ends them."""
+    """A working directory, and the servers that run in it. As a context manager, it kills them at the end."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
         self._servers: list[_Server] = []
         self._jobs: dict[int, _Server] = {}
-        self._code = 0
-        self._named: dict[str, str] = {}
+        self._exit_code = 0
+        self._actual_values: dict[str, str] = {}
 
     def __enter__(self) -> Self:
         return self
@@ -117,66 +113,72 @@ class Session:
                 server.process.kill()
 
     def check(self, step: Step) -> None:
-        """Run the command; AssertionError where it prints something else than the page has."""
+        """Run the command, and raise AssertionError if its output differs from the page."""
         printed = self._run(step)
-        if not self._same([_words(line) for line in step.shown], [_words(line) for line in printed.splitlines()]):
+        if not self._match_output(step.shown, printed):
             shown = "\n".join(step.shown)
             raise AssertionError(f"$ {step.command}\non the page:\n{shown}\nprinted:\n{printed}")
 
     def _run(self, step: Step) -> str:
-        words = shlex.split(_NAME.sub(lambda found: self._named.get(found[0], found[0]), step.command))
-        if words[0] == "make":
-            words = _recipe(words[1])
+        command = _VARIABLE.sub(lambda match: self._actual_values.get(match[0], match[0]), step.command)
+        arguments = shlex.split(command)
+        if arguments[0] == "make":
+            arguments = _read_make_recipe(arguments[1])
         if step.starts_a_server:
-            return self._start(words, step.ports)
-        match words:
+            return self._start_server(arguments, step.ports)
+        match arguments:
             case [".", ".venv/bin/activate"]:
                 return ""
             case ["kill", job]:
-                return self._end(int(job.removeprefix("%")))
+                return self._stop_job(int(job.removeprefix("%")))
             case ["echo", "$?"]:
-                return f"{self._code}\n"
+                return f"{self._exit_code}\n"
             case ["real-kafka", *_]:
-                # What Kafka's tools write there besides differs from release to release, so pages send it to a file.
-                return self._output([sys.executable, "-m", _REAL_KAFKA, *words[1:]])
+                # The stderr of Kafka's tools differs between releases, so pages redirect it to a file.
+                return self._run_process([sys.executable, "-m", _REAL_KAFKA, *arguments[1:]])
             case [program, *_] if program in _PROGRAMS:
-                return self._output(words)
-        return self._call(words)
+                return self._run_process(arguments)
+        return self._call_main(arguments)
 
-    def _output(self, words: list[str]) -> str:
-        if words[-1].startswith("2>"):
-            words = words[:-1]
-        return subprocess.run(words, cwd=self._folder, check=True, capture_output=True, text=True).stdout
+    def _run_process(self, arguments: list[str]) -> str:
+        if arguments[-1].startswith("2>"):
+            arguments = arguments[:-1]
+        return subprocess.run(arguments, cwd=self._directory, check=True, capture_output=True, text=True).stdout
 
-    def _call(self, words: list[str]) -> str:
+    def _call_main(self, arguments: list[str]) -> str:
         printed = io.StringIO()
         with (
-            contextlib.chdir(self._folder),
+            contextlib.chdir(self._directory),
             mock.patch.dict(os.environ, PATH=PATH),
             contextlib.redirect_stdout(printed),
             contextlib.redirect_stderr(printed),
         ):
             try:
-                self._code = _MAINS[words[0]](words[1:])
-            except SystemExit as end:
-                self._code = int(str(end.code))
+                self._exit_code = _MAINS[arguments[0]](arguments[1:])
+            except SystemExit as exit_request:
+                self._exit_code = int(str(exit_request.code))
         return printed.getvalue()
 
-    def _start(self, words: list[str], ports: set[str]) -> str:
-        taken = ports & self._named.keys()
-        assert not taken, f"another server of the page listens on {taken}"
-        in_background = words[-1] == "&"
+    def _start_server(self, arguments: list[str], ports: set[str]) -> str:
+        busy_ports = ports & self._actual_values.keys()
+        assert not busy_ports, f"another server of the page listens on {busy_ports}"
+        in_background = arguments[-1] == "&"
         if in_background:
-            words.pop()
-        log = self._folder / (words.pop().removeprefix("2>") if words[-1].startswith("2>") else "terminal.log")
-        module, *options = _SERVERS[words[0]]
-        if "--broker-listen" in words:
+            arguments.pop()
+        log = self._directory / "terminal.log"
+        if arguments[-1].startswith("2>"):
+            log = self._directory / arguments.pop().removeprefix("2>")
+        module, *options = _SERVERS[arguments[0]]
+        if "--broker-listen" in arguments:
             options += ["--broker-listen", "127.0.0.1:0"]
         with log.open("w") as errors:
             process = subprocess.Popen(
-                [sys.executable, "-m", module, *words[1:], *options],
-                cwd=self._folder, stdout=subprocess.PIPE, stderr=errors, text=True,
-            )  # fmt: skip
+                [sys.executable, "-m", module, *arguments[1:], *options],
+                cwd=self._directory,
+                stdout=subprocess.PIPE,
+                stderr=errors,
+                text=True,
+            )
         server = _Server(process, ports)
         self._servers.append(server)
         if in_background:
@@ -184,50 +186,55 @@ class Session:
         assert process.stdout is not None
         return process.stdout.readline() or log.read_text("utf-8")
 
-    def _end(self, job: int) -> str:
+    def _stop_job(self, job: int) -> str:
         server = self._jobs.pop(job)
         server.process.terminate()
         assert server.process.wait(_TIMEOUT_S) == 0
-        self._named = {name: value for name, value in self._named.items() if name not in server.ports}
+        self._actual_values = {name: value for name, value in self._actual_values.items() if name not in server.ports}
         return ""
 
-    def _same(self, shown: list[str], printed: list[str]) -> bool:
-        new: dict[str, str] = {}
+    def _match_output(self, shown: Sequence[str], printed: str) -> bool:
+        """Whether the output matches the page. If so, remember the actual values of its new ports and ids."""
+        new_groups: dict[str, str] = {}
 
-        def named(name: str) -> str:
-            if name in self._named:
-                return re.escape(self._named[name])
-            if name in new:
-                return f"(?P={new[name]})"
-            new[name] = f"name_{len(new)}"
-            return f"(?P<{new[name]}>[\\w-]+)"
+        def build_variable_pattern(example: str) -> str:
+            if example in self._actual_values:
+                return re.escape(self._actual_values[example])
+            if example in new_groups:
+                return f"(?P={new_groups[example]})"
+            new_groups[example] = f"name_{len(new_groups)}"
+            return f"(?P<{new_groups[example]}>[\\w-]+)"
 
-        def line(text: str) -> str:
-            if text == _ELSE:
+        def build_line_pattern(line: str) -> str:
+            if line == _ELLIPSIS:
                 return r"(?:.*\n)*"
-            # Every second part is a name.
-            parts = [named(one) if number % 2 else _text(one) for number, one in enumerate(_NAME.split(text))]
-            return "".join(parts) + r"\n"
+            pattern = ""
+            for position, part in enumerate(_VARIABLE.split(line)):
+                is_variable = position % 2 == 1
+                pattern += build_variable_pattern(part) if is_variable else _build_text_pattern(part)
+            return pattern + r"\n"
 
-        found = re.fullmatch("".join(map(line, shown)), "".join(f"{one}\n" for one in printed))
-        if found is None:
+        expected = "".join(build_line_pattern(_collapse_spaces(line)) for line in shown)
+        actual = "".join(f"{_collapse_spaces(line)}\n" for line in printed.splitlines())
+        match = re.fullmatch(expected, actual)
+        if match is None:
             return False
-        self._named |= {name: found[group] for name, group in new.items()}
+        self._actual_values |= {example: match[group] for example, group in new_groups.items()}
         return True
 
 
-def _text(shown: str) -> str:
-    return ".*".join(map(re.escape, shown.split(_ELSE)))
+def _build_text_pattern(shown: str) -> str:
+    return ".*".join(map(re.escape, shown.split(_ELLIPSIS)))
 
 
-def _words(line: str) -> str:
+def _collapse_spaces(line: str) -> str:
     return " ".join(line.split())
 
 
-def _recipe(target: str) -> list[str]:
-    """The command that ``make`` would run for a target once everything is set up."""
-    done = subprocess.run(
+def _read_make_recipe(target: str) -> list[str]:
+    """Return the command that ``make`` would run for a target once everything is set up."""
+    result = subprocess.run(
         ["make", "--no-print-directory", "--dry-run", target], cwd=ROOT, check=True, capture_output=True, text=True
     )
-    words = shlex.split(done.stdout.splitlines()[-1].removeprefix("exec "))
-    return [Path(words[0]).name, *words[1:]]
+    arguments = shlex.split(result.stdout.splitlines()[-1].removeprefix("exec "))
+    return [Path(arguments[0]).name, *arguments[1:]]

@@ -1,4 +1,4 @@
-"""A page as its reader uses it: files are written, commands and examples run, all in one folder and in order."""
+"""Follows a page as its reader would: writes its files and runs its examples, in order and in one directory."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from .console import PATH, Session, steps
+from .console import PATH, Session, parse_steps
 
 _BLOCK = re.compile(r"^```(\w*)(?: (\S+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
@@ -20,7 +20,7 @@ _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
 WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
 """The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""
 
-_STAND_IN = """\
+_CONFTEST = """\
 import subprocess
 from types import SimpleNamespace
 import pytest
@@ -37,57 +37,57 @@ def kafka_tools():
 def real_broker():
     return lambda mock, version="4.4.0", **properties: SimpleNamespace(version=version, bootstrap="127.0.0.1:9092")
 """
-"""Real Kafka is left to the interop tests."""
+"""Replaces the fixtures for real Kafka, which the interop tests cover."""
 
 
 class Reader:
-    """Does what a page says, in a folder.  AssertionError where something else happens than the page shows."""
+    """Runs the code blocks of a page, and raises AssertionError if a result differs from the page."""
 
-    def __init__(self, folder: Path, session: Session) -> None:
-        self._folder = folder
+    def __init__(self, directory: Path, session: Session) -> None:
+        self._directory = directory
         self._session = session
-        self._names: dict[str, Any] = {}
+        self._globals: dict[str, Any] = {}
         self._runners: dict[str, Callable[[str], None]] = {
-            "console": self._console,
-            "pycon": self._interpreter,
-            "python": lambda text: self._process(sys.executable, "-W", "error", "-c", text),
-            "sh": lambda text: self._process("sh", "-e", "-u", "-c", text),
+            "console": self._run_console,
+            "pycon": self._run_doctest,
+            "python": lambda text: self._run_process(sys.executable, "-W", "error", "-c", text),
+            "sh": lambda text: self._run_process("sh", "-e", "-u", "-c", text),
         }
 
     def read(self, page: str) -> None:
-        """A block with a name is a file, each other is run; tests at the end, by one run of pytest."""
+        """Write each named block to a file, and run the others. Blocks with tests run last, in one pytest process."""
         tests = []
         for number, (language, name, text) in enumerate(_BLOCK.findall(page)):
             if language == "python" and "def test_" in text:
                 name = f"test_{number}.py"
                 tests.append(name)
             if name:
-                file = self._folder / name
+                file = self._directory / name
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_text(text, "utf-8")
             else:
                 self._runners[language](text)
         if tests:
-            (self._folder / "conftest.py").write_text(_STAND_IN, "utf-8")
+            (self._directory / "conftest.py").write_text(_CONFTEST, "utf-8")
             plugins = WITH_ASYNCIO if "pytest.mark.asyncio" in page else ("-p", "no:asyncio")
-            self._process(sys.executable, "-m", "pytest", "-q", "-W", "error", *plugins, *tests)
+            self._run_process(sys.executable, "-m", "pytest", "-q", "-W", "error", *plugins, *tests)
 
-    def _console(self, text: str) -> None:
-        for step in steps(text):
+    def _run_console(self, text: str) -> None:
+        for step in parse_steps(text):
             self._session.check(step)
 
-    def _interpreter(self, text: str) -> None:
-        example = doctest.DocTestParser().get_doctest(text, self._names, "page", None, None)
+    def _run_doctest(self, text: str) -> None:
+        example = doctest.DocTestParser().get_doctest(text, self._globals, "page", None, None)
         report: list[str] = []
-        with contextlib.chdir(self._folder):
+        with contextlib.chdir(self._directory):
             doctest.DocTestRunner(verbose=False, optionflags=_DOCTEST_OPTIONS).run(
                 example, out=report.append, clear_globs=False
             )
         assert not report, "".join(report)
-        self._names = example.globs
+        self._globals = example.globs
 
-    def _process(self, *command: str) -> None:
-        done = subprocess.run(
-            command, cwd=self._folder, env={**os.environ, "PATH": PATH}, capture_output=True, text=True, check=False
+    def _run_process(self, *command: str) -> None:
+        result = subprocess.run(
+            command, cwd=self._directory, env={**os.environ, "PATH": PATH}, capture_output=True, text=True, check=False
         )
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert result.returncode == 0, result.stdout + result.stderr

@@ -1,4 +1,4 @@
-"""Section signs in code, tests and docs: the page under ``docs`` is there, and has a section of that number."""
+"""Each section sign in the code, tests and docs refers to an existing section of a page under ``docs``."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from typing import NamedTuple
 import pytest
 
 ROOT = Path(__file__).resolve().parents[3]
-FOLDERS = ("server", "kafkaproto", "scripts", "tests", "docs")
-USUAL_PAGE = "kafka-behaviour"
-"""What a section sign means that has no name of a page before it."""
+DIRECTORIES = ("server", "kafkaproto", "scripts", "tests", "docs")
+DEFAULT_PAGE = "kafka-behaviour"
+"""The page of a citation that names none."""
 
-# A name may end its line, of a comment too. Signs in a row belong to the name before the first.
+# A line break, also within a comment, may follow the page's name. Consecutive signs share that name.
 _CITATION = re.compile(r"(?:\b([a-z\d]+(?:-[a-z\d]+)+),?[\s#]+)?(§\s?\d+(?:(?:,|,? and)\s+§\s?\d+)*)")
 _HEADING = re.compile(r"^## (\d+)\. ", re.MULTILINE)
 
@@ -25,23 +25,26 @@ class Citation(NamedTuple):
     section: int
 
 
-def citations(text: str) -> Iterator[Citation]:
+def find_citations(text: str) -> Iterator[Citation]:
     for name, sections in _CITATION.findall(text):
         for number in re.findall(r"\d+", sections):
-            yield Citation(name or USUAL_PAGE, int(number))
+            yield Citation(name or DEFAULT_PAGE, int(number))
 
 
 @cache
-def leads_somewhere(citation: Citation) -> bool:
+def section_exists(citation: Citation) -> bool:
     page = ROOT / "docs" / f"{citation.page}.md"
     return page.exists() and str(citation.section) in _HEADING.findall(page.read_text("utf-8"))
 
 
-def test_each_leads_to_a_section() -> None:
-    files = [path for folder in FOLDERS for kind in ("py", "md") for path in (ROOT / folder).rglob(f"*.{kind}")]
-    found = [(path.relative_to(ROOT), one) for path in files for one in citations(path.read_text("utf-8"))]
-    assert {"server", "tests"} <= {path.parts[0] for path, _ in found}, "where there are some, some are found"
-    assert [f"{path}: {one}" for path, one in found if not leads_somewhere(one)] == []
+def test_every_cited_section_exists() -> None:
+    citations = []
+    for directory in DIRECTORIES:
+        for path in [*(ROOT / directory).rglob("*.py"), *(ROOT / directory).rglob("*.md")]:
+            citations += [(path.relative_to(ROOT), citation) for citation in find_citations(path.read_text("utf-8"))]
+
+    assert {"server", "tests"} <= {path.parts[0] for path, _ in citations}, "the search misses known citations"
+    assert [f"{path}: {citation}" for path, citation in citations if not section_exists(citation)] == []
 
 
 # Written with the sign's name, so that the search above doesn't find them here.
@@ -58,5 +61,5 @@ def test_each_leads_to_a_section() -> None:
         ("a section sign (\N{SECTION SIGN}) alone", {}),
     ],
 )
-def test_one_that_leads_nowhere_is_told(text: str, expected: dict[tuple[str, int], bool]) -> None:
-    assert {one: leads_somewhere(one) for one in citations(text)} == expected
+def test_citation_of_a_missing_section_is_detected(text: str, expected: dict[tuple[str, int], bool]) -> None:
+    assert {citation: section_exists(citation) for citation in find_citations(text)} == expected

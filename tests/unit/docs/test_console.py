@@ -1,4 +1,4 @@
-"""The session that runs the commands of a page tells where the page is wrong."""
+"""The runner of console blocks detects a page that differs from the actual output."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from .console import Session, Step
         ("kafka-features version-mapping --release-version 9.9", ["…=29…", "…"]),
     ],
 )
-def test_a_page_that_is_wrong_is_told(tmp_path: Path, command: str, shown: list[str]) -> None:
+def test_output_that_differs_from_the_page_fails(tmp_path: Path, command: str, shown: list[str]) -> None:
     with Session(tmp_path) as session, pytest.raises(AssertionError, match="on the page"):
         session.check(Step(command, tuple(shown)))
 
 
-def test_what_a_page_may_leave_out(tmp_path: Path) -> None:
+def test_ellipsis_matches_omitted_text_and_lines(tmp_path: Path) -> None:
     with Session(tmp_path) as session:
         mapping = "kafka-features version-mapping --release-version 4.2"
         session.check(Step(mapping, ("metadata.version=29 …", "…")))
-        session.check(Step(mapping, ("…", "share.version=1")[:1]))
+        session.check(Step(mapping, ("…",)))
         session.check(Step("echo $?", ("0",)))
 
 
-def test_two_servers_at_one_port_are_told(tmp_path: Path) -> None:
+def test_two_servers_on_one_port_fail(tmp_path: Path) -> None:
     ready = '{"event": "ready", "bootstrap_controller": "127.0.0.1:9093", …}'
     with Session(tmp_path) as session:
         session.check(Step("mock-controller 2>mock.log &", (ready,)))

@@ -1,4 +1,4 @@
-"""What README.md and the pages of docs tell their readers to type works, and prints what they show.
+"""The examples in README.md and under docs run, and print what the pages show.
 
 docs/explain.md has tests of its own, since the command writes its outputs.
 """
@@ -49,7 +49,7 @@ PAGES = {
     "docs/testing.md": (),
     "docs/tools.md": ("kafka-cluster", "kafka-features", "kafka-metadata-quorum", "mock-broker", "kafkaproto decode"),
 }
-"""Each with commands that it has to have."""
+"""For each page, the commands that it must show. The comments are ids from docs/requirements.md."""
 
 
 @pytest.fixture
@@ -61,7 +61,7 @@ def metadata(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("metadata")
 @pytest.mark.parametrize("name", PAGES)
-def test_it_is_as_the_page_says(name: str, tmp_path: Path) -> None:
+def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
     # This project's tool prints the same and needs no Java. tests/interop/test_readme.py runs Kafka's own.
     page = page.replace("$ real-kafka 4.4.0 kafka-cluster ", "$ kafka-cluster ")
@@ -70,8 +70,8 @@ def test_it_is_as_the_page_says(name: str, tmp_path: Path) -> None:
         Reader(tmp_path, session).read(page)
 
 
-def test_traffic_is_as_the_page_says(tmp_path: Path) -> None:
-    """docs/traffic.md, but for the part about Wireshark, which has a test where that is installed."""
+def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
+    """The section on Wireshark is left to the interop tests."""
     for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
         (tmp_path / name).write_bytes(capture(name))
     page, _, _ = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
@@ -90,6 +90,6 @@ def test_traffic_is_as_the_page_says(tmp_path: Path) -> None:
         "```sh\nfalse\ntrue\n```",
     ],
 )
-def test_a_page_that_is_wrong_is_told(page: str, tmp_path: Path) -> None:
+def test_incorrect_example_fails_in_each_kind_of_block(page: str, tmp_path: Path) -> None:
     with Session(tmp_path) as session, pytest.raises(AssertionError):
         Reader(tmp_path, session).read(page)

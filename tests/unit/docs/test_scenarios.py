@@ -1,4 +1,4 @@
-"""P4: each scenario that is shipped has a page, and the page is right."""
+"""P4: each built-in scenario has a page, whose examples run."""
 
 from __future__ import annotations
 
@@ -16,25 +16,25 @@ from mockcontroller.options.table import OptionError
 from .console import ROOT, Session
 from .pages import Reader
 
-FOLDER = ROOT / "docs/scenarios"
-PAGES = sorted(FOLDER.glob("*.md"))
+DIRECTORY = ROOT / "docs/scenarios"
+PAGES = sorted(DIRECTORY.glob("*.md"))
 
 
 def test_each_scenario_has_a_page_and_a_line_in_the_list() -> None:
     assert {path.stem for path in PAGES} - {"README"} == list_scenarios().keys()
-    rows = (FOLDER / "README.md").read_text("utf-8")
+    rows = (DIRECTORY / "README.md").read_text("utf-8")
     for name, about in list_scenarios().items():
         assert f"| [`{name}`]({name}.md) | {about} |" in rows
-        assert f"\n\n{about}\n\n" in (FOLDER / f"{name}.md").read_text("utf-8")
+        assert f"\n\n{about}\n\n" in (DIRECTORY / f"{name}.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda path: path.stem)
-def test_it_is_as_the_page_says(page: Path, tmp_path: Path) -> None:
+def test_examples_print_what_the_page_shows(page: Path, tmp_path: Path) -> None:
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page.read_text("utf-8"))
 
 
-def test_each_fits_the_schema_that_editors_have() -> None:
+def test_each_scenario_matches_the_json_schema() -> None:
     schema = json.loads(SCHEMA.read_text("utf-8"))
     for name in list_scenarios():
         jsonschema.validate(tomllib.loads((SCHEMA.parent / f"{name}.toml").read_text("utf-8")), schema)
@@ -42,14 +42,14 @@ def test_each_fits_the_schema_that_editors_have() -> None:
         jsonschema.validate({"options": {"nods": "3000=4.4"}}, schema)
 
 
-def test_options_beside_a_scenario_count_more() -> None:
+def test_explicit_options_override_the_scenario() -> None:
     with running_cluster(scenario="lost-majority", killed=[3002]) as cluster:
         assert cluster.active_id == 3000
         assert sorted(cluster.nodes) == [3000, 3001]
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "reason"),
     [
         (None, "unknown scenario (did you mean lost-majority?)"),
         ("about = 1 = 2", "scenario"),
@@ -59,10 +59,10 @@ def test_options_beside_a_scenario_count_more() -> None:
         ("[options]\nnodes = '3000=4.4'\nkilled = [3007]", "killed 3007: the nodes are 3000"),
     ],
 )
-def test_a_wrong_one_is_told(text: str | None, says: str, tmp_path: Path) -> None:
+def test_invalid_scenario_reports_reason(text: str | None, reason: str, tmp_path: Path) -> None:
     path = tmp_path / "mine.toml"
     if text is not None:
         path.write_text(text, "utf-8")
     with pytest.raises(OptionError) as error, running_cluster(scenario="lost-majorty" if text is None else str(path)):
         pytest.fail("it started")
-    assert says in str(error.value)
+    assert reason in str(error.value)

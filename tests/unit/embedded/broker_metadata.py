@@ -17,9 +17,9 @@ def port_of(server: str) -> int:
 
 
 def metadata(server: str, *topics: str) -> MetadataResponse:
-    """What a client is told that knows this broker."""
-    asked = [MetadataRequestTopic(name=one) for one in topics]
+    """Return the Metadata response of the broker at that address."""
+    requested_topics = [MetadataRequestTopic(name=name) for name in topics]
     with Client(port_of(server)) as client:
-        answer = client.ask(MetadataRequest(topics=asked, allow_auto_topic_creation=False), 12)
-    assert isinstance(answer, MetadataResponse)
-    return answer
+        response = client.ask(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), 12)
+    assert isinstance(response, MetadataResponse)
+    return response

@@ -1,4 +1,4 @@
-"""Clusters inside a program: both worlds, elections, nodes that end and come back (D3, D16, D19)."""
+"""Embedded clusters, blocking and async: elections, crashes, restarts, forks and resets (D3, D16, D19)."""
 
 from __future__ import annotations
 
@@ -11,46 +11,51 @@ import trio
 
 from kafkaproto import SchemaSet
 from kafkaproto.client import AdminClient, AdminError, ClientConfig
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, RegisterControllerRecord
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller import arunning_cluster
 from mockcontroller.embedded.cluster import MockCluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.testing.plugin import AsyncMakeMockCluster, MakeMockCluster
 from tests.unit.storage.samples import CLUSTER_ID, cluster_directory, fingerprints
 
-MIXED = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
+MIXED_NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
 STALE = 9990
+NO_LEADER = -1
 
 
-def _named(bootstrap: str) -> int:
-    """Who is active, as that node tells."""
+def read_leader_id(bootstrap: str) -> int:
+    """Return the active controller's id, as the node at that address reports it."""
     host, _, port = bootstrap.rpartition(":")
-    request = DescribeClusterRequest(endpoint_type=2)
+    request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
     with socket.create_connection((host, int(port)), timeout=30) as client:
         client.sendall(SchemaSet.bundled().encode_request(request, 1, correlation_id=1, client_id="test"))
         with client.makefile("rb") as stream:
-            length = stream.read(4)
+            length = stream.read(LENGTH_BYTES)
             frame = length + stream.read(int.from_bytes(length, "big"))
-    body = SchemaSet.bundled().decode_response(frame, 60, 1).body
+    body = SchemaSet.bundled().decode_response(frame, ApiKey.DESCRIBE_CLUSTER, version=1).body
     assert isinstance(body, DescribeClusterResponse)
     return body.controller_id
 
 
-def test_in_a_thread(make_mock_cluster: MakeMockCluster) -> None:
-    cluster = make_mock_cluster(nodes=MIXED, register=["9990=4.0"])
+def test_blocking_handle_elects_leaders_and_shows_each_node(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=MIXED_NODES, register=["9990=4.0"])
     assert cluster.active_id == 3000
-    assert cluster.bootstrap == ",".join(one.bootstrap for one in cluster.nodes.values())
+    assert cluster.bootstrap == ",".join(node.bootstrap for node in cluster.nodes.values())
     assert list(cluster.registrations) == [3000, 3001, 3002, STALE]
     cluster.elect(3001)
-    assert [_named(one.bootstrap) for one in cluster.nodes.values()] == [3001] * 3
-    assert [request.api_key for request in cluster.nodes[3002].received] == [60]
+    assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3001] * 3
+    assert [request.api for request in cluster.nodes[3002].received] == ["DescribeCluster"]
     assert cluster.active.node_id == 3001
     assert cluster.resign() == 3002
     cluster.clear()
     assert cluster.nodes[3002].received == []
 
 
-def test_a_node_that_is_killed_and_started_again(make_mock_cluster: MakeMockCluster) -> None:
+def test_restarted_node_replaces_its_marked_registration(make_mock_cluster: MakeMockCluster) -> None:
     """D3: its registration and its mark stay until it comes back as another incarnation."""
     cluster = make_mock_cluster(nodes="3000=4.2,3001=4.2,3002=4.2", voters="3000,3001,3003", guards="none")
     before = cluster.registrations[3001]
@@ -58,15 +63,15 @@ def test_a_node_that_is_killed_and_started_again(make_mock_cluster: MakeMockClus
     assert cluster.kill(3001) == 3000
     assert list(cluster.nodes) == [3000, 3002]
     with pytest.raises(OSError, match="refused"):
-        _named(address)
+        read_leader_id(address)
     assert cluster.registrations[3001] == before
 
-    async def retire() -> None:
+    async def decommission() -> None:
         async with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
             await admin.decommission_controller(3001)
 
-    trio.run(retire)
-    assert "__decommissioned_controller" in {one.name for one in cluster.registrations[3001].features}
+    trio.run(decommission)
+    assert "__decommissioned_controller" in {feature.name for feature in cluster.registrations[3001].features}
     cluster.start(3001)
     assert cluster.nodes[3001].bootstrap == address
     after = cluster.registrations[3001]
@@ -76,26 +81,26 @@ def test_a_node_that_is_killed_and_started_again(make_mock_cluster: MakeMockClus
 
 def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
-    assert cluster.kill(3000) == -1
-    assert cluster.active_id == -1
-    assert _named(cluster.nodes[3002].bootstrap) == 3000
+    assert cluster.kill(3000) == NO_LEADER
+    assert cluster.active_id == NO_LEADER
+    assert read_leader_id(cluster.nodes[3002].bootstrap) == 3000
     assert cluster.wait_for(lambda: cluster.active_id == 3001)
-    assert _named(cluster.nodes[3002].bootstrap) == 3001
+    assert read_leader_id(cluster.nodes[3002].bootstrap) == 3001
     cluster.start(3000)
-    assert _named(cluster.nodes[3000].bootstrap) == 3001
-    assert cluster.kill(3001) == -1
+    assert read_leader_id(cluster.nodes[3000].bootstrap) == 3001
+    assert cluster.kill(3001) == NO_LEADER
     with pytest.raises(ValueError, match="does not run"):
         cluster.kill(3001)
     with pytest.raises(ValueError, match="runs"):
         cluster.start(3000)
 
 
-def test_a_node_started_after_a_dead_one_was_told_to_lead_never_came_up(make_mock_cluster: MakeMockCluster) -> None:
-    """S4: without a majority nobody leads, until a start brings it back."""
+def test_quorum_has_no_leader_until_a_restart_restores_the_majority(make_mock_cluster: MakeMockCluster) -> None:
+    """Requirement S4."""
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
     assert cluster.kill(3002) == 3000
-    assert cluster.kill(3000) == -1
-    assert cluster.resign() == -1
+    assert cluster.kill(3000) == NO_LEADER
+    assert cluster.resign() == NO_LEADER
     with pytest.raises(ValueError, match="no majority"):
         cluster.elect(3001)
     with pytest.raises(LookupError):
@@ -103,10 +108,10 @@ def test_a_node_started_after_a_dead_one_was_told_to_lead_never_came_up(make_moc
     cluster.start(3000)
     assert cluster.active_id == 3000
     assert cluster.active.node_id == 3000
-    assert [_named(one.bootstrap) for one in cluster.nodes.values()] == [3000] * 2
+    assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3000] * 2
 
 
-def test_who_can_not_lead(make_mock_cluster: MakeMockCluster) -> None:
+def test_only_a_running_voter_can_be_elected(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002")
     with pytest.raises(ValueError, match="not a voter"):
         cluster.elect(3001)
@@ -117,30 +122,32 @@ def test_who_can_not_lead(make_mock_cluster: MakeMockCluster) -> None:
     assert cluster.active_id == 3000
 
 
-def test_a_commit_that_fails_whoever_leads(make_mock_cluster: MakeMockCluster) -> None:
-    """U1: 41, and nothing in the log."""
-    cluster = make_mock_cluster(nodes=MIXED, register=["9990=4.0"])
+def test_fail_commits_applies_to_a_new_leader(make_mock_cluster: MakeMockCluster) -> None:
+    """U1: the write is rejected, and leaves nothing in the log."""
+    cluster = make_mock_cluster(nodes=MIXED_NODES, register=["9990=4.0"])
     cluster.elect(3002)
     cluster.fail_commits()
 
-    async def retire() -> int:
-        # One try: a client's own would succeed at the next.
+    async def decommission() -> int:
+        # A retry would succeed.
         config = ClientConfig(retries=0)
         async with AdminClient(bootstrap_controllers=cluster.bootstrap, config=config) as admin:
-            with pytest.raises(AdminError) as refused:
+            with pytest.raises(AdminError) as rejection:
                 await admin.decommission_controller(STALE)
-            return refused.value.code
+            return rejection.value.code
 
-    assert trio.run(retire) == 41
-    assert not any("__decommissioned" in str(one) for one in cluster.records)
+    assert trio.run(decommission) == ErrorCode.NOT_CONTROLLER
+    assert not any("__decommissioned" in str(record) for record in cluster.records)
     cluster.hold_commits()
     cluster.release_commits()
     assert cluster.resign() == 3000
 
 
 @pytest.mark.parametrize("dynamic", [True, False])
-def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: Path, dynamic: bool) -> None:
-    """S3, D16: several nodes over its metadata, which stays as it is."""
+def test_nodes_run_on_a_copy_without_changing_its_directory(
+    make_mock_cluster: MakeMockCluster, tmp_path: Path, dynamic: bool
+) -> None:
+    """Requirements S3 and D16."""
     root = cluster_directory(tmp_path, dynamic=dynamic)
     before = fingerprints(root)
     cluster = make_mock_cluster(nodes="2=4.2/patched,3=4.2/vanilla", from_=root)
@@ -153,18 +160,18 @@ def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: 
         make_mock_cluster(nodes="2=4.2", data_dir=tmp_path / "new")  # type: ignore[call-arg]
 
 
-def test_a_copy_without_a_majority_is_there_to_be_read(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
-    """S3, S4"""
+def test_copy_without_a_majority_is_readable(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
+    """Requirements S3 and S4."""
     cluster = make_mock_cluster(nodes="2=4.2", from_=cluster_directory(tmp_path), absent_voters="down")
     assert cluster.cluster_id == CLUSTER_ID
-    assert cluster.active_id == -1
-    assert _named(cluster.bootstrap) == -1
+    assert cluster.active_id == NO_LEADER
+    assert read_leader_id(cluster.bootstrap) == NO_LEADER
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
 
 
-async def test_in_trio(make_mock_cluster: AsyncMakeMockCluster) -> None:
-    """D16, D19: marked by one, read by all, deleted by the one that can."""
-    cluster = await make_mock_cluster(nodes=MIXED, register=["9990=4.0"])
+async def test_client_follows_the_leader_changes_of_an_async_handle(make_mock_cluster: AsyncMakeMockCluster) -> None:
+    """Requirements D16 and D19."""
+    cluster = await make_mock_cluster(nodes=MIXED_NODES, register=["9990=4.0"])
     async with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
         await admin.decommission_controller(STALE)
         marked = cluster.records[-1]
@@ -172,101 +179,101 @@ async def test_in_trio(make_mock_cluster: AsyncMakeMockCluster) -> None:
         await cluster.elect(3002)
         assert (await admin.describe_cluster()).controller_id == 3002
         assert await cluster.resign() == 3000
-        assert await cluster.kill(3000) == -1
+        assert await cluster.kill(3000) == NO_LEADER
         await cluster.wait_for(lambda: cluster.active_id == 3001)
         await cluster.start(3000)
-        # The connection to the one that was killed is noticed, and another is asked.
+        # The client notices the closed connection, and asks another node.
         assert (await admin.describe_cluster()).controller_id == 3001
 
 
-async def test_a_write_waited_for_a_majority_that_was_dead(make_mock_cluster: AsyncMakeMockCluster) -> None:
-    """S4, U1: 41 for what waits when the majority is lost, and for what comes then."""
+async def test_writes_are_rejected_when_the_majority_is_lost(make_mock_cluster: AsyncMakeMockCluster) -> None:
+    """S4, U1: this holds for a write that awaits its commit, and for a later one."""
     cluster = await make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0"])
     codes = []
 
-    async def retire() -> None:
+    async def unregister_once() -> None:
         config = ClientConfig(retries=0)
         async with AdminClient(bootstrap_controllers=cluster.nodes[3000].bootstrap, config=config) as admin:
-            with pytest.raises(AdminError) as refused:
+            with pytest.raises(AdminError) as rejection:
                 await admin.unregister_controller(STALE)
-            codes.append(refused.value.code)
+            codes.append(rejection.value.code)
 
     cluster.hold_commits()
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(retire)
+        nursery.start_soon(unregister_once)
         await cluster._cluster.committer_of(3000).held()
         assert await cluster.kill(3001) == 3000
-        assert await cluster.kill(3002) == -1
-    await retire()
-    assert codes == [41, 41]
+        assert await cluster.kill(3002) == NO_LEADER
+    await unregister_once()
+    assert codes == [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]
 
 
 async def test_a_port_in_use_leaves_nothing_open() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        address = f"127.0.0.1:{taken.getsockname()[1]}"
+    with socket.create_server(("127.0.0.1", 0)) as busy_socket:
+        address = f"127.0.0.1:{busy_socket.getsockname()[1]}"
         with pytest.raises(OSError, match="in use"):
-            async with arunning_cluster(nodes=MIXED, listen=address):
+            async with arunning_cluster(nodes=MIXED_NODES, listen=address):
                 raise AssertionError
 
 
-def _retire(cluster: MockCluster, node_id: int) -> None:
-    async def retire() -> None:
+def unregister(cluster: MockCluster, node_id: int) -> None:
+    async def send_request() -> None:
         async with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
             await admin.unregister_controller(node_id)
 
-    trio.run(retire)
+    trio.run(send_request)
 
 
-def test_a_fork_goes_its_own_way(make_mock_cluster: MakeMockCluster) -> None:
+def test_fork_starts_with_the_same_state_and_changes_independently(make_mock_cluster: MakeMockCluster) -> None:
     """P2: the same state, leader and killed nodes, at other addresses; a new cluster id only if asked for."""
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
     cluster.elect(3001)
     cluster.kill(3000)
-    _retire(cluster, 9990)
+    unregister(cluster, 9990)
     before = cluster.records
     fork = cluster.fork()
     renamed = cluster.fork(new_cluster_id=True)
     assert fork.cluster_id == cluster.cluster_id != renamed.cluster_id
     assert not {*fork.bootstrap.split(",")} & {*cluster.bootstrap.split(",")}
-    for one in (fork, renamed):
-        assert list(one.nodes) == [3001, 3002]
-        assert one.active_id == 3001
-        assert _named(one.active.bootstrap) == 3001
-        assert one.records[: len(before)] == before
-        assert {*one.registrations} == {3000, 3001, 3002, 9991}
-    _retire(fork, 9991)
+    for copy in (fork, renamed):
+        assert list(copy.nodes) == [3001, 3002]
+        assert copy.active_id == 3001
+        assert read_leader_id(copy.active.bootstrap) == 3001
+        assert copy.records[: len(before)] == before
+        assert {*copy.registrations} == {3000, 3001, 3002, 9991}
+    unregister(fork, 9991)
     assert 9991 not in fork.registrations
     assert 9991 in cluster.registrations
     assert cluster.records == before
     fork.start(3000)
-    assert _named(fork.nodes[3000].bootstrap) == 3001
+    assert read_leader_id(fork.nodes[3000].bootstrap) == 3001
     fork.reset()
     assert list(fork.nodes) == [3001, 3002]
     assert 9991 in fork.registrations
 
 
-def test_a_reset_takes_everything_back(make_mock_cluster: MakeMockCluster) -> None:
-    """P2: clients reach it at the same addresses, and see what they saw first."""
+def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluster: MakeMockCluster) -> None:
+    """Requirement P2."""
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", register="9990=4.0", seed=7)
-    first = (cluster.cluster_id, cluster.bootstrap, cluster.registrations)
-    _retire(cluster, 9990)
+    initial_state = (cluster.cluster_id, cluster.bootstrap, cluster.registrations)
+    unregister(cluster, 9990)
     cluster.elect(3001)
     cluster.kill(3000)
     cluster.hold_commits()
     cluster.reset()
-    assert (cluster.cluster_id, cluster.bootstrap, cluster.registrations) == first
-    assert [_named(one.bootstrap) for one in cluster.nodes.values()] == [3000] * 2
-    assert [len(one.received) for one in cluster.nodes.values()] == [1, 1]
+    assert (cluster.cluster_id, cluster.bootstrap, cluster.registrations) == initial_state
+    assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3000] * 2
+    assert [len(node.received) for node in cluster.nodes.values()] == [1, 1]
 
 
 def test_a_copy_is_reset_and_forked_without_its_directory(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
-    """P2, S3"""
+    """Requirements P2 and S3."""
     root = cluster_directory(tmp_path)
     cluster = make_mock_cluster(nodes="2=4.2/patched,3=4.2", from_=root)
     shutil.rmtree(root)
-    first = {*cluster.registrations}
+    initial_ids = {*cluster.registrations}
     cluster.elect(3)
-    assert {*cluster.fork().registrations} == first
+    assert {*cluster.fork().registrations} == initial_ids
     cluster.reset()
-    assert {*cluster.registrations} == first
+    assert {*cluster.registrations} == initial_ids
     assert cluster.active_id == 2

@@ -1,4 +1,4 @@
-"""Functions for asyncio and for trio."""
+"""``every_fault`` runs functions for asyncio and for trio."""
 
 import asyncio
 
@@ -8,10 +8,10 @@ from kafkaproto.client.asyncio import AdminClient
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
-from tests.unit.failure_points.single_case import BOTH
-from tests.unit.failure_points.single_case import one as unregister_in_trio
+from tests.unit.failure_points.single_case import STALE_CONTROLLERS
+from tests.unit.failure_points.single_case import unregister_first as unregister_in_trio
 
-OPTIONS = {"register": BOTH, "faults": "drop=after@UnregisterController"}
+OPTIONS = {"register": STALE_CONTROLLERS, "faults": "drop=after@UnregisterController"}
 
 
 async def unregister_in_asyncio(mock, node_id=9990):

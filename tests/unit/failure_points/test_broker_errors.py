@@ -14,11 +14,9 @@ def test_each_request_gets_the_error_that_fits():
     def read(mock):
         coordinator = send(get_server(mock), "FindCoordinator", 3, key="g")
         assert coordinator.error_code == ErrorCode.NONE
-        assert (
-            send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None).error_code
-            == ErrorCode.NONE
-        )
-        assert list_offset(mock) == 0
+        offsets = send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None)
+        assert offsets.error_code == ErrorCode.NONE
+        assert list_offset(mock) == ErrorCode.NONE
 
     report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKERS)
     assert [result.name for result in report.wrong] == [
@@ -29,11 +27,13 @@ def test_each_request_gets_the_error_that_fits():
 
 
 def test_pairs_of_faults_keep_an_error_at_its_api():
-    seen = [BaselineRequest(Point(api, 1), None, at_broker=True) for api in ("Metadata", "OffsetFetch")]
-    pairs = sample_pairs(build_cases(f"{DEFAULT_FAULTS},broker-errors", seen), 1000, 1)
-    assert {injection.point.api for pair in pairs for injection in pair if "error" in injection.words} == {
-        "OffsetFetch"
-    }
+    requests = [BaselineRequest(Point(api, nth=1), refusal=None, at_broker=True) for api in ("Metadata", "OffsetFetch")]
+    cases = build_cases(f"{DEFAULT_FAULTS},broker-errors", requests)
+
+    pairs = sample_pairs(cases, count=1000, seed=1)
+
+    injections = [injection for pair in pairs for injection in pair]
+    assert {injection.point.api for injection in injections if "error" in injection.words} == {"OffsetFetch"}
 
 
 def test_the_table_names_known_apis():

@@ -4,6 +4,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from mockcontroller import every_fault
 from mockcontroller.failure_points.page import write_page
 from mockcontroller.failure_points.report import Outcome, write_junit
@@ -104,7 +105,11 @@ def test_success_without_the_change_still_counts():
     def configure(mock):
         read_metadata(mock, "t")
         if 3000 in mock.nodes:
-            resource = {"resource_type": 2, "resource_name": "t", "configs": [{"name": "retention.ms", "value": "1"}]}
+            resource = {
+                "resource_type": ConfigResourceType.TOPIC,
+                "resource_name": "t",
+                "configs": [{"name": "retention.ms", "value": "1"}],
+            }
             send(get_server(mock), "IncrementalAlterConfigs", 1, resources=[resource])
 
     report = every_fault(configure, faults="kill@Metadata", topic=["t"], **BROKERS)

@@ -1,4 +1,4 @@
-"""P3: what clients do wrong is told as what it is, and one that does right has no red point."""
+"""P3: each kind of client defect gets its own outcome, and a correct client passes every case."""
 
 from __future__ import annotations
 
@@ -20,136 +20,167 @@ from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fa
 from mockcontroller.failure_points.report import Outcome, Report
 from mockcontroller.failure_points.runner import BaselineFailedError
 from mockcontroller.options.table import OptionError
-from tests.unit.failure_points.single_case import BOTH, one, unregister
+from tests.unit.failure_points.single_case import STALE_CONTROLLERS, unregister, unregister_first
 
-HASTY = ClientConfig(retries=0)
-"""With it a client never tries again."""
+NO_RETRIES = ClientConfig(retries=0)
 
 
-async def patient(cluster: AsyncMockCluster) -> None:
+async def unregister_with_retries(cluster: AsyncMockCluster) -> None:
     await unregister(cluster, 9990, 9991)
 
 
-async def hasty(cluster: AsyncMockCluster) -> None:
-    await unregister(cluster, 9990, 9991, config=HASTY)
+async def unregister_without_retries(cluster: AsyncMockCluster) -> None:
+    await unregister(cluster, 9990, 9991, config=NO_RETRIES)
 
 
-async def careless(cluster: AsyncMockCluster) -> None:
+async def unregister_and_ignore_errors(cluster: AsyncMockCluster) -> None:
     with suppress(ClientError):
-        await unregister(cluster, 9990, config=HASTY)
+        await unregister(cluster, 9990, config=NO_RETRIES)
 
 
-async def stubborn(cluster: AsyncMockCluster) -> None:
+async def unregister_and_hang_on_error(cluster: AsyncMockCluster) -> None:
     try:
-        await unregister(cluster, 9990, config=HASTY)
+        await unregister(cluster, 9990, config=NO_RETRIES)
     except ClientError:
         await trio.sleep_forever()
 
 
-def outcomes(report: Report) -> dict[str, str]:
-    return {one.name: one.outcome.value for one in report.results}
+def collect_outcomes(report: Report) -> dict[str, str]:
+    return {result.name: result.outcome.value for result in report.results}
 
 
-async def test_who_tries_again_has_no_red_point(autojump_clock: trio.testing.MockClock) -> None:
-    report = await aevery_fault(patient, register=BOTH)
+async def test_client_that_retries_passes_every_case(autojump_clock: trio.testing.MockClock) -> None:
+    report = await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS)
     assert report.wrong == [], str(report)
-    assert {one.outcome for one in report.results} == {Outcome.SAME}
-    assert [str(one) for one in report.points] == [
-        "ApiVersions#1", "DescribeCluster#1", "UnregisterController#1", "DescribeCluster#2", "UnregisterController#2",
-    ]  # fmt: skip
-    # A follower refuses changes, and answers everything else.
-    assert Counter(one.case[0].fault for one in report.results) == {
-        "elect": 5, "kill": 5, "drop=before": 5, "drop=after": 5, "error=NOT_CONTROLLER": 2,
-    }  # fmt: skip
+    assert {result.outcome for result in report.results} == {Outcome.SAME}
+    assert [str(point) for point in report.points] == [
+        "ApiVersions#1",
+        "DescribeCluster#1",
+        "UnregisterController#1",
+        "DescribeCluster#2",
+        "UnregisterController#2",
+    ]
+    # A follower rejects only changes, so NOT_CONTROLLER applies to two requests.
+    assert Counter(result.case[0].fault for result in report.results) == {
+        "elect": 5,
+        "kill": 5,
+        "drop=before": 5,
+        "drop=after": 5,
+        "error=NOT_CONTROLLER": 2,
+    }
 
 
-async def test_who_never_tries_again(autojump_clock: trio.testing.MockClock) -> None:
-    report = await aevery_fault(hasty, register=BOTH, faults="drop=before,drop=after,error=NOT_CONTROLLER")
-    found = outcomes(report)
-    assert found["drop=before@UnregisterController#1"] == "clean-failure"
-    assert found["drop=after@UnregisterController#1"] == "half-done"
-    assert found["drop=before@UnregisterController#2"] == "half-done"
-    assert found["drop=after@UnregisterController#2"] == "false-failure"
-    assert found["error=NOT_CONTROLLER@UnregisterController#2"] == "half-done"
-    assert {(one.wrong, one.tries) for one in report.wrong} == {(3, 3)}
-    again = {one.name: one.rerun for one in report.results}
-    assert again["drop=before@UnregisterController#1"] is True
-    # It ends at the first one, which is gone already.
-    assert again["drop=before@UnregisterController#2"] is False
+async def test_failures_of_a_client_without_retries_are_classified_by_the_state(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    report = await aevery_fault(
+        unregister_without_retries, register=STALE_CONTROLLERS, faults="drop=before,drop=after,error=NOT_CONTROLLER"
+    )
+    outcomes = collect_outcomes(report)
+    assert outcomes["drop=before@UnregisterController#1"] == "clean-failure"
+    assert outcomes["drop=after@UnregisterController#1"] == "half-done"
+    assert outcomes["drop=before@UnregisterController#2"] == "half-done"
+    assert outcomes["drop=after@UnregisterController#2"] == "false-failure"
+    assert outcomes["error=NOT_CONTROLLER@UnregisterController#2"] == "half-done"
+    assert {(result.wrong, result.tries) for result in report.wrong} == {(3, 3)}
+    reruns = {result.name: result.rerun for result in report.results}
+    assert reruns["drop=before@UnregisterController#1"] is True
+    # The rerun fails at the first controller, which is already gone.
+    assert reruns["drop=before@UnregisterController#2"] is False
     assert "unexpected: RegisterControllerRecord controller=9991" in str(report)
 
 
-async def test_who_doesnt_care(autojump_clock: trio.testing.MockClock) -> None:
-    report = await aevery_fault(careless, register=BOTH, faults="drop=before@UnregisterController")
-    assert outcomes(report) == {"drop=before@UnregisterController#1": "false-success"}
+async def test_ignored_error_is_a_false_success(autojump_clock: trio.testing.MockClock) -> None:
+    report = await aevery_fault(
+        unregister_and_ignore_errors, register=STALE_CONTROLLERS, faults="drop=before@UnregisterController"
+    )
+    assert collect_outcomes(report) == {"drop=before@UnregisterController#1": "false-success"}
 
 
-async def test_who_never_ends(autojump_clock: trio.testing.MockClock) -> None:
-    report = await aevery_fault(stubborn, register=BOTH, faults="drop=before@UnregisterController", timeout=20)
-    assert outcomes(report) == {"drop=before@UnregisterController#1": "hung"}
+async def test_client_that_never_returns_is_hung(autojump_clock: trio.testing.MockClock) -> None:
+    report = await aevery_fault(
+        unregister_and_hang_on_error, register=STALE_CONTROLLERS, faults="drop=before@UnregisterController", timeout=20
+    )
+    assert collect_outcomes(report) == {"drop=before@UnregisterController#1": "hung"}
     assert report.wrong[0].exit is None
 
 
-async def test_to_fail_is_right_where_the_fault_lasts(autojump_clock: trio.testing.MockClock) -> None:
+async def test_clean_failure_passes_under_a_permanent_fault(autojump_clock: trio.testing.MockClock) -> None:
     faults = "error=CLUSTER_AUTHORIZATION_FAILED,error=NOT_CONTROLLER times=always"
-    report = await aevery_fault(one, register=BOTH, faults=faults)
-    found = {(one.case[0].fault, one.outcome, one.right) for one in report.results}
-    assert found == {(one, Outcome.CLEAN_FAILURE, True) for one in faults.split(",")}
+    report = await aevery_fault(unregister_first, register=STALE_CONTROLLERS, faults=faults)
+    outcomes = {(result.case[0].fault, result.outcome, result.right) for result in report.results}
+    assert outcomes == {(fault, Outcome.CLEAN_FAILURE, True) for fault in faults.split(",")}
 
 
-async def test_what_a_client_draws_itself_is_no_difference(autojump_clock: trio.testing.MockClock) -> None:
+async def test_random_salt_of_the_client_is_ignored(autojump_clock: trio.testing.MockClock) -> None:
     async def add_user(cluster: AsyncMockCluster) -> None:
-        salted = ScramCredentialUpsertion(
-            name="alice", mechanism=1, iterations=4096,
-            salt=secrets.token_bytes(16), salted_password=secrets.token_bytes(32),
-        )  # fmt: skip
+        credential = ScramCredentialUpsertion(
+            name="alice",
+            mechanism=1,
+            iterations=4096,
+            salt=secrets.token_bytes(16),
+            salted_password=secrets.token_bytes(32),
+        )
         async with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
-            request = AlterUserScramCredentialsRequest(deletions=[], upsertions=[salted])
+            request = AlterUserScramCredentialsRequest(deletions=[], upsertions=[credential])
             await admin.request(request, AlterUserScramCredentialsResponse)
 
     report = await aevery_fault(add_user, faults="drop=after,elect")
     assert report.wrong == [], str(report)
 
 
-async def test_two_faults_at_once(autojump_clock: trio.testing.MockClock) -> None:
-    options = {"register": BOTH, "seed": 7}
-    said = "drop=before@UnregisterController#1+drop=after@UnregisterController#2"
-    (one,) = (await aevery_fault(patient, faults=said, **options)).results  # type: ignore[arg-type]
-    assert one.name == said
-    assert one.outcome == Outcome.SAME
-    found = [await aevery_fault(patient, faults="elect,drop=after", pairs=5, **options) for _ in range(2)]  # type: ignore[arg-type]
-    names = [[one.name for one in report.results] for report in found]
-    assert names[0] == names[1]
-    assert sum("+" in name for name in names[0]) == 5
-    assert not found[0].wrong, str(found[0])
+async def test_plus_joins_two_faults_in_one_case(autojump_clock: trio.testing.MockClock) -> None:
+    faults = "drop=before@UnregisterController#1+drop=after@UnregisterController#2"
+    report = await aevery_fault(unregister_with_retries, faults=faults, register=STALE_CONTROLLERS, seed=7)
+    (result,) = report.results
+    assert result.name == faults
+    assert result.outcome == Outcome.SAME
 
 
-async def test_a_request_that_never_comes(autojump_clock: trio.testing.MockClock) -> None:
+async def test_seed_determines_the_random_pairs(autojump_clock: trio.testing.MockClock) -> None:
+    options = {"register": STALE_CONTROLLERS, "seed": 7, "faults": "elect,drop=after", "pairs": 5}
+    first = await aevery_fault(unregister_with_retries, **options)
+    second = await aevery_fault(unregister_with_retries, **options)
+    names = [result.name for result in first.results]
+    assert names == [result.name for result in second.results]
+    assert sum("+" in name for name in names) == 5
+    assert not first.wrong, str(first)
+
+
+async def test_fault_at_a_request_that_is_never_sent_is_not_counted(autojump_clock: trio.testing.MockClock) -> None:
     faults = "drop=before@UnregisterController#1+elect@UnregisterController#9"
-    (one,) = (await aevery_fault(patient, register=BOTH, faults=faults)).results
-    assert one.outcome == Outcome.NOT_MET
-    assert one.right is True
-    assert one.tries == 3
+    (result,) = (await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, faults=faults)).results
+    assert result.outcome == Outcome.NOT_MET
+    assert result.right is True
+    assert result.tries == 3
 
 
-async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: trio.testing.MockClock) -> None:
+async def test_client_that_fails_without_faults_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
     with pytest.raises(BaselineFailedError, match="CONTROLLER_ID_NOT_REGISTERED"):
-        await aevery_fault(patient, register=["9991=4.0"])
-    turns = iter((9990, 9991))
+        await aevery_fault(unregister_with_retries, register=["9991=4.0"])
 
-    async def fickle(cluster: AsyncMockCluster) -> None:
-        await unregister(cluster, next(turns))
+
+async def test_nondeterministic_client_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
+    controller_ids = iter((9990, 9991))
+
+    async def unregister_another_each_time(cluster: AsyncMockCluster) -> None:
+        await unregister(cluster, next(controller_ids))
 
     with pytest.raises(BaselineFailedError, match="different states"):
-        await aevery_fault(fickle, register=BOTH)
-    with pytest.raises(BaselineFailedError, match="the async function itself"):
-        await aevery_fault(lambda one: unregister(one, 9990), register=BOTH)
+        await aevery_fault(unregister_another_each_time, register=STALE_CONTROLLERS)
 
-    async def silent(_: AsyncMockCluster) -> None:
+
+async def test_function_that_returns_a_coroutine_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
+    with pytest.raises(BaselineFailedError, match="the async function itself"):
+        await aevery_fault(lambda cluster: unregister(cluster, 9990), register=STALE_CONTROLLERS)
+
+
+async def test_client_without_requests_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
+    async def send_nothing(_: AsyncMockCluster) -> None:
         pass
 
     with pytest.raises(BaselineFailedError, match="sent no request"):
-        await aevery_fault(silent)
+        await aevery_fault(send_nothing)
 
 
 @pytest.mark.parametrize(
@@ -164,41 +195,43 @@ async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: 
         ({"repeat": 0}, "--repeat"),
     ],
 )
-async def test_wrong_options(autojump_clock: trio.testing.MockClock, options: dict[str, object], text: str) -> None:
+async def test_invalid_option_reports_reason(
+    autojump_clock: trio.testing.MockClock, options: dict[str, object], text: str
+) -> None:
     with pytest.raises(OptionError, match=text):
-        await aevery_fault(patient, register=BOTH, **options)  # type: ignore[arg-type]
+        await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, **options)  # type: ignore[arg-type]
 
 
-def test_a_function_without_trio() -> None:
-    """It runs in several threads at once, unless there may be only one job."""
-    at_once: list[int] = []
-    most = Counter[int]()
+def test_blocking_function_runs_in_parallel_unless_there_is_one_job() -> None:
+    running_threads: list[int] = []
+    peak_threads = Counter[int]()
 
-    def retire(jobs: int) -> Callable[[MockCluster], None]:
+    def build_client(jobs: int) -> Callable[[MockCluster], None]:
         def run(cluster: MockCluster) -> None:
-            at_once.append(threading.get_ident())
-            most[jobs] = max(most[jobs], len(at_once))
+            running_threads.append(threading.get_ident())
+            peak_threads[jobs] = max(peak_threads[jobs], len(running_threads))
             with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
                 admin.unregister_controller(9990)
-            at_once.remove(threading.get_ident())
+            running_threads.remove(threading.get_ident())
 
         return run
 
     for jobs in (1, 4):
-        report = every_fault(retire(jobs), register=BOTH, faults="elect,drop=after", jobs=jobs)
+        report = every_fault(build_client(jobs), register=STALE_CONTROLLERS, faults="elect,drop=after", jobs=jobs)
         assert report.wrong == [], str(report)
         assert len(report.results) == 6
-    assert most[1] == 1 < most[4]
+    assert peak_threads[1] == 1
+    assert peak_threads[4] > 1
 
 
-def test_a_function_that_asserts() -> None:
-    def retire(cluster: MockCluster) -> None:
-        with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap, config=HASTY) as admin:
+def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
+    def unregister_or_fail(cluster: MockCluster) -> None:
+        with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap, config=NO_RETRIES) as admin:
             try:
                 admin.unregister_controller(9990)
             except ClientError:
                 pytest.fail("it can't")
 
-    report = every_fault(retire, register=BOTH, faults="drop=after@UnregisterController")
-    assert [one.outcome for one in report.wrong] == [Outcome.FALSE_FAILURE]
+    report = every_fault(unregister_or_fail, register=STALE_CONTROLLERS, faults="drop=after@UnregisterController")
+    assert [result.outcome for result in report.wrong] == [Outcome.FALSE_FAILURE]
     assert "it can't" in report.wrong[0].output

@@ -1,4 +1,4 @@
-"""What is judged if the client changes no state."""
+"""``--compare-output`` judges a client that changes no state."""
 
 import itertools
 import json
@@ -14,7 +14,8 @@ from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import run
 from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset, read_metadata
 
-CARELESS = """
+# Sends ApiVersions, and only prints whether a response came.
+CLIENT_WITHOUT_EXIT_CODE = """
 import socket, sys
 with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
     server.sendall(bytes.fromhex("0000000a00120000000000010000"))
@@ -23,7 +24,15 @@ with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
 
 
 def test_only_compare_output_finds_a_command_that_hides_a_failure(tmp_path):
-    arguments = ("--faults", "delay=0.001,drop=before", "--", sys.executable, "-Sc", CARELESS, "{bootstrap_controller}")
+    arguments = (
+        "--faults",
+        "delay=0.001,drop=before",
+        "--",
+        sys.executable,
+        "-Sc",
+        CLIENT_WITHOUT_EXIT_CODE,
+        "{bootstrap_controller}",
+    )
     plain = run("--html", str(tmp_path / "page.html"), *arguments)
     assert plain.returncode == 0
     assert "only the exit code was judged" in plain.stdout
@@ -62,9 +71,8 @@ def test_a_client_may_send_fewer_requests_to_a_degraded_cluster():
         send(get_server(mock), "ListGroups", 4)
         return "healthy"
 
-    assert (
-        every_fault(check_health, faults="kill@Metadata", compare_output=True, topic=["t:3:3"], **BROKERS).wrong == []
-    )
+    report = every_fault(check_health, faults="kill@Metadata", compare_output=True, topic=["t:3:3"], **BROKERS)
+    assert report.wrong == []
 
 
 def test_the_report_says_if_there_was_no_output_to_compare():
@@ -87,6 +95,6 @@ def test_ports_varying_numbers_and_a_new_leader_are_no_difference():
 
 
 def test_output_that_differs_without_faults_is_rejected():
-    words = iter("ab")
+    varying_texts = iter("ab")
     with pytest.raises(BaselineFailedError, match="two runs had different output"):
-        every_fault(lambda mock: (read_metadata(mock).cluster_id, next(words)), compare_output=True, **BROKERS)
+        every_fault(lambda mock: (read_metadata(mock).cluster_id, next(varying_texts)), compare_output=True, **BROKERS)

@@ -13,13 +13,15 @@ from mockcontroller.failure_points.page import write_page
 from tests.browser import fits_its_window, keep_picture, wait_for_text
 
 
-def retire(cluster: MockCluster) -> None:
+def unregister_without_retries(cluster: MockCluster) -> None:
     with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap, config=ClientConfig(retries=0)) as admin:
         admin.unregister_controller(9990)
 
 
 def test_output_is_plain_text(tmp_path):
-    report = every_fault(retire, register=["9990=4.0"], faults="error=NOT_CONTROLLER@UnregisterController")
+    report = every_fault(
+        unregister_without_retries, register=["9990=4.0"], faults="error=NOT_CONTROLLER@UnregisterController"
+    )
     result = report.results[0]._replace(output="\x1b[1;31m<b>failed\x1b[0m\a")
     write_page(report._replace(results=[result]), tmp_path / "report.html", "<b>", {result.name: "<b>"})
     page = (tmp_path / "report.html").read_text("utf-8")
@@ -30,23 +32,32 @@ def test_output_is_plain_text(tmp_path):
 
 
 def test_a_cell_opens_its_case(browser: webdriver.Chrome, tmp_path: Path) -> None:
-    report = every_fault(retire, register=["9990=4.0"], faults="elect,drop=before,drop=after,error=NOT_CONTROLLER")
+    report = every_fault(
+        unregister_without_retries, register=["9990=4.0"], faults="elect,drop=before,drop=after,error=NOT_CONTROLLER"
+    )
     title = "kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990"
-    commands = {one.name: f"mock-controller every-fault --faults {one.name} … -- {title}" for one in report.results}
+    commands = {
+        result.name: f"mock-controller every-fault --faults {result.name} … -- {title}" for result in report.results
+    }
     write_page(report, tmp_path / "report.html", title, commands)
     browser.set_window_size(1100, 1280)
     browser.get((tmp_path / "report.html").as_uri())
+
     wait_for_text(browser, "#points a", "false-failure").send_keys(Keys.ENTER)
     wait_for_text(browser, ".case h2", "drop=after@UnregisterController#1")
     wait_for_text(browser, ".case summary", "no response")
     wait_for_text(browser, "#legend tr", "false-success critical")
+
+    # Each severity has its own colour, and the selected cell stays marked without the focus.
     browser.execute_script("document.activeElement.blur()")
     cells = [wait_for_text(browser, "#points a", text) for text in ("false-failure", "clean-failure", "ok")]
     assert len({cell.value_of_css_property("color") for cell in cells}) == 3
     assert [cell.value_of_css_property("outline-style") for cell in cells] == ["solid", "none", "none"]
+
     wait_for_text(browser, ".case summary", "UnregisterController").click()
     wait_for_text(browser, ".case pre", '"controllerId": 9990')
     browser.execute_script("scrollTo(0, 0)")
     keep_picture(browser, "failure-points")
+
     browser.set_window_size(500, 800)
     assert fits_its_window(browser)

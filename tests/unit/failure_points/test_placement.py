@@ -1,5 +1,6 @@
 """Placement counts only where the client chose it."""
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
@@ -13,17 +14,15 @@ from tests.unit.failure_points.broker_clients import (
 
 
 def judge_creation(describe_topic):
-    """The result of a client that creates a topic, given the unfenced brokers, after a kill has taken effect."""
+    """Judge a client that creates a topic after a kill. ``describe_topic`` gets the unfenced brokers."""
 
     def create(mock):
         read_metadata(mock)
         wait_until_dead_brokers_are_fenced(mock)
         brokers = sorted(broker.node_id for broker in read_metadata(mock).brokers)
         topics = [{"name": "t", **describe_topic(brokers)}]
-        assert (
-            send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000).topics[0].error_code
-            == ErrorCode.NONE
-        )
+        response = send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000)
+        assert response.topics[0].error_code == ErrorCode.NONE
 
     (result,) = every_fault(create, faults="kill@Metadata#1", **BROKERS).results
     return result
@@ -52,7 +51,7 @@ def test_a_differing_string_is_named_but_not_shown():
     def configure(mock):
         read_metadata(mock)
         configs = [{"name": "retention.ms", "value": f"777{mock.active_id}"}]
-        resources = [{"resource_type": 2, "resource_name": "t", "configs": configs}]
+        resources = [{"resource_type": ConfigResourceType.TOPIC, "resource_name": "t", "configs": configs}]
         send(get_server(mock), "IncrementalAlterConfigs", 1, resources=resources)
 
     (result,) = every_fault(configure, faults="elect@Metadata", topic=["t"], **BROKERS).results

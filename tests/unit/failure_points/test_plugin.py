@@ -31,9 +31,9 @@ TESTS = """
 def test_each_point_is_a_subtest(pytester: pytest.Pytester) -> None:
     pytester.makeini("[pytest]\ntrio_mode = true")
     pytester.makepyfile(TESTS)
-    done = pytester.runpytest_subprocess("-v")
-    assert done.ret == 1
-    text = done.stdout.str()
+    result = pytester.runpytest_subprocess("-v")
+    assert result.ret == 1
+    text = result.stdout.str()
     assert text.count("SUBFAIL") >= 3
     assert "drop=after@UnregisterController#1" in text
     assert "it failed although the change was made" in text

@@ -20,9 +20,8 @@ def test_the_setup_runs_once_and_every_run_sees_its_group():
         send(mock.bootstrap_server, "OffsetCommit", 8, group_id="g", topics=[{"name": "t", "partitions": [{}]}])
 
     def delete(mock):
-        assert (
-            send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"]).results[0].error_code == ErrorCode.NONE
-        )
+        response = send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"])
+        assert response.results[0].error_code == ErrorCode.NONE
 
     report = every_fault(delete, setup=commit, faults="delay=0.001", **ONE_BROKER)
     assert len(calls) == 1
@@ -36,9 +35,9 @@ def test_a_failing_setup_ends_the_run():
 
 
 def test_a_setup_command_changes_what_the_command_finds():
-    done = run("--register", "9990=4.0", "--setup", " ".join(RETIRE), "--", *RETIRE)
-    assert done.returncode == 2
-    assert "without any fault it exits with 1" in done.stderr
+    result = run("--register", "9990=4.0", "--setup", " ".join(RETIRE), "--", *RETIRE)
+    assert result.returncode == 2
+    assert "without any fault it exits with 1" in result.stderr
 
 
 def test_a_setup_command_needs_an_address():

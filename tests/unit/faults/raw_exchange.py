@@ -1,12 +1,12 @@
 """Sends one request to a mock, and reads its response."""
 
 from kafkaproto import SchemaSet
-from tests.unit.faults.sample_requests import client_of
+from tests.unit.faults.sample_requests import connect
 
 CODEC = SchemaSet.bundled()
 
 
 async def exchange(cluster, body, version):
-    async with client_of(cluster, "broker") as client:
+    async with connect(cluster, "broker") as client:
         await client.send(CODEC.encode_request(body, version))
-        return await client.answer()
+        return await client.receive()

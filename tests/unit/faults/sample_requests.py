@@ -16,63 +16,60 @@ from mockcontroller import AsyncMockCluster
 from mockcontroller.embedded.handle import AsyncMockFault
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from tests.unit.controller.harness import Peer
-from tests.unit.controller.large_messages import Plausible, large_message
+from tests.unit.controller.large_messages import large_message
 from tests.unit.controller.plausible_requests import plausible
 
 STALE = 9990
-LONG_S = 20
-"""No answer takes so long. The clock of these tests jumps."""
+SILENCE_S = 20
+"""Longer than any response takes. These tests use a clock that jumps."""
 
-WRITING: Plausible = {
-    name: lambda *_, value=value: value
-    for name, value in {
-        "acks": 1,
-        "controller_id": STALE,
-        "AlterConfigsResource.resource_type": ConfigResourceType.BROKER,
-        "AlterConfigsResource.resource_name": "",
-        "AlterableConfig.name": "log.cleaner.threads",
-        "AlterableConfig.config_operation": ConfigOperation.SET,
-        "AlterableConfig.value": "2",
-        "EntityData.entity_type": "user",
-        "OpData.key": "producer_byte_rate",
-        "OpData.value": 1.0,
-        "AlterUserScramCredentialsRequest.deletions": [],
-        "ScramCredentialUpsertion.mechanism": 1,
-        "iterations": 4096,
-    }.items()
+WRITE_VALUES = {
+    "acks": 1,
+    "controller_id": STALE,
+    "AlterConfigsResource.resource_type": ConfigResourceType.BROKER,
+    "AlterConfigsResource.resource_name": "",
+    "AlterableConfig.name": "log.cleaner.threads",
+    "AlterableConfig.config_operation": ConfigOperation.SET,
+    "AlterableConfig.value": "2",
+    "EntityData.entity_type": "user",
+    "OpData.key": "producer_byte_rate",
+    "OpData.value": 1.0,
+    "AlterUserScramCredentialsRequest.deletions": [],
+    "ScramCredentialUpsertion.mechanism": 1,
+    "iterations": 4096,
 }
-"""With these some requests are granted, and write records."""
+"""Field values with which some of the requests are accepted, and write records."""
 
 
-class Asked(NamedTuple):
-    """A request, and what its client sees without a fault."""
+class SampleExchange(NamedTuple):
+    """A request, with its response and the types of the records that it writes without a fault."""
 
     listener: ListenerKind
     key: int
     version: int
     frame: bytes
-    answer: bytes
+    response: bytes
     written: Sequence[str]
 
-    def body(self, answer: bytes) -> Message:
-        return SchemaSet.bundled().decode_response(answer, self.key, self.version).body
+    def decode(self, response: bytes) -> Message:
+        return SchemaSet.bundled().decode_response(response, self.key, self.version).body
 
 
 class Client:
-    """One that has sent a request, and sees what comes."""
+    """A connection to the mock, which observes the responses, the time and the records since it was opened."""
 
     def __init__(self, cluster: AsyncMockCluster, stream: trio.abc.Stream, fault: AsyncMockFault | None) -> None:
         self.cluster = cluster
         self.fault = fault
         self._stream = stream
-        self._begun = trio.current_time()
-        self._records = len(cluster.records)
+        self._start_time = trio.current_time()
+        self._initial_record_count = len(cluster.records)
 
     async def send(self, frame: bytes) -> None:
         await self._stream.send_all(frame)
 
-    async def answer(self) -> bytes:
-        """The next answer, or what comes of it before the connection ends."""
+    async def receive(self) -> bytes:
+        """Return the next response frame, or the part of it that arrives before the connection closes."""
         data = b""
         while len(data) < LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES], "big") or not data:
             try:
@@ -84,42 +81,45 @@ class Client:
             data += piece
         return data
 
-    async def sees_nothing(self) -> bool:
-        with trio.move_on_after(LONG_S) as waiting:
-            await self.answer()
+    async def receives_nothing(self) -> bool:
+        with trio.move_on_after(SILENCE_S) as waiting:
+            await self.receive()
         return waiting.cancelled_caught
 
     @property
-    def seconds(self) -> float:
-        return trio.current_time() - self._begun
+    def elapsed_s(self) -> float:
+        return trio.current_time() - self._start_time
 
     @property
     def written(self) -> Sequence[str]:
-        """The records that came since the request, without those that elections write."""
-        return [one.NAME for one in self.cluster.records[self._records :] if one.NAME != "LeaderChangeMessage"]
+        """The types of the new records, without those that elections write."""
+        new_records = self.cluster.records[self._initial_record_count :]
+        return [record.NAME for record in new_records if record.NAME != "LeaderChangeMessage"]
 
 
 @asynccontextmanager
-async def client_of(
+async def connect(
     cluster: AsyncMockCluster, listener: ListenerKind, fault: AsyncMockFault | None = None
 ) -> AsyncIterator[Client]:
     async with await trio.open_tcp_stream(*cluster._cluster.addresses(listener)[3000]) as stream:
         yield Client(cluster, stream, fault)
 
 
-async def answered(cluster: AsyncMockCluster) -> AsyncGenerator[Asked, None]:
-    """Each api of each kind of listener in its last version, and what is answered without a fault."""
+async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[SampleExchange, None]:
+    """Yield an exchange without faults for the latest version of each API, at each kind of listener."""
     controller = cluster._cluster.nodes[3000].controller
     codec = controller.schema_set
-    values = {**plausible(Peer(controller)), **WRITING}
+    values = dict(plausible(Peer(controller)))
+    for name, value in WRITE_VALUES.items():
+        values[name] = lambda *_, value=value: value
     for listener in LISTENER_KINDS:
         for key, (_, version) in controller.gates[listener].items():
             body = large_message(codec, codec.request(key), version, 1, values, nested=True)
             frame = codec.encode_request(body, version, correlation_id=7, client_id="test")
-            async with client_of(cluster, listener) as client:
+            async with connect(cluster, listener) as client:
                 await client.send(frame)
-                answer = await client.answer()
+                response = await client.receive()
                 written = client.written
             if written:
                 await cluster.reset()
-            yield Asked(listener, key, version, frame, answer, written)
+            yield SampleExchange(listener, key, version, frame, response, written)

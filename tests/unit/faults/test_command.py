@@ -9,30 +9,33 @@ from tests.unit.command.process import MockProcess, run
 from tests.unit.faults.unregistration import unregister
 
 
-def test_requests_meet_the_faults_of_the_command_line() -> None:
-    first = 'UnregisterController where={"controllerId": 9990} error=NOT_CONTROLLER'
-    options = ("--register", "9990=4.0", "--fault", first, "--fault", "94 commit=fail skip=1", "--fault", "58 hold")
+def test_faults_of_the_command_line_are_injected() -> None:
+    error_fault = 'UnregisterController where={"controllerId": 9990} error=NOT_CONTROLLER'
+    options = ["--register", "9990=4.0"]
+    # An API key may stand for the name: 94 is UnregisterController, and 58 is Envelope.
+    for fault in (error_fault, "94 commit=fail skip=1", "58 hold"):
+        options += ["--fault", fault]
     with MockProcess(*options) as mock:
         failures = trio.run(unregister, mock.ready["bootstrap_controller"])
-        ended = mock.end()
-    assert ["NOT_CONTROLLER" in str(one) for one in failures] == [True, True]
-    assert ended.returncode == 0
-    assert ended.stderr.count(f"UnregisterController v0 triggers a fault: {first}") == 1
-    assert "WARNING no request triggered the fault Envelope hold" in ended.stderr
+        result = mock.end()
+    assert ["NOT_CONTROLLER" in str(failure) for failure in failures] == [True, True]
+    assert result.returncode == 0
+    assert result.stderr.count(f"UnregisterController v0 triggers a fault: {error_fault}") == 1
+    assert "WARNING no request triggered the fault Envelope hold" in result.stderr
 
 
-def test_a_wrong_one_is_one_line() -> None:
+def test_invalid_fault_is_reported_in_one_line() -> None:
     for options, reason in (
         (["UnregisterController eror=NOT_CONTROLLER"], "did you mean error?"),
         (["UnregisterController kill=3009"], "the nodes are 3000"),
     ):
-        ended = run("--fault", *options)
-        assert ended.returncode == 2
-        assert ended.stdout == ""
-        assert ended.stderr.count("\n") == 1
-        assert reason in ended.stderr
+        result = run("--fault", *options)
+        assert result.returncode == 2
+        assert result.stdout == ""
+        assert result.stderr.count("\n") == 1
+        assert reason in result.stderr
 
 
-def test_the_help_has_every_word() -> None:
-    told = run("--help").stdout
-    assert [name for name in PARAMETERS if f"\n  {name}" not in told] == []
+def test_help_lists_every_fault_parameter() -> None:
+    help_text = run("--help").stdout
+    assert [name for name in PARAMETERS if f"\n  {name}" not in help_text] == []

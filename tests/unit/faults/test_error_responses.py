@@ -18,7 +18,7 @@ CODEC = SchemaSet.bundled()
 
 
 def build_request(key, version, **values):
-    """Two items in each array. Only the first item's own arrays have two as well."""
+    """Build a request with two items in each array. Of the nested arrays, only the first item's have two."""
     plausible = {name: lambda *_, value=value: value for name, value in values.items()}
     body = large_message(CODEC, CODEC.request(key), version, 2, plausible, nested=True)
     return CODEC.decode_request(CODEC.encode_request(body, version))
@@ -29,12 +29,14 @@ def inject(request, error, *, proxied=True):
 
 
 def locate_errors(form, path=""):
-    """The paths of the error codes that are set in a JSON form."""
+    """Return the paths of the error codes that are set in a JSON form."""
     if isinstance(form, list):
-        return {found for element in form for found in locate_errors(element, path)}
+        return {error_path for element in form for error_path in locate_errors(element, path)}
     if isinstance(form, dict):
-        return {found for name, value in form.items() for found in locate_errors(value, f"{path}.{name}")}
-    return {path[1:]} if path.lower().endswith("errorcode") and form else set()
+        return {error_path for name, value in form.items() for error_path in locate_errors(value, f"{path}.{name}")}
+    if path.lower().endswith("errorcode") and form != ErrorCode.NONE:
+        return {path.removeprefix(".")}
+    return set()
 
 
 @pytest.mark.parametrize(
@@ -74,10 +76,9 @@ def test_the_mocks_listeners_have_the_error_wherever_a_handler_would(error):
 
 def test_a_fetch_has_one_result_for_each_requested_partition_and_none_for_forgotten_ones():
     response = inject(build_request(ApiKey.FETCH, 12), "OFFSET_OUT_OF_RANGE")
-    assert [[partition.partition_index for partition in topic.partitions] for topic in response.responses] == [
-        [0, 1],
-        [0],
-    ]
+    first_topic, second_topic = response.responses
+    assert [partition.partition_index for partition in first_topic.partitions] == [0, 1]
+    assert [partition.partition_index for partition in second_topic.partitions] == [0]
 
 
 def test_a_partition_error_is_at_the_group_if_the_request_names_no_partition():

@@ -1,4 +1,4 @@
-"""P1: every api that a mock lists meets every kind of fault, and its client sees what is meant."""
+"""P1: every fault action has its intended effect on every API that a mock advertises."""
 
 from __future__ import annotations
 
@@ -12,190 +12,200 @@ import trio.testing
 
 from kafkaproto import SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import arunning_cluster
 from mockcontroller.options.faults import ACTIONS
 from mockcontroller.options.listener_config import LISTENER_KINDS
 from tests.unit.controller.harness import NOW_S
-from tests.unit.faults.sample_requests import Asked, Client, answered, client_of
+from tests.unit.faults.sample_requests import Client, SampleExchange, connect, iter_sample_exchanges
 
 
-async def late(one: Asked, client: Client) -> None:
-    assert await client.answer() == one.answer
-    assert 5 <= client.seconds < 6
+async def check_delayed(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == sample.response
+    assert 5 <= client.elapsed_s < 6
 
 
-async def held(one: Asked, client: Client) -> None:
-    assert await client.sees_nothing()
+async def check_held(sample: SampleExchange, client: Client) -> None:
+    assert await client.receives_nothing()
     assert client.written == []
-    await released(one, client)
+    await check_released(sample, client)
 
 
-async def released(one: Asked, client: Client) -> None:
+async def check_released(sample: SampleExchange, client: Client) -> None:
     assert client.fault is not None
     client.fault.release()
-    assert await client.answer() == one.answer
-    assert client.written == one.written
+    assert await client.receive() == sample.response
+    assert client.written == sample.written
 
 
-async def by_the_next_leader(one: Asked, client: Client) -> None:
-    """A follower refuses changes. A broker asks the leader on behalf of its client."""
-    answer = await client.answer()
+async def check_leader_changed(sample: SampleExchange, client: Client) -> None:
+    """A follower rejects changes, whereas a broker forwards them to the new leader."""
+    response = await client.receive()
     assert client.cluster.active_id == 3001
-    if one.written and one.listener == "controller":
-        assert errors_of(one.body(answer)) == [41]
+    if sample.written and sample.listener == "controller":
+        assert errors_of(sample.decode(response)) == [ErrorCode.NOT_CONTROLLER]
         assert client.written == []
     else:
-        # Whatever it says, it is a whole answer.
-        one.body(answer)
-        assert client.written == one.written
+        # The content may change with the leader, but it must decode.
+        sample.decode(response)
+        assert client.written == sample.written
 
 
-async def by_nobody(one: Asked, client: Client) -> None:
-    assert await client.answer() == b""
+async def check_leader_killed(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == b""
     assert client.cluster.active_id == -1
     assert client.written == []
     assert await client.cluster.wait_for(lambda: client.cluster.active_id == 3001)
 
 
-async def committed_late(one: Asked, client: Client) -> None:
-    if one.written:
-        await held(one, client)
+async def check_commit_held(sample: SampleExchange, client: Client) -> None:
+    if sample.written:
+        await check_held(sample, client)
     else:
-        assert await client.answer() == one.answer
+        assert await client.receive() == sample.response
 
 
-async def not_committed(one: Asked, client: Client) -> None:
-    """A broker tries again."""
-    answer = await client.answer()
-    if one.written and one.listener == "controller":
-        assert errors_of(one.body(answer)) == [41]
+async def check_commit_failed(sample: SampleExchange, client: Client) -> None:
+    """A controller reports the failed commit, whereas a broker retries."""
+    response = await client.receive()
+    if sample.written and sample.listener == "controller":
+        assert errors_of(sample.decode(response)) == [ErrorCode.NOT_CONTROLLER]
         assert client.written == []
     else:
-        assert answer == one.answer
-        assert client.written == one.written
+        assert response == sample.response
+        assert client.written == sample.written
 
 
-async def refused(one: Asked, client: Client) -> None:
-    assert errors_of(one.body(await client.answer())) == [44]
+async def check_rejected(sample: SampleExchange, client: Client) -> None:
+    response = sample.decode(await client.receive())
+    assert errors_of(response) == [ErrorCode.POLICY_VIOLATION]
     assert client.written == []
 
 
-async def cut_off_before(one: Asked, client: Client) -> None:
-    assert await client.answer() == b""
+async def check_dropped_before(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == b""
     assert client.written == []
 
 
-async def cut_off_after(one: Asked, client: Client) -> None:
-    assert await client.answer() == b""
-    assert client.written == one.written
+async def check_dropped_after(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == b""
+    assert client.written == sample.written
 
 
-async def cut_off_within(one: Asked, client: Client) -> None:
-    assert await client.answer() == one.answer[: len(one.answer) // 2]
-    assert client.written == one.written
+async def check_dropped_within(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == sample.response[: len(sample.response) // 2]
+    assert client.written == sample.written
 
 
-async def throttled(one: Asked, client: Client) -> None:
-    """It is told where the answer has a field for it. What comes next is read only afterwards."""
-    body = one.body(await client.answer())
-    usual = one.body(one.answer)
-    if body != usual:
+async def check_throttled(sample: SampleExchange, client: Client) -> None:
+    """The response reports the throttle time if it has that field, and the next request waits as long."""
+    body = sample.decode(await client.receive())
+    unthrottled = sample.decode(sample.response)
+    if body != unthrottled:
         assert body.throttle_time_ms == 7000  # type: ignore[attr-defined]
-        body.throttle_time_ms = usual.throttle_time_ms  # type: ignore[attr-defined]
-    assert body == usual
-    assert client.seconds < 1
-    await client.send(one.frame)
-    assert await client.answer()
-    assert 7 <= client.seconds < 8
+        body.throttle_time_ms = unthrottled.throttle_time_ms  # type: ignore[attr-defined]
+    assert body == unthrottled
+    assert client.elapsed_s < 1
+    await client.send(sample.frame)
+    assert await client.receive()
+    assert 7 <= client.elapsed_s < 8
 
 
-async def damaged(one: Asked, client: Client) -> None:
-    answer = await client.answer()
-    assert [at for at, byte in enumerate(one.answer) if answer[at] != byte] == [8, 9, 10]
-    assert len(answer) == len(one.answer)
+async def check_corrupted(sample: SampleExchange, client: Client) -> None:
+    response = await client.receive()
+    changed_offsets = [offset for offset, byte in enumerate(sample.response) if response[offset] != byte]
+    # The first eight bytes are the length and the correlation id.
+    assert changed_offsets == [8, 9, 10]
+    assert len(response) == len(sample.response)
 
 
-async def shortened(one: Asked, client: Client) -> None:
-    assert await client.answer() == with_length(one.answer[LENGTH_BYTES:-2])
+async def check_truncated(sample: SampleExchange, client: Client) -> None:
+    assert await client.receive() == with_length(sample.response[LENGTH_BYTES:-2])
 
 
-async def unchanged(one, client):
-    assert await client.answer() == one.answer
-    assert client.written == one.written
+async def check_unchanged(sample, client):
+    assert await client.receive() == sample.response
+    assert client.written == sample.written
 
 
-SEEN: dict[str, Callable[[Asked, Client], Awaitable[None]]] = {
-    'edit={"where":{}}': unchanged,
-    "delay=5": late,
-    "hold": held,
-    "elect": by_the_next_leader,
-    "elect=3001": by_the_next_leader,
-    "kill": by_nobody,
-    "commit=hold": committed_late,
-    "commit=fail": not_committed,
-    "error=POLICY_VIOLATION": refused,
-    "drop=before": cut_off_before,
-    "drop=after": cut_off_after,
-    "drop=within": cut_off_within,
-    "throttle_time_ms=7000": throttled,
-    "corrupt=3": damaged,
-    "truncate=2": shortened,
+CHECKS_BY_ACTION: dict[str, Callable[[SampleExchange, Client], Awaitable[None]]] = {
+    'edit={"where":{}}': check_unchanged,
+    "delay=5": check_delayed,
+    "hold": check_held,
+    "elect": check_leader_changed,
+    "elect=3001": check_leader_changed,
+    "kill": check_leader_killed,
+    "commit=hold": check_commit_held,
+    "commit=fail": check_commit_failed,
+    "error=POLICY_VIOLATION": check_rejected,
+    "drop=before": check_dropped_before,
+    "drop=after": check_dropped_after,
+    "drop=within": check_dropped_within,
+    "throttle_time_ms=7000": check_throttled,
+    "corrupt=3": check_corrupted,
+    "truncate=2": check_truncated,
 }
 
 
-@pytest.mark.parametrize("words", SEEN)
-async def test_the_client_sees_what_is_meant(
-    words: str, autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("action", CHECKS_BY_ACTION)
+async def test_action_has_its_effect_on_every_api(
+    action: str, autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # Answers that tell the time are then the same.
+    # With a fixed time, responses with timestamps can be compared.
     monkeypatch.setattr("mockcontroller.node.node.time", SimpleNamespace(time=lambda: NOW_S))
-    writers = set()
+    listeners_with_writes = set()
     async with (
         arunning_cluster(
             nodes="3000=4.4,3001=4.4,3002=4.4", register="9990=4.0", broker_listen="127.0.0.1:0", seed=1
         ) as cluster,
-        aclosing(answered(cluster)) as requests,
+        aclosing(iter_sample_exchanges(cluster)) as samples,
     ):
         cluster.received.with_polling = True
-        async for one in requests:
-            where = f"{ApiKey(one.key).name} v{one.version} at a {one.listener}'s listener"
-            fault = cluster.fault(f"{one.key} {words}")
+        async for sample in samples:
+            description = f"{ApiKey(sample.key).name} v{sample.version} at a {sample.listener}'s listener"
+            fault = cluster.fault(f"{sample.key} {action}")
             cluster.clear()
-            async with client_of(cluster, one.listener, fault) as client:
-                await client.send(one.frame)
+            async with connect(cluster, sample.listener, fault) as client:
+                await client.send(sample.frame)
                 try:
-                    await SEEN[words](one, client)
+                    await CHECKS_BY_ACTION[action](sample, client)
                 except AssertionError as error:
-                    error.add_note(where)
+                    error.add_note(description)
                     raise
-            assert fault.hits == 1, where
-            assert cluster.received[0].api_key == one.key, where
+            assert fault.hits == 1, description
+            assert cluster.received[0].api_key == sample.key, description
             fault.remove()
             if client.written or cluster.active_id != 3000:
                 await cluster.reset()
-            if one.written:
-                writers.add(one.listener)
-    assert writers == {*LISTENER_KINDS}
+            if sample.written:
+                listeners_with_writes.add(sample.listener)
+    assert listeners_with_writes == {*LISTENER_KINDS}
 
 
 async def test_every_batched_api_fails_one_item_and_every_api_can_lag(autojump_clock):
     options = {"nodes": "3000=4.4", "register": "9990=4.0", "broker_listen": "127.0.0.1:0", "seed": 1}
-    async with arunning_cluster(**options) as cluster, aclosing(answered(cluster)) as requests:
-        async for one in requests:
+    async with arunning_cluster(**options) as cluster, aclosing(iter_sample_exchanges(cluster)) as samples:
+        async for sample in samples:
             codec = SchemaSet.bundled()
-            form = codec.to_json(codec.decode_request(one.frame).body, one.version)
+            form = codec.to_json(codec.decode_request(sample.frame).body, sample.version)
             items = [value[0] for value in form.values() if isinstance(value, list) and value]
-            faults = [cluster.fault("lag optional")]
-            if items and not isinstance(items[0], int):
-                faults.append(cluster.fault(one.key, item=items[0], error=44))
-            async with client_of(cluster, one.listener) as client:
-                await client.send(one.frame)
-                errors = errors_of(one.body(await client.answer()))
-            assert 44 in errors if faults[1:] else errors == errors_of(one.body(one.answer)), ApiKey(one.key).name
+            has_selectable_item = bool(items) and not isinstance(items[0], int)
+            cluster.fault("lag optional")
+            if has_selectable_item:
+                cluster.fault(sample.key, item=items[0], error="POLICY_VIOLATION")
+
+            async with connect(cluster, sample.listener) as client:
+                await client.send(sample.frame)
+                errors = errors_of(sample.decode(await client.receive()))
+
+            if has_selectable_item:
+                assert ErrorCode.POLICY_VIOLATION in errors, ApiKey(sample.key).name
+            else:
+                assert errors == errors_of(sample.decode(sample.response)), ApiKey(sample.key).name
             await cluster.reset()
 
 
-def test_every_kind_is_tried() -> None:
-    assert {words.partition("=")[0] for words in SEEN} == ACTIONS - {"lag"}
+def test_every_action_has_a_check() -> None:
+    assert {action.partition("=")[0] for action in CHECKS_BY_ACTION} == ACTIONS - {"lag"}

@@ -9,7 +9,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller import arunning_cluster
-from tests.unit.faults.sample_requests import client_of
+from tests.unit.faults.sample_requests import connect
 from tests.unit.handlers.envelopes import build_envelope
 
 CODEC = SchemaSet.bundled()
@@ -32,10 +32,10 @@ def encode_envelope(*names, **fields):
 
 
 async def send_envelope(cluster, *names, **fields):
-    """The Envelope's response, or ``None`` if the connection was closed."""
-    async with client_of(cluster, "controller") as client:
+    """Return the Envelope's response, or ``None`` if the connection was closed."""
+    async with connect(cluster, "controller") as client:
         await client.send(encode_envelope(*names, **fields))
-        frame = await client.answer()
+        frame = await client.receive()
     return CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body if frame else None
 
 
@@ -54,27 +54,27 @@ def list_topics(cluster):
 
 async def test_an_error_rejects_the_request_inside_the_envelope(cluster):
     cluster.fault("CreateTopics error=POLICY_VIOLATION")
-    assert await create_topics(cluster, "a") == {"a": 44}
+    assert await create_topics(cluster, "a") == {"a": ErrorCode.POLICY_VIOLATION}
     assert list_topics(cluster) == []
-    assert await create_topics(cluster, "a") == {"a": 0}
+    assert await create_topics(cluster, "a") == {"a": ErrorCode.NONE}
 
 
 async def test_one_item_fails_and_the_others_are_created(cluster):
     cluster.fault("CreateTopics item=b error=POLICY_VIOLATION")
-    assert await create_topics(cluster, "a", "b") == {"a": 0, "b": 44}
+    assert await create_topics(cluster, "a", "b") == {"a": ErrorCode.NONE, "b": ErrorCode.POLICY_VIOLATION}
     assert list_topics(cluster) == ["a"]
 
 
 async def test_an_edit_changes_the_inner_response(cluster):
-    cluster.fault("CreateTopics", edit={"topics": {"errorCode": 7}})
-    assert await create_topics(cluster, "a") == {"a": 7}
+    cluster.fault("CreateTopics", edit={"topics": {"errorCode": ErrorCode.REQUEST_TIMED_OUT.value}})
+    assert await create_topics(cluster, "a") == {"a": ErrorCode.REQUEST_TIMED_OUT}
     assert list_topics(cluster) == ["a"]
 
 
 @pytest.mark.parametrize("selector", ["principal=User:alice", "client_id=c", "version=7", 'where={"timeoutMs": 1000}'])
 async def test_selectors_see_the_client_and_not_the_broker(cluster, selector):
     cluster.fault(f"{selector} error=POLICY_VIOLATION")
-    assert await create_topics(cluster, "a") == {"a": 44}
+    assert await create_topics(cluster, "a") == {"a": ErrorCode.POLICY_VIOLATION}
 
 
 @pytest.mark.parametrize("action", ["error=NOT_CONTROLLER", "commit=fail", "elect"])
@@ -103,10 +103,10 @@ async def test_a_truncated_response_arrives_in_an_intact_envelope(cluster):
 async def test_throttling_one_client_does_not_mute_the_broker(cluster):
     cluster.fault("CreateTopics throttle_time_ms=3600000")
     frames = []
-    async with client_of(cluster, "controller") as client:
+    async with connect(cluster, "controller") as client:
         for name in "ab":
             await client.send(encode_envelope(name))
-            frames.append(await client.answer())
+            frames.append(await client.receive())
     envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body for frame in frames]
     assert [read_inner(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]
 
@@ -123,7 +123,8 @@ async def test_a_held_request_is_handled_after_its_release(cluster):
 
 async def test_a_fault_without_an_api_counts_an_envelope_once(cluster):
     cluster.fault("skip=1 error=REQUEST_TIMED_OUT")
-    assert [(await send_envelope(cluster, name)).error_code for name in "abc"] == [
+    envelopes = [await send_envelope(cluster, name) for name in "abc"]
+    assert [envelope.error_code for envelope in envelopes] == [
         ErrorCode.NONE,
         ErrorCode.REQUEST_TIMED_OUT,
         ErrorCode.NONE,
@@ -133,18 +134,17 @@ async def test_a_fault_without_an_api_counts_an_envelope_once(cluster):
 async def test_a_request_that_the_mock_forwards_itself_triggers_once(cluster):
     fault = cluster.fault("CreateTopics throttle_time_ms=1 times=always")
     await cluster.elect(3001)
-    async with client_of(cluster, "broker") as client:
+    async with connect(cluster, "broker") as client:
         await client.send(CODEC.encode_request(build_creation("a"), VERSION))
-        await client.answer()
+        await client.receive()
     assert fault.hits == 1
     assert list_topics(cluster) == ["a"]
 
 
 async def test_an_invalid_envelope_triggers_no_fault_of_its_content(cluster):
     fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
-    assert (
-        await send_envelope(cluster, "a", request_principal=b"")
-    ).error_code == ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE
+    envelope = await send_envelope(cluster, "a", request_principal=b"")
+    assert envelope.error_code == ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE
     assert fault.hits == 0
 
 

@@ -1,4 +1,4 @@
-"""Faults as a test in Python sets them: from a thread, in trio, and at several nodes (P1)."""
+"""P1: injecting faults from Python: from a thread, in trio, and at several nodes."""
 
 from __future__ import annotations
 
@@ -9,46 +9,51 @@ import trio
 import trio.testing
 
 from kafkaproto.client.errors import ClientError, ConnectionLostError
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning, arunning_cluster, running, running_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.options.table import OptionError
 from tests.unit.faults.unregistration import STALE, unregister
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
-KEY = 94
+UNREGISTER_KEY = 94
 
 
-async def test_an_error_is_answered_once_and_nothing_changes() -> None:
+async def test_injected_error_is_returned_once_and_writes_nothing() -> None:
     async with arunning(register=["9990=4.0"]) as mock:
         fault = mock.fault("UnregisterController", error="NOT_CONTROLLER")
-        before = len(mock.records)
-        assert ["NOT_CONTROLLER" in str(one) for one in await unregister(mock)] == [True]
+        record_count = len(mock.records)
+        (failure,) = await unregister(mock)
+        assert "NOT_CONTROLLER" in str(failure)
         assert fault.hits == 1
-        assert [one.api_key for one in mock.received].count(KEY) == 2
-        assert len(mock.records) == before + 1
+        assert [request.api_key for request in mock.received].count(UNREGISTER_KEY) == 2
+        assert len(mock.records) == record_count + 1
 
 
-async def test_it_meets_only_requests_that_fit() -> None:
+async def test_fault_triggers_only_on_matching_requests() -> None:
     async with arunning(register=["9990=4.0"]) as mock:
-        others = [
+        unmatched_faults = [
             mock.fault("UnregisterController", drop="before", optional=True, client_id="another"),
             mock.fault("UnregisterController", drop="before", optional=True, version=7),
             mock.fault("UnregisterController", drop="before", optional=True, principal="User:alice"),
             mock.fault("UnregisterController", drop="before", optional=True, where={"controllerId": 1}),
-            mock.fault("UnregisterController", drop="before", skip=1),
             mock.fault("UnregisterBroker", drop="before", optional=True),
         ]
-        met = [
-            mock.fault(KEY, error=41, where={"controllerId": STALE}),
-            mock.fault(
-                "DecommissionController", error=41, where=lambda request: request.json == {"controllerId": STALE}
-            ),
-        ]
-        # The one that skips a request meets the second, since it is older than the last.
+        second_request_fault = mock.fault("UnregisterController", drop="before", skip=1)
+        error = ErrorCode.NOT_CONTROLLER.value
+        pattern_fault = mock.fault(UNREGISTER_KEY, error=error, where={"controllerId": STALE})
+        predicate_fault = mock.fault(
+            "DecommissionController", error=error, where=lambda request: request.json == {"controllerId": STALE}
+        )
+
         failures = await unregister(mock)
-        assert [type(one) for one in failures][1] is ConnectionLostError
-        assert [one.hits for one in others] == [0, 0, 0, 0, 1, 0]
-        assert [one.hits for one in met] == [1, 1]
+
+        # Two faults are due at the second request, and the older one triggers.
+        assert type(failures[1]) is ConnectionLostError
+        assert second_request_fault.hits == 1
+        assert pattern_fault.hits == 1
+        assert predicate_fault.hits == 1
+        assert not any(fault.hits for fault in unmatched_faults)
 
 
 async def test_a_request_is_held_until_it_is_released() -> None:
@@ -61,16 +66,17 @@ async def test_a_request_is_held_until_it_is_released() -> None:
     assert STALE not in mock.registrations
 
 
-async def test_an_answer_is_lost_after_the_change_was_made() -> None:
+async def test_drop_after_loses_the_response_but_applies_the_change() -> None:
     async with arunning(register=["9990=4.0"]) as mock:
         mock.fault("UnregisterController", drop="after")
-        # The second request is refused, since nothing is left to do; the client knows that the first one did it.
-        assert [type(one) for one in await unregister(mock)] == [ConnectionLostError]
-        assert [one.api_key for one in mock.received].count(KEY) == 2
+        # The retry is rejected, since the controller is gone. The client concludes that its first request worked.
+        (failure,) = await unregister(mock)
+        assert type(failure) is ConnectionLostError
+        assert [request.api_key for request in mock.received].count(UNREGISTER_KEY) == 2
         assert STALE not in mock.registrations
 
 
-def test_from_a_thread_beside() -> None:
+def test_held_request_is_released_from_another_thread() -> None:
     with running(register=["9990=4.0"]) as mock, ThreadPoolExecutor() as threads:
         fault = mock.fault("UnregisterController hold")
         client = threads.submit(lambda: trio.run(unregister, mock.bootstrap))
@@ -83,25 +89,25 @@ def test_from_a_thread_beside() -> None:
             fault.wait(0, hits=2)
 
 
-@pytest.mark.parametrize("fault", ["elect=3001", "elect", "kill", "kill=3000"])
-async def test_the_leader_changes_when_a_request_comes(fault: str) -> None:
+@pytest.mark.parametrize("action", ["elect=3001", "elect", "kill", "kill=3000"])
+async def test_request_triggers_a_leader_change(action: str) -> None:
     async with arunning_cluster(nodes=NODES, register=["9990=4.0"]) as cluster:
-        met = cluster.fault(f"UnregisterController {fault}")
+        fault = cluster.fault(f"UnregisterController {action}")
         assert len(await unregister(cluster)) >= 1
-        assert met.hits == 1
+        assert fault.hits == 1
         assert cluster.active_id == 3001
-        assert (3000 in cluster.nodes) == ("elect" in fault)
+        assert (3000 in cluster.nodes) == ("elect" in action)
 
 
-def test_a_fault_of_one_node() -> None:
+def test_fault_of_one_node_does_not_trigger_at_another() -> None:
     with running_cluster(nodes=NODES) as cluster:
-        there = cluster.nodes[3001].fault("UnregisterController", error="NOT_CONTROLLER")
-        elsewhere = cluster.nodes[3002].fault("UnregisterController", error="NOT_CONTROLLER", optional=True)
+        fault_at_leader = cluster.nodes[3001].fault("UnregisterController", error="NOT_CONTROLLER")
+        fault_at_follower = cluster.nodes[3002].fault("UnregisterController", error="NOT_CONTROLLER", optional=True)
         cluster.elect(3001)
         with pytest.raises(ClientError, match="CONTROLLER_ID_NOT_REGISTERED"):
             trio.run(unregister, cluster.bootstrap)
-        assert there.hits == 1
-        assert elsewhere.hits == 0
+        assert fault_at_leader.hits == 1
+        assert fault_at_follower.hits == 0
         with pytest.raises(OptionError, match="kill=3009: the nodes are 3000, 3001, 3002"):
             cluster.fault("DescribeCluster", kill=3009)
 
@@ -122,14 +128,14 @@ def test_a_fault_of_one_node() -> None:
         ("UnregisterController drop=after corrupt=4 truncate=1", "corrupt, truncate: has no effect with drop=after"),
     ],
 )
-async def test_what_is_misspelt_is_told(text: str, reason: str) -> None:
+async def test_invalid_fault_reports_reason(text: str, reason: str) -> None:
     async with arunning() as mock:
         with pytest.raises(OptionError, match=reason):
             mock.fault(text)
 
 
-def test_a_block_whose_fault_met_nothing_fails() -> None:
-    def block() -> None:
+def test_block_with_an_untriggered_fault_fails() -> None:
+    def run_mock() -> None:
         with running(register=["9990=4.0"]) as mock:
             mock.fault("UnregisterBroker hold")
             mock.fault("DescribeQuorum hold optional")
@@ -138,20 +144,20 @@ def test_a_block_whose_fault_met_nothing_fails() -> None:
     with pytest.raises(
         FaultNotTriggeredError, match=r"no request triggered the fault UnregisterBroker hold; received: .* \(1\)"
     ):
-        block()
+        run_mock()
 
 
-async def test_an_error_of_the_block_comes_out_as_it_is() -> None:
-    async def block() -> None:
+async def test_untriggered_fault_does_not_hide_the_error_of_the_block() -> None:
+    async def run_mock() -> None:
         async with arunning() as mock:
             mock.fault("UnregisterBroker hold")
             raise LookupError("mine")
 
     with pytest.raises(LookupError, match="mine"):
-        await block()
+        await run_mock()
 
 
-def test_what_came_can_be_waited_for() -> None:
+def test_wait_for_returns_a_request_a_record_or_a_state() -> None:
     with running(register=["9990=4.0"]) as mock, ThreadPoolExecutor() as threads:
         client = threads.submit(lambda: trio.run(unregister, mock.bootstrap))
         assert mock.wait_for("UnregisterController").json == {"controllerId": STALE}
@@ -160,14 +166,14 @@ def test_what_came_can_be_waited_for() -> None:
         client.result()
         mock.clear()
         with pytest.raises(TimeoutError, match=r"no UnregisterController arrived; received: nothing \(after 0 s\)"):
-            mock.wait_for(KEY, timeout=0)
+            mock.wait_for(UNREGISTER_KEY, timeout=0)
         with pytest.raises(TimeoutError, match="no UnregisterControllerRecord was committed"):
             mock.wait_for("UnregisterControllerRecord", timeout=0)
         with pytest.raises(OptionError, match="did you mean UnregisterControllerRecord"):
             mock.wait_for("UnregisterControlerRecord")
 
 
-async def test_what_came_can_be_waited_for_in_trio(autojump_clock: trio.testing.MockClock) -> None:
+async def test_wait_for_works_in_trio(autojump_clock: trio.testing.MockClock) -> None:
     async with arunning_cluster(nodes=NODES, register=["9990=4.0"]) as cluster, trio.open_nursery() as nursery:
         nursery.start_soon(unregister, cluster)
         assert (await cluster.wait_for("UnregisterController")).node_id == 3000

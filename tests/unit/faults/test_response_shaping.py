@@ -6,14 +6,17 @@ import pytest
 
 from kafkaproto import messages
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning_cluster, running
 from mockcontroller.embedded.handle import FaultFailedError
 from mockcontroller.options.table import OptionError
 from tests.unit.faults.raw_exchange import CODEC, exchange
-from tests.unit.faults.sample_requests import answered
+from tests.unit.faults.sample_requests import iter_sample_exchanges
 
 DESCRIBE_BROKERS = {"includeClusterAuthorizedOperations": False, "endpointType": 1, "includeFencedBrokers": False}
+OK = ErrorCode.NONE.value
+NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER.value
 
 
 @pytest.fixture
@@ -38,21 +41,23 @@ async def test_a_failed_item_changes_nothing(cluster):
     await call(cluster, "DeleteTopics", 5, topicNames=["other"], timeoutMs=1000)
     response = await call(cluster, "DeleteTopics", 5, topicNames=["a", "b"], timeoutMs=1000)
     results = [(result.name, result.error_code, result.error_message) for result in response.responses]
-    assert results == [("a", 44, "not that one"), ("b", 0, None)]
+    assert results == [("a", ErrorCode.POLICY_VIOLATION, "not that one"), ("b", ErrorCode.NONE, None)]
     assert await list_topics(cluster) == {"a": 3}
 
 
 async def test_one_partition_fails_below_a_top_level_error_code(cluster):
-    cluster.fault("ElectLeaders", item={"topic": "a", "partitions": [1]}, error=44)
+    cluster.fault("ElectLeaders", item={"topic": "a", "partitions": [1]}, error="POLICY_VIOLATION")
     topics = [{"topic": "a", "partitions": [0, 1, 2]}]
     response = await call(cluster, "ElectLeaders", 2, electionType=0, topicPartitions=topics, timeoutMs=1000)
     [topic] = response.replica_election_results
     assert response.error_code == ErrorCode.NONE
-    assert {result.partition_id: result.error_code for result in topic.partition_result} == {0: 84, 1: 44, 2: 84}
+    codes = {result.partition_id: result.error_code for result in topic.partition_result}
+    assert codes == {0: ErrorCode.ELECTION_NOT_NEEDED, 1: ErrorCode.POLICY_VIOLATION, 2: ErrorCode.ELECTION_NOT_NEEDED}
 
 
 async def test_results_without_names_keep_their_positions(cluster):
-    cluster.fault("CreateAcls", item="second", error=44)
+    cluster.fault("CreateAcls", item="second", error="POLICY_VIOLATION")
+    # Allows User:a to read a literal topic.
     acl = {"resourceType": 2, "resourcePatternType": 3, "principal": "User:a", "host": "*", "operation": 3}
     creations = [{**acl, "permissionType": 3, "resourceName": name} for name in ("first", "second", "third")]
     response = await call(cluster, "CreateAcls", 3, creations=creations)
@@ -64,10 +69,10 @@ async def test_results_without_names_keep_their_positions(cluster):
 
 
 async def test_failing_the_only_item_does_not_describe_all_items(cluster):
-    cluster.fault("DescribeTopicPartitions", item="a", error=44)
+    cluster.fault("DescribeTopicPartitions", item="a", error="POLICY_VIOLATION")
     fields = {"topics": [{"name": "a"}], "responsePartitionLimit": 10, "cursor": None}
     response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
-    assert [(topic.name, topic.error_code) for topic in response.topics] == [("a", 44)]
+    assert [(topic.name, topic.error_code) for topic in response.topics] == [("a", ErrorCode.POLICY_VIOLATION)]
 
 
 @pytest.mark.parametrize(
@@ -121,34 +126,43 @@ async def test_an_edit_accepts_error_names(cluster):
 
 
 async def test_every_real_response_is_a_valid_edit(cluster):
-    async with aclosing(answered(cluster)) as exchanges:
-        responses = [asked async for asked in exchanges if asked.answer]
-    assert responses
-    for asked in responses:
-        form = CODEC.to_json(asked.body(asked.answer), asked.version)
-        assert cluster.fault(asked.key, edit=form, optional=True).hits == 0
+    async with aclosing(iter_sample_exchanges(cluster)) as exchanges:
+        samples = [sample async for sample in exchanges if sample.response]
+    assert samples
+    for sample in samples:
+        form = CODEC.to_json(sample.decode(sample.response), sample.version)
+        assert cluster.fault(sample.key, edit=form, optional=True).hits == 0
 
 
 @pytest.mark.parametrize(
     ("fault", "codes"),
     [
-        ({"item": "a", "error": 6}, {"a": [6, 6], "b": [0]}),
-        ({"item": {"topic": "a", "partitions": [{"partition": 1}]}, "error": 6}, {"a": [0, 6], "b": [0]}),
-        ({"edit": {"responses": {"where": {"topic": "b"}, "partitions": {"errorCode": 6}}}}, {"a": [0, 0], "b": [6]}),
-        ({"where": {"topics": [{"topic": "b"}]}, "delay": 0.001}, {"a": [0, 0], "b": [0]}),
+        ({"item": "a", "error": NOT_LEADER}, {"a": [NOT_LEADER, NOT_LEADER], "b": [OK]}),
+        (
+            {"item": {"topic": "a", "partitions": [{"partition": 1}]}, "error": NOT_LEADER},
+            {"a": [OK, NOT_LEADER], "b": [OK]},
+        ),
+        (
+            {"edit": {"responses": {"where": {"topic": "b"}, "partitions": {"errorCode": NOT_LEADER}}}},
+            {"a": [OK, OK], "b": [NOT_LEADER]},
+        ),
+        ({"where": {"topics": [{"topic": "b"}]}, "delay": 0.001}, {"a": [OK, OK], "b": [OK]}),
     ],
 )
 async def test_the_name_of_a_topic_matches_its_id(cluster, fault, codes):
     names = dict(cluster.cluster.state.committed.topics)
-    topics = [
-        FetchTopic(topic_id=topic_id, partitions=[FetchPartition(partition=index) for index in range(len(codes[name]))])
-        for topic_id, name in names.items()
-    ]
+    topics = []
+    for topic_id, name in names.items():
+        partitions = [FetchPartition(partition=index) for index in range(len(codes[name]))]
+        topics.append(FetchTopic(topic_id=topic_id, partitions=partitions))
     cluster.fault("Fetch", **fault)
-    response = CODEC.decode_response(await exchange(cluster, messages.FetchRequest(topics=topics), 13), 1, 13).body
-    assert codes == {
-        names[topic.topic_id]: [partition.error_code for partition in topic.partitions] for topic in response.responses
-    }
+
+    frame = await exchange(cluster, messages.FetchRequest(topics=topics), version=13)
+
+    actual_codes = {}
+    for topic in CODEC.decode_response(frame, ApiKey.FETCH, version=13).body.responses:
+        actual_codes[names[topic.topic_id]] = [partition.error_code for partition in topic.partitions]
+    assert actual_codes == codes
 
 
 async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
@@ -157,15 +171,17 @@ async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
     lag = cluster.fault("lag node=3000")
     await call(cluster, "DeleteTopics", 5, topicNames=["a"], timeoutMs=1000)
     cluster.fault("Metadata", edit={"topics": {"name": "edited"}})
-    assert [await list_topics(cluster) for _ in range(2)] == [{"edited": 3}, {"a": 3}]
+    assert await list_topics(cluster) == {"edited": 3}
+    assert await list_topics(cluster) == {"a": 3}
     lag.release()
     assert await list_topics(cluster) == {}
 
 
 async def test_narrowed_versions_are_advertised_and_enforced(cluster):
-    apis = {api.api_key: (api.min_version, api.max_version) for api in (await call(cluster, "ApiVersions", 0)).api_keys}
-    assert apis[3] == (4, 8)
-    assert apis.get(29) is None
+    response = await call(cluster, "ApiVersions", 0)
+    ranges = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
+    assert ranges[ApiKey.METADATA] == (4, 8)
+    assert ApiKey.DESCRIBE_ACLS not in ranges
     assert await exchange(cluster, messages.MetadataRequest(), 9) == b""
     assert await exchange(cluster, messages.DescribeAclsRequest(), 3) == b""
 
@@ -173,6 +189,7 @@ async def test_narrowed_versions_are_advertised_and_enforced(cluster):
 async def test_unsupported_version_uses_version_0(cluster):
     cluster.fault("ApiVersions error=UNSUPPORTED_VERSION")
     response = await exchange(cluster, messages.ApiVersionsRequest(), 3)
+    # The length, the correlation id, the error, and one range: ApiVersions 0 to 5.
     assert response == bytes.fromhex("00000010 00000000 0023 00000001 0012 0000 0005")
 
 
@@ -195,7 +212,7 @@ async def test_unsupported_version_uses_version_0(cluster):
         ({"api_versions": "Metadata"}, "expected API=MIN-MAX"),
     ],
 )
-def test_invalid_options(options, reason):
+def test_invalid_fault_or_version_option_reports_reason(options, reason):
     with pytest.raises(OptionError, match=reason), running(**options):
         pass
 

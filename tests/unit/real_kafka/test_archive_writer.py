@@ -11,7 +11,7 @@ from mockcontroller.real_kafka import archive_writer
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter, start_writing
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.unit.real_kafka.fake_installations import lay_out, posix_only, script
+from tests.unit.real_kafka.fake_installations import posix_only, write_cached_release, write_script
 
 pytestmark = posix_only
 
@@ -30,10 +30,10 @@ def make_tools(tmp_path, monkeypatch):
     monkeypatch.delenv(DISABLING_VARIABLE, raising=False)
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))
-    lay_out(tmp_path, "4.4.0")
+    write_cached_release(tmp_path, "4.4.0")
 
     def make(node=WORKING_NODE, source="shared objects file (top)"):
-        script(tmp_path / "bin/java", JAVA.format(node=node, source=source))
+        write_script(tmp_path / "bin/java", JAVA.format(node=node, source=source))
         return KafkaTools("4.4.0")
 
     return make
@@ -91,7 +91,9 @@ def test_a_tool_starts_the_writer_unless_it_is_disabled(make_tools, monkeypatch,
 
 @pytest.mark.parametrize("killed", [False, True])
 def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_path, killed):
-    os.mkfifo(fifo := tmp_path / "alive")
+    # The node holds this FIFO open, so its end of file shows that the node has exited.
+    fifo = tmp_path / "alive"
+    os.mkfifo(fifo)
     tools = make_tools(node=f"exec tail -f /dev/null >{fifo}")
     command = [sys.executable, "-c", f"{IMPORTS}; kafka.storage(); import sys; sys.stdin.read()"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as owner, fifo.open("rb") as alive:
@@ -100,5 +102,6 @@ def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_
         if killed:
             owner.kill()
         owner.communicate()
-        assert select.select([alive], [], [], 60)[0], "the node still holds the FIFO open"
+        readable, _, _ = select.select([alive], [], [], 60)
+        assert readable, "the node still holds the FIFO open"
     assert tools.class_archive.is_due()

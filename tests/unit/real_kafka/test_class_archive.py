@@ -68,9 +68,9 @@ def test_the_key_changes_with_the_jars_and_the_jvm(tmp_path, changed):
 
 def test_only_the_newest_archives_are_kept(archive):
     archives = [ClassArchive(archive.directory, f"key{number}") for number in range(KEPT_ARCHIVES + 2)]
-    for number, each in enumerate(archives):
-        os.utime(install(each), (number, number))
-    assert [each for each in archives if each.find()] == archives[-KEPT_ARCHIVES:]
+    for number, candidate in enumerate(archives):
+        os.utime(install(candidate), (number, number))
+    assert [candidate for candidate in archives if candidate.find()] == archives[-KEPT_ARCHIVES:]
 
 
 def test_a_failure_postpones_the_next_attempt(archive):

@@ -1,4 +1,4 @@
-"""How real nodes are told of a mock: without Java, up to the point where a process would start (N1, N4)."""
+"""N1, N4: configuring real nodes to join a mock, up to the point where Java would start."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ def _without_java(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_dynamic_quorum_is_found_by_its_addresses() -> None:
-    """Any node of it tells, and one that doesn't answer is passed over."""
+    """A follower's address is enough, and an unreachable address is skipped."""
     with running_cluster(nodes="3000=4.4,3001=4.4") as cluster:
         bootstrap = f"127.0.0.1:{free_port()},{cluster.nodes[3001].bootstrap}"
-        found = find_quorum(bootstrap)
-        assert found.cluster_id == cluster.cluster_id
-        assert found.listener == "CONTROLLER"
-        assert str(found.active) == cluster.active.bootstrap
-        assert found.found_by == ("controller.quorum.bootstrap.servers", bootstrap)
+        quorum = find_quorum(bootstrap)
+        assert quorum.cluster_id == cluster.cluster_id
+        assert quorum.listener == "CONTROLLER"
+        assert str(quorum.active) == cluster.active.bootstrap
+        assert quorum.found_by == ("controller.quorum.bootstrap.servers", bootstrap)
 
 
 def test_a_static_quorum_is_found_by_its_voters() -> None:
     with running(quorum="static") as mock:
-        found = find_quorum(mock.bootstrap)
-        assert found.found_by == ("controller.quorum.voters", f"3000@{mock.bootstrap}")
+        quorum = find_quorum(mock.bootstrap)
+        assert quorum.found_by == ("controller.quorum.voters", f"3000@{mock.bootstrap}")
 
 
 def test_without_a_leader_there_is_nothing_to_join() -> None:
@@ -48,21 +48,20 @@ def test_without_a_leader_there_is_nothing_to_join() -> None:
             find_quorum(address)
 
 
-def test_the_properties_of_a_broker() -> None:
-    """Names with ``_`` for ``.``; heartbeats as often as the mock needs them."""
+def test_broker_gets_the_given_properties_and_a_matching_heartbeat_interval() -> None:
     with running(broker_session_timeout_ms=400) as mock:
         node = join_mock(mock, "broker", "4.4.0", 5, {"log_retention_ms": 1000, "auto_create_topics_enable": False})
-        found = node.properties()
-    assert found["node.id"] == "5"
-    assert found["process.roles"] == "broker"
-    assert found["log.retention.ms"] == "1000"
-    assert found["auto.create.topics.enable"] == "false"
-    assert found["broker.heartbeat.interval.ms"] == "100"
+        properties = node.properties()
+    assert properties["node.id"] == "5"
+    assert properties["process.roles"] == "broker"
+    assert properties["log.retention.ms"] == "1000"
+    assert properties["auto.create.topics.enable"] == "false"
+    assert properties["broker.heartbeat.interval.ms"] == "100"
 
 
-def test_what_a_file_from_elsewhere_says_of_the_cluster_is_replaced(tmp_path: Path) -> None:
-    """N4: neither the real cluster is joined, nor is a folder of the real node opened."""
-    given = {
+def test_addresses_and_directories_of_the_original_cluster_are_replaced(tmp_path: Path) -> None:
+    """N4: the node must neither join the real cluster nor open a directory of the real node."""
+    original_properties = {
         "process.roles": "broker,controller",
         "node.id": "7",
         "broker.id": "7",
@@ -81,12 +80,14 @@ def test_what_a_file_from_elsewhere_says_of_the_cluster_is_replaced(tmp_path: Pa
         "log.dirs.of.something.else": "kept",
     }
     with running() as mock:
-        node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), 1, properties=given, data_dirs=[tmp_path])
-    found = node.properties()
-    assert found["log.retention.ms"] == "1000"
-    assert found["log.dirs.of.something.else"] == "kept"
-    assert found["log.dirs"] == str(tmp_path)
-    assert not [name for name, value in found.items() if "real" in value or "/real" in value]
+        node = JoiningNode(
+            "4.4.0", "broker", find_quorum(mock.bootstrap), 1, properties=original_properties, data_dirs=[tmp_path]
+        )
+    properties = node.properties()
+    assert properties["log.retention.ms"] == "1000"
+    assert properties["log.dirs.of.something.else"] == "kept"
+    assert properties["log.dirs"] == str(tmp_path)
+    assert not [name for name, value in properties.items() if "real" in value or "/real" in value]
 
 
 def test_the_metadata_of_a_copy_are_not_used(tmp_path: Path) -> None:
@@ -109,8 +110,10 @@ def test_a_broker_can_not_have_the_id_of_a_voter() -> None:
         join_mock(mock, "broker", "4.4.0", 3000, {})
 
 
-def test_the_node_of_a_copy_is_known_by_its_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """N4: what its server.properties has of classes stays away, and so does a remote storage that is in use."""
+def test_copied_node_takes_its_id_from_its_directory_and_loads_no_plugins(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """N4: plugins and remote storage could reach the production systems."""
     nodes: list[JoiningNode] = []
     monkeypatch.setattr(command, "_run", nodes.append)
     write_meta_properties(tmp_path / "meta.properties", MetaProperties("cluster", 0))
@@ -120,16 +123,16 @@ def test_the_node_of_a_copy_is_known_by_its_folder(tmp_path: Path, monkeypatch: 
         "background.threads=4\n"
     )
     with running() as mock:
-        for more in ([], ["--data-dir", str(tmp_path)]):
-            command.main(["4.4.0", "broker", "-C", mock.bootstrap, "--config", str(config), *more])
-    assert [one.node_id for one in nodes] == [7, 0]
-    for found in (one.properties() for one in nodes):
-        assert found["background.threads"] == "4"
-        assert not {"authorizer.class.name", "remote.log.storage.system.enable", "metric.reporters"} & found.keys()
+        for extra_options in ([], ["--data-dir", str(tmp_path)]):
+            command.main(["4.4.0", "broker", "-C", mock.bootstrap, "--config", str(config), *extra_options])
+    assert [node.node_id for node in nodes] == [7, 0]
+    for properties in (node.properties() for node in nodes):
+        assert properties["background.threads"] == "4"
+        assert not {"authorizer.class.name", "remote.log.storage.system.enable", "metric.reporters"} & properties.keys()
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("arguments", "reason"),
     [
         ("4.4.0 broker", "--bootstrap-controller must be given"),
         ("4.4.0 kafka-nothing", "unknown Kafka tool: 'kafka-nothing'"),
@@ -137,16 +140,16 @@ def test_the_node_of_a_copy_is_known_by_its_folder(tmp_path: Path, monkeypatch: 
         ("four broker -C 127.0.0.1:1", "not a Kafka version: 'four'"),
     ],
 )
-def test_wrong_options(words: str, told: str, capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
-        command.main(words.split())
+def test_invalid_arguments_are_a_usage_error(arguments: str, reason: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as exit_info:
+        command.main(arguments.split())
     out, err = capsys.readouterr()
-    assert ended.value.code == 2
+    assert exit_info.value.code == 2
     assert out == ""
-    assert err.startswith(f"real-kafka: {told}")
+    assert err.startswith(f"real-kafka: {reason}")
 
 
-def test_a_controller_that_is_not_there(capsys: pytest.CaptureFixture[str]) -> None:
+def test_unreachable_controller_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
     address = f"127.0.0.1:{free_port()}"
     assert command.main(["4.4.0", "broker", "-C", address]) == 1
     assert f"{address} does not respond: " in capsys.readouterr().err
@@ -164,16 +167,25 @@ def _not_started(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("_not_started")
-def test_the_fixtures(mock_controller: MockController, real_broker: StartRealNode, real_controller: Any) -> None:
-    """Each node has an id of its own."""
+def test_fixtures_give_each_node_its_own_id(
+    mock_controller: MockController, real_broker: StartRealNode, real_controller: Any
+) -> None:
     nodes = [real_broker(mock_controller), real_broker(mock_controller, "4.2.1"), real_controller(mock_controller)]
-    assert [(one.role, one.node_id, one.version) for one in nodes] == [
-        ("broker", 1, "4.4.0"), ("broker", 2, "4.2.1"), ("controller", 3101, "4.4.0")
-    ]  # fmt: skip
+    assert [(node.role, node.node_id, node.version) for node in nodes] == [
+        ("broker", 1, "4.4.0"),
+        ("broker", 2, "4.2.1"),
+        ("controller", 3101, "4.4.0"),
+    ]
 
 
 @pytest.mark.usefixtures("_not_started")
-async def test_the_fixtures_in_trio(nursery: trio.Nursery, mock_controller: MockController, real_broker: Any) -> None:
-    """The call is awaited, since the mock runs in the same loop."""
+def test_fixture_accepts_node_id_0(mock_controller: MockController, real_broker: StartRealNode) -> None:
+    assert real_broker(mock_controller, node_id=0).node_id == 0
+
+
+@pytest.mark.usefixtures("_not_started")
+async def test_fixture_is_awaited_in_trio(
+    nursery: trio.Nursery, mock_controller: MockController, real_broker: Any
+) -> None:
     node = await real_broker(mock_controller, node_id=4)
     assert node.node_id == 4

@@ -1,4 +1,4 @@
-"""What of the tools' runner needs neither Java nor Maven: names, paths, errors, and the rules of the cache."""
+"""Finding, downloading and running Kafka's tools, with scripts in place of Java and Maven."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import find_java, java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-from tests.unit.real_kafka.fake_installations import lay_out, posix_only, script
+from tests.unit.real_kafka.fake_installations import posix_only, write_cached_release, write_script
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ from tests.unit.real_kafka.fake_installations import lay_out, posix_only, script
         ("kafka-server-start", "4.4.0-rc1", "kafka.Kafka"),
     ],
 )
-def test_main_class_per_release(tool: str, version: str, expected: str) -> None:
+def test_main_class_depends_on_the_release(tool: str, version: str, expected: str) -> None:
     assert main_class(tool, version) == expected
 
 
@@ -48,7 +48,7 @@ def test_a_malformed_version_reaches_neither_path_nor_pom(version: str, tmp_path
     assert list(tmp_path.iterdir()) == []
 
 
-def test_main_class_refuses_what_it_does_not_know() -> None:
+def test_main_class_rejects_an_unknown_tool_or_an_old_release() -> None:
     with pytest.raises(ValueError, match="unknown Kafka tool: 'kafka-shell'"):
         main_class("kafka-shell", "4.4.0")
     with pytest.raises(ValueError, match="too old"):
@@ -64,17 +64,17 @@ def test_main_class_refuses_what_it_does_not_know() -> None:
         ({"KAFKAPROTO_CACHE": "", "HOME": "/h"}, "/h/.cache/kafkaproto"),
     ],
 )
-def test_cache_folder(env: dict[str, str], expected: str) -> None:
+def test_cache_directory_follows_the_environment(env: dict[str, str], expected: str) -> None:
     assert default_cache(env) == Path(expected)
 
 
-def test_no_java_on_the_path(tmp_path: Path) -> None:
+def test_path_without_java_reports_missing_java(tmp_path: Path) -> None:
     with pytest.raises(KafkaUnavailable, match="Java 17") as caught:
         find_java({"PATH": str(tmp_path)})
     assert caught.value.missing == "java"
 
 
-def test_java_home_without_java(tmp_path: Path) -> None:
+def test_java_home_without_java_reports_missing_java(tmp_path: Path) -> None:
     with pytest.raises(KafkaUnavailable, match="JAVA_HOME") as caught:
         find_java({"JAVA_HOME": str(tmp_path), "PATH": os.environ["PATH"]})
     assert caught.value.missing == "java"
@@ -82,36 +82,36 @@ def test_java_home_without_java(tmp_path: Path) -> None:
 
 @posix_only
 def test_java_home_wins_over_the_path(tmp_path: Path) -> None:
-    home = script(tmp_path / "home" / "bin" / "java", "echo 'openjdk version \"21.0.2\" 2024-01-16' >&2")
-    other = script(tmp_path / "path" / "java", "echo 'openjdk version \"17.0.1\"' >&2")
+    home = write_script(tmp_path / "home" / "bin" / "java", "echo 'openjdk version \"21.0.2\" 2024-01-16' >&2")
+    other = write_script(tmp_path / "path" / "java", "echo 'openjdk version \"17.0.1\"' >&2")
     assert find_java({"JAVA_HOME": str(tmp_path / "home"), "PATH": str(other.parent)}) == home
     assert find_java({"PATH": str(other.parent)}) == other
 
 
 @posix_only
 @pytest.mark.parametrize(
-    ("says", "reason"),
+    ("version_output", "reason"),
     [
         ('openjdk version "11.0.20" 2023-07-18', "is Java 11"),
         ('java version "1.8.0_382"', "is Java 8"),
         ("no such thing", "doesn't say which version"),
     ],
 )
-def test_java_that_is_too_old_or_odd(tmp_path: Path, says: str, reason: str) -> None:
-    script(tmp_path / "java", f"echo '{says}' >&2")
+def test_old_or_unrecognized_java_is_rejected(tmp_path: Path, version_output: str, reason: str) -> None:
+    write_script(tmp_path / "java", f"echo '{version_output}' >&2")
     with pytest.raises(KafkaUnavailable, match=reason):
         find_java({"PATH": str(tmp_path)})
 
 
 @posix_only
 def test_the_version_of_a_jdk_is_read_without_starting_it(tmp_path: Path) -> None:
-    script(tmp_path / "bin" / "java", "exit 1")
+    write_script(tmp_path / "bin" / "java", "exit 1")
     (tmp_path / "release").write_text('IMPLEMENTOR="x"\nJAVA_VERSION="11.0.20"\n')
     with pytest.raises(KafkaUnavailable, match="is Java 11"):
         find_java({"JAVA_HOME": str(tmp_path)})
 
 
-def test_variables_that_make_java_talk_are_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_variables_that_change_the_output_are_removed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Dx=1")
     monkeypatch.setenv("COLUMNS", "40")
     env = java_environment({"MINE": "1"})
@@ -123,11 +123,11 @@ def test_variables_that_make_java_talk_are_left_out(monkeypatch: pytest.MonkeyPa
 
 def test_a_cached_release_needs_no_maven(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path / "empty"))
-    lib = lay_out(tmp_path, "4.4.0")
-    found = KafkaDistribution.fetch("4.4.0", cache=tmp_path)
-    assert found.folder == lib.parent
-    assert [jar.name for jar in found.jars] == sorted(jar.name for jar in lib.iterdir())
-    assert found.classpath.split(os.pathsep) == [str(jar) for jar in found.jars]
+    lib = write_cached_release(tmp_path, "4.4.0")
+    distribution = KafkaDistribution.fetch("4.4.0", cache=tmp_path)
+    assert distribution.folder == lib.parent
+    assert [jar.name for jar in distribution.jars] == sorted(jar.name for jar in lib.iterdir())
+    assert distribution.classpath.split(os.pathsep) == [str(jar) for jar in distribution.jars]
 
 
 def test_without_maven_the_error_names_it_and_the_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -138,7 +138,7 @@ def test_without_maven_the_error_names_it_and_the_release(tmp_path: Path, monkey
     assert not (tmp_path / "kafka-4.4.0").exists()
 
 
-# Does what the two goals do: puts the jars where -DoutputDirectory says, and counts its runs.
+# Simulates both goals: writes the jars to -DoutputDirectory, and logs each run.
 FAKE_MAVEN = """\
 echo run >> "{log}"
 for word in "$@"; do case "$word" in
@@ -154,9 +154,9 @@ for name in kafka_2.13-4.4.0 kafka-tools-4.4.0 kafka-clients-4.4.0 slf4j-api-1.7
 
 @pytest.fixture
 def fake_maven(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A stand-in for Maven on the PATH; the path of the log of its runs."""
+    """Put a stand-in for Maven on the PATH, and return the log of its runs."""
     log = tmp_path / "maven.log"
-    script(tmp_path / "bin" / "mvn", FAKE_MAVEN.format(log=log))
+    write_script(tmp_path / "bin" / "mvn", FAKE_MAVEN.format(log=log))
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}{os.pathsep}{os.environ['PATH']}")
     return log
 
@@ -175,9 +175,9 @@ def test_a_relative_cache_is_below_the_working_directory(tmp_path, fake_maven, m
 
 
 @posix_only
-def test_maven_fails_on_a_wrong_checksum(tmp_path, fake_maven):
+def test_maven_fails_on_an_invalid_checksum(tmp_path, fake_maven):
     strict = 'case "$*" in *--strict-checksums*) echo "[ERROR] Checksum validation failed"; exit 1 ;; esac\n'
-    script(tmp_path / "bin" / "mvn", strict + FAKE_MAVEN.format(log=fake_maven))
+    write_script(tmp_path / "bin" / "mvn", strict + FAKE_MAVEN.format(log=fake_maven))
     with pytest.raises(KafkaUnavailable, match="Checksum validation failed"):
         KafkaDistribution.fetch("4.4.0", cache=tmp_path / "cache")
 
@@ -200,7 +200,9 @@ def test_concurrent_fetches_run_maven_once(tmp_path: Path, fake_maven: Path) -> 
         thread.start()
     for thread in threads:
         thread.join()
-    assert [process.communicate()[0].split() for process in processes] == [[b"4"]] * 3
+    jar_counts = [int(process.communicate()[0]) for process in processes]
+    assert jar_counts == [4, 4, 4]
+    # One download runs two goals.
     assert fake_maven.read_text().split().count("run") == 2
     assert sorted(path.name for path in cache.iterdir()) == ["fetch.lock", "kafka-4.4.0"]
 
@@ -210,7 +212,7 @@ def test_a_failed_fetch_leaves_nothing_and_can_be_repeated(tmp_path: Path, fake_
     cache = tmp_path / "cache"
     maven = tmp_path / "bin" / "mvn"
     working = maven.read_text()
-    script(maven, "echo '[ERROR] Could not find artifact org.apache.kafka:kafka_2.13:jar:4.4.0 in x (y)'; exit 1")
+    write_script(maven, "echo '[ERROR] Could not find artifact org.apache.kafka:kafka_2.13:jar:4.4.0 in x (y)'; exit 1")
     with pytest.raises(
         KafkaUnavailable, match=r"Could not find artifact org\.apache\.kafka:kafka_2\.13:jar:4\.4\.0$"
     ) as caught:
@@ -222,14 +224,14 @@ def test_a_failed_fetch_leaves_nothing_and_can_be_repeated(tmp_path: Path, fake_
 
 
 @posix_only
-def test_maven_that_finds_no_java_is_a_missing_java(tmp_path: Path, fake_maven: Path) -> None:
-    script(tmp_path / "bin" / "mvn", "echo 'The JAVA_HOME environment variable is not defined correctly'; exit 1")
+def test_maven_without_java_reports_missing_java(tmp_path: Path, fake_maven: Path) -> None:
+    write_script(tmp_path / "bin" / "mvn", "echo 'The JAVA_HOME environment variable is not defined correctly'; exit 1")
     with pytest.raises(KafkaUnavailable) as caught:
         KafkaDistribution.fetch("4.4.0", cache=tmp_path / "cache")
     assert caught.value.missing == "java"
 
 
-# Stands for the JVM: answers the version, else shows its arguments and input.
+# Simulates the JVM: prints its version, or else its arguments and input.
 FAKE_JAVA = """\
 if [ "$1" = -version ]; then echo 'openjdk version "21"' >&2; exit 0; fi
 for word in "$@"; do last="$word"; done
@@ -240,30 +242,30 @@ printf '%s|' "$@"; cat; echo "$MINE"; echo err >&2; exit 3
 
 @pytest.fixture
 def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> KafkaTools:
-    script(tmp_path / "home" / "bin" / "java", FAKE_JAVA)
+    write_script(tmp_path / "home" / "bin" / "java", FAKE_JAVA)
     monkeypatch.setenv("JAVA_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("KAFKAPROTO_NO_CLASS_ARCHIVE", "1")
-    lay_out(tmp_path, "4.2.1")
+    write_cached_release(tmp_path, "4.2.1")
     return KafkaTools("4.2.1", cache=tmp_path)
 
 
 @posix_only
-def test_run_hands_back_all_that_happened(tools: KafkaTools) -> None:
-    done = tools.configs("--describe", "a b", stdin="typed\n", env={"MINE": "set"})
-    assert isinstance(done, Completed)
-    assert done.args == ("kafka.admin.ConfigCommand", "--describe", "a b")
-    assert done.returncode == 3
-    assert done.stderr == "err\n"
-    assert done.stdout.endswith("|kafka.admin.ConfigCommand|--describe|a b|typed\nset\n")
-    assert f"-cp|{tools.distribution.classpath}|" in done.stdout
-    assert done.seconds > 0
+def test_result_has_the_arguments_output_exit_code_and_duration(tools: KafkaTools) -> None:
+    result = tools.configs("--describe", "a b", stdin="typed\n", env={"MINE": "set"})
+    assert isinstance(result, Completed)
+    assert result.args == ("kafka.admin.ConfigCommand", "--describe", "a b")
+    assert result.returncode == 3
+    assert result.stderr == "err\n"
+    assert result.stdout.endswith("|kafka.admin.ConfigCommand|--describe|a b|typed\nset\n")
+    assert f"-cp|{tools.distribution.classpath}|" in result.stdout
+    assert result.seconds > 0
 
 
 @posix_only
 @pytest.mark.parametrize("name", ["cluster", "features", "metadata_quorum", "configs", "storage", "dump_log"])
 def test_each_short_name_runs_its_own_tool(tools: KafkaTools, name: str) -> None:
-    done: Completed = getattr(tools, name)("--help")
-    assert done.args == (main_class("kafka-" + name.replace("_", "-"), "4.2.1"), "--help")
+    result: Completed = getattr(tools, name)("--help")
+    assert result.args == (main_class("kafka-" + name.replace("_", "-"), "4.2.1"), "--help")
 
 
 @posix_only
@@ -272,7 +274,7 @@ def test_a_tool_that_hangs_is_killed(tools: KafkaTools) -> None:
         tools.cluster("hang", timeout=0.2)
 
 
-def test_the_module_brings_in_no_trio() -> None:
+def test_module_does_not_import_trio() -> None:
     code = "import sys, mockcontroller.real_kafka.tools; assert 'trio' not in sys.modules, 'trio was imported'"
     env = {**os.environ, "PYTHONPATH": str(Path(kafka_tools.__file__).parents[2])}
     subprocess.run([sys.executable, "-c", code], check=True, env=env)

@@ -9,7 +9,7 @@ SYNC_TESTS = """
     import pytest
 
     DESCRIBE_CLUSTER = bytes.fromhex("00000012003c00020000000700037261770000020000")
-    seen = []
+    cluster_ids = []
 
     def describe(mock):
         with socket.create_connection((mock.host, mock.port), timeout=30) as client:
@@ -25,24 +25,24 @@ SYNC_TESTS = """
     def test_fresh_for_each_test(mock_controller, received, turn):
         assert received == []
         describe(mock_controller)
-        assert [one.api_key for one in received] == [60]
+        assert [request.api for request in received] == ["DescribeCluster"]
         assert received is mock_controller.received
-        seen.append(mock_controller.cluster_id)
-        assert len(set(seen)) == turn
+        cluster_ids.append(mock_controller.cluster_id)
+        assert len(set(cluster_ids)) == turn
 
-    def test_a_fixture_on_top(described, received):
+    def test_other_fixture_uses_the_same_mock(described, received):
         assert len(received) == 1
 
-    def test_make(make_mock_controller, mock_controller):
+    def test_factory_starts_separate_mocks(make_mock_controller, mock_controller):
         first = make_mock_controller(register=["9990=4.0"], metadata_version="3.7", release="4.2")
         second = make_mock_controller(node_id=5)
         assert list(first.registrations) == [3000, 9990]
         assert len({first.port, second.port, mock_controller.port}) == 3
 
-    def test_nothing_is_left():
-        assert [one for one in threading.enumerate() if one.name == "mock-controller"] == []
+    def test_earlier_mocks_leave_no_thread():
+        assert "mock-controller" not in [thread.name for thread in threading.enumerate()]
 
-    def test_wrong_options(make_mock_controller):
+    def test_invalid_option_is_rejected(make_mock_controller):
         with pytest.raises(ValueError, match="release"):
             make_mock_controller(release="3.8")
 """
@@ -64,32 +64,32 @@ TRIO_TESTS = """
         return mock_controller
 
     {mark}
-    async def test_fresh(mock_controller, received):
+    async def test_requests_are_recorded(mock_controller, received):
         await describe(mock_controller)
-        assert [one.api_key for one in received] == [60]
+        assert [request.api for request in received] == ["DescribeCluster"]
         assert received is mock_controller.received
 
     {mark}
-    async def test_a_fixture_on_top(described, received):
+    async def test_other_fixture_uses_the_same_mock(described, received):
         assert len(received) == 1
 
     {mark}
-    async def test_make(make_mock_controller, mock_controller, nursery):
+    async def test_factory_starts_separate_mocks(make_mock_controller, mock_controller, nursery):
         first = await make_mock_controller(register=["9990=4.0"])
         assert list(first.registrations) == [3000, 9990]
         assert first.port != mock_controller.port
         nursery.start_soon(describe, first)
 
     {mark}
-    async def test_it_runs_in_the_tests_own_run(mock_controller):
+    async def test_mock_needs_no_thread(mock_controller):
         import threading
-        assert [one for one in threading.enumerate() if one.name == "mock-controller"] == []
+        assert "mock-controller" not in [thread.name for thread in threading.enumerate()]
 
     {mark}
-    async def test_wrong_options(make_mock_controller):
+    async def test_invalid_option_is_rejected(make_mock_controller):
         with pytest.raises(ValueError, match="release"):
             await make_mock_controller(release="3.8")
 
-    def test_sync_beside(mock_controller, make_mock_controller):
+    def test_sync_test_works_in_the_same_file(mock_controller, make_mock_controller):
         assert make_mock_controller().port != mock_controller.port
 """

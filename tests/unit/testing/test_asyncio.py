@@ -1,4 +1,4 @@
-"""What a user of asyncio tries either works, or raises an error that names the remedy."""
+"""Under asyncio, each call either works or raises an error that names the remedy."""
 
 from __future__ import annotations
 
@@ -114,7 +114,8 @@ CHECKED_ARGUMENTS = {
 @pytest.mark.parametrize("name", ADMIN_CALLS)
 def test_each_call_of_the_trio_client_names_the_asyncio_client(name: str) -> None:
     call = getattr(AdminClient(bootstrap_controllers="127.0.0.1:1"), name)
-    required = [one for one in inspect.signature(call).parameters.values() if one.default is one.empty]
+    parameters = inspect.signature(call).parameters.values()
+    required = [parameter for parameter in parameters if parameter.default is parameter.empty]
     arguments = {parameter.name: CHECKED_ARGUMENTS.get(parameter.name, MagicMock()) for parameter in required}
     with pytest.raises(RuntimeError, match=r"use kafkaproto\.client\.asyncio\.AdminClient"):
         asyncio.run(call(**arguments))
