@@ -1,13 +1,12 @@
-"""Bytes for the connection, written out, and two ways to feed them: whole, and byte by byte."""
+"""Builds raw request frames, and feeds them to a connection whole or in pieces."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from kafkaproto import SchemaSet
 from kafkaproto.messages import UnregisterControllerResponse
-from kafkaproto.messages.base import Message
-from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.connection import Closed, Connection
 
@@ -18,65 +17,85 @@ GATE = {
     for api in release_facts("4.4").apis.values()
     if "controller" in api.listeners and api.max >= 0
 }
-"""What a 4.4 controller takes."""
+"""The API versions that a 4.4 controller accepts."""
+MAX_FRAME = 104_857_600
 
-Event = tuple[object, ...]
+
+class RequestEvent(NamedTuple):
+    """A request that the connection returned, with the ``repr`` of its body."""
+
+    api_key: int
+    api_version: int
+    correlation_id: int
+    body: str
+    unsupported_version: bool
 
 
-def connection(max_frame: int = 104_857_600) -> Connection:
+class CloseEvent(NamedTuple):
+    reason: str
+    by_peer: bool
+
+
+Event = RequestEvent | CloseEvent
+
+
+def build_connection(max_frame: int = MAX_FRAME) -> Connection:
     return Connection(SCHEMA_SET, GATE, max_frame=max_frame)
 
 
-def frame(payload: str | bytes) -> bytes:
-    """Header and body, in hex with blanks or as bytes, with their length before them."""
+def build_frame(payload: str | bytes) -> bytes:
+    """Prefix a payload, given as hex or bytes, with its length."""
     data = bytes.fromhex(payload) if isinstance(payload, str) else payload
     return len(data).to_bytes(4, "big") + data
 
 
-def unregister(controller_id: int, correlation_id: int = 7) -> bytes:
-    """Key 94 v0 with header v2, byte for byte: key, version, correlation id, client id `raw`, tags; id, tags."""
-    correlation, controller = (number.to_bytes(4, "big", signed=True) for number in (correlation_id, controller_id))
-    return frame(b"\x00\x5e\x00\x00" + correlation + b"\x00\x03raw\x00" + controller + b"\x00")
+def build_unregister(controller_id: int, correlation_id: int = 7) -> bytes:
+    """Build an UnregisterController v0 frame with the client id ``raw``, without using the codec."""
+    key_and_version = b"\x00\x5e\x00\x00"
+    no_tags = b"\x00"
+    header = key_and_version + correlation_id.to_bytes(4, "big", signed=True) + b"\x00\x03raw" + no_tags
+    body = controller_id.to_bytes(4, "big", signed=True) + no_tags
+    return build_frame(header + body)
 
 
-def pieces_of(data: bytes, size: int) -> Iterator[bytes]:
+def iter_pieces(data: bytes, size: int) -> Iterator[bytes]:
     return (data[start : start + size] for start in range(0, len(data), size))
 
 
-def answer(_: Request) -> tuple[Message, int]:
-    return UnregisterControllerResponse(), 0
+def respond(connection: Connection) -> bytes:
+    """Respond to the pending request, whatever it is, and return the response frame."""
+    return connection.send_response(UnregisterControllerResponse(), version=0)
 
 
-def drive(
-    pieces: Iterable[bytes],
-    *,
-    made: Connection | None = None,
-    answer: Callable[[Request], tuple[Message, int]] = answer,
-) -> list[Event]:
-    """What happens: a request as its key, version, correlation id and body; the end as its reason.
-
-    Each request is answered before the next one is asked for. Feed `b""` as the last piece for the peer's end.
-    """
-    made = made or connection()
+def drive(pieces: Iterable[bytes], *, connection: Connection | None = None) -> list[Event]:
+    """Feed pieces to a connection, respond to each request, and return the events. An empty piece means EOF."""
+    connection = connection or build_connection()
     events: list[Event] = []
     for piece in pieces:
-        made.receive(piece)
-        while (event := made.next_request()) is not None:
+        connection.receive(piece)
+        while (event := connection.next_request()) is not None:
             if isinstance(event, Closed):
-                if not events or events[-1][0] != "closed":
-                    events.append(("closed", event.reason, event.by_peer))
+                if not events or not isinstance(events[-1], CloseEvent):
+                    events.append(CloseEvent(event.reason, event.by_peer))
                 break
-            head = (event.api_key, event.api_version, event.correlation_id)
-            events.append(("request", *head, repr(event.body), made.unsupported_version))
-            made.send_response(*answer(event))
+            events.append(
+                RequestEvent(
+                    event.api_key,
+                    event.api_version,
+                    event.correlation_id,
+                    repr(event.body),
+                    connection.unsupported_version,
+                )
+            )
+            respond(connection)
     return events
 
 
-def fed_whole_and_by_bytes(data: bytes, *, end: bool = False, max_frame: int = 104_857_600) -> list[Event]:
-    """The events of an input; the same however it is cut."""
+def feed_whole_and_split(data: bytes, *, end: bool = False, max_frame: int = MAX_FRAME) -> list[Event]:
+    """Return the events of an input, and check that splitting it changes nothing. ``end`` appends an EOF."""
     ending = [b""] if end else []
-    whole = drive([data, *ending], made=connection(max_frame))
+    whole = drive([data, *ending], connection=build_connection(max_frame))
     for size in (1, 3):
-        cut = drive([*pieces_of(data, size), *ending], made=connection(max_frame))
+        cut = drive([*iter_pieces(data, size), *ending], connection=build_connection(max_frame))
         assert cut == whole, f"cut into pieces of {size}"
     return whole

@@ -1,4 +1,4 @@
-"""Stand-ins for a controller and its clients, so that the server's own work is all that a test sees."""
+"""Stand-ins for a controller and its clients, so that tests exercise only the server."""
 
 from __future__ import annotations
 
@@ -20,30 +20,34 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import OpenListener, Server
 from mockcontroller.logs import formatters
 from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
-from tests.unit.listener.inputs import GATE, SCHEMA_SET, frame, unregister
+from tests.unit.listener.inputs import GATE, SCHEMA_SET, build_frame, build_unregister, iter_pieces
 
-DESCRIBE_CLUSTER = frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
-API_VERSIONS_99 = frame("0012 0063 00000009 0003 726177 00 02 78 02 31 00")
+DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
+API_VERSIONS_99 = build_frame("0012 0063 00000009 0003 726177 00 02 78 02 31 00")
+HELD_ID = 1
+"""The controller id whose requests tests delay through ``StandIn.held``."""
 
 
 CONTROLLER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 0))
 
 
-def opened(*sockets: trio.abc.Listener[trio.abc.Stream]) -> list[OpenListener]:
-    """A controller's listener that accepts on these."""
+def wrap_listeners(*sockets: trio.abc.Listener[trio.abc.Stream]) -> list[OpenListener]:
+    """Return a controller listener that accepts connections on these sockets."""
     return [OpenListener(CONTROLLER, sockets)]
 
 
 class StandIn:
-    """Answers at once, after some turns of the event loop, or when a gate for the controller id asked for is opened.
+    """A controller that replies after ``turns`` turns of the event loop.
 
-    ``handled`` are the correlation ids in the order in which they were submitted.
+    A request for a controller id in ``held`` waits for that event, and one in ``failing`` raises an error. ``handled``
+    has the correlation ids in the order of their arrival.
     """
 
     def __init__(self, *, turns: int = 0) -> None:
@@ -51,8 +55,6 @@ class StandIn:
         self.handled: list[int] = []
         self.held: dict[int, trio.Event] = {}
         self.failing: set[int] = set()
-        self.at_work = 0
-        self.most_at_work = 0
 
     @property
     def schema_set(self) -> SchemaSet:
@@ -70,20 +72,15 @@ class StandIn:
 
     async def answer(self, context: RequestContext) -> Reply:
         self.handled.append(context.request.correlation_id)
-        self.at_work += 1
-        self.most_at_work = max(self.most_at_work, self.at_work)
-        try:
-            for _ in range(self.turns):
-                await trio.lowlevel.checkpoint()
-            return await self._reply(context)
-        finally:
-            self.at_work -= 1
+        for _ in range(self.turns):
+            await trio.lowlevel.checkpoint()
+        return await self._reply(context)
 
     async def _reply(self, context: RequestContext) -> Reply:
         request = context.request
         if context.unsupported_version:
-            body = ApiVersionsResponse(error_code=35, api_keys=[ApiVersion(api_key=18, min_version=0, max_version=5)])
-            return Reply(body, 0)
+            supported = ApiVersion(api_key=ApiKey.API_VERSIONS, min_version=0, max_version=5)
+            return Reply(ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION, api_keys=[supported]), version=0)
         if request.api_key == ApiKey.DESCRIBE_CLUSTER:
             return Reply(DescribeClusterResponse(cluster_id="stand-in", controller_id=3000), request.api_version)
         assert isinstance(request.body, UnregisterControllerRequest)
@@ -96,21 +93,21 @@ class StandIn:
         return Reply(UnregisterControllerResponse(), request.api_version, (record,))
 
 
-class AtOnce(StandIn):
-    """Answers without letting anybody else run."""
+class ImmediateStandIn(StandIn):
+    """Replies synchronously, without yielding to other tasks."""
 
     def answer(self, context: RequestContext) -> Reply:  # type: ignore[override]
         self.handled.append(context.request.correlation_id)
         try:
             self._reply(context).send(None)
-        except StopIteration as done:
-            reply: Reply = done.value
+        except StopIteration as stop:
+            reply: Reply = stop.value
             return reply
-        raise AssertionError("it waits")
+        raise AssertionError("an immediate reply must not wait")
 
 
-class Expensive(AtOnce):
-    """Each answer takes a millisecond of the test's clock, in which nobody else runs."""
+class SlowStandIn(ImmediateStandIn):
+    """Takes a millisecond of the test's clock for each reply, without yielding to other tasks."""
 
     def __init__(self, clock: trio.testing.MockClock) -> None:
         super().__init__()
@@ -122,27 +119,27 @@ class Expensive(AtOnce):
 
 
 def log_request(context: RequestContext, reply: Reply) -> None:
-    """As a conversation does, which then owes the flush."""
+    """Log a request as a client session does. The caller must flush the log."""
     log = formatters.request_log()
     assert log is not None
     log(context, reply)
 
 
-def answer_to_unregister(correlation_id: int) -> bytes:
-    """Correlation id, tags; throttle time, error 0, empty message, tags."""
-    return frame(correlation_id.to_bytes(4, "big", signed=True) + bytes.fromhex("00 00000000 0000 01 00"))
+def build_response(correlation_id: int) -> bytes:
+    """Build a successful response: correlation id, tags, throttle time, error code, empty message and tags."""
+    return build_frame(correlation_id.to_bytes(4, "big", signed=True) + bytes.fromhex("00 00000000 0000 01 00"))
 
 
-def unregisters(*correlation_ids: int) -> bytes:
-    return b"".join(unregister(9990, one) for one in correlation_ids)
+def build_requests(*correlation_ids: int) -> bytes:
+    return b"".join(build_unregister(9990, correlation_id) for correlation_id in correlation_ids)
 
 
-def answers(*correlation_ids: int) -> bytes:
-    return b"".join(map(answer_to_unregister, correlation_ids))
+def build_responses(*correlation_ids: int) -> bytes:
+    return b"".join(map(build_response, correlation_ids))
 
 
-class CountingStream(trio.abc.HalfCloseableStream):
-    """Counts what the server does to a stream: ``sent`` are its sends, ``receiving`` whether it waits for bytes now."""
+class RecordingStream(trio.abc.HalfCloseableStream):
+    """Records each send of the server in ``sent``. ``receiving`` is true while the server waits for bytes."""
 
     def __init__(self, stream: trio.abc.HalfCloseableStream) -> None:
         self._stream = stream
@@ -173,45 +170,38 @@ class CountingStream(trio.abc.HalfCloseableStream):
 class Client:
     """One end of a memory stream whose other end the server serves. ``ended`` is set once the server is done."""
 
-    def __init__(self, stream: trio.abc.HalfCloseableStream, served: CountingStream) -> None:
+    def __init__(self, stream: trio.abc.HalfCloseableStream, served: RecordingStream) -> None:
         self.stream = stream
         self.served = served
         self.ended = trio.Event()
 
     async def send(self, data: bytes, *, size: int | None = None) -> None:
-        """Send, in pieces of ``size`` if given, each of which the server sees by itself."""
-        for start in range(0, len(data), size or len(data)):
-            await self.stream.send_all(data[start : start + (size or len(data))])
-            if size is not None:
-                await trio.testing.wait_all_tasks_blocked()
+        """Send data. With ``size``, send it in pieces that the server receives one by one."""
+        if size is None:
+            await self.stream.send_all(data)
+            return
+        for piece in iter_pieces(data, size):
+            await self.stream.send_all(piece)
+            await trio.testing.wait_all_tasks_blocked()
 
-    async def receive_exactly(self, count: int) -> bytes:
-        data = b""
-        while len(data) < count:
-            piece = await self.stream.receive_some(count - len(data))
-            assert piece, f"the end came after {data.hex()}"
-            data += piece
-        return data
+    async def expect(self, expected: bytes) -> None:
+        await expect(self.stream, expected)
 
     async def receive_rest(self) -> bytes:
-        """Everything up to the server's end of the connection."""
-        data = b""
-        while piece := await self.stream.receive_some():
-            data += piece
-        return data
+        return await receive_rest(self.stream)
 
 
 StreamPair = Callable[[], tuple[trio.abc.HalfCloseableStream, trio.abc.HalfCloseableStream]]
 
 
 @asynccontextmanager
-async def client_of(
+async def open_client(
     controller: StandIn | Server, *, limits: Limits | None = None, pair: StreamPair = trio.testing.memory_stream_pair
 ) -> AsyncIterator[Client]:
-    """A client of a server for the time of the block."""
+    """Serve one end of a stream pair, and yield the client at the other end."""
     server = controller if isinstance(controller, Server) else Server(controller, limits=limits)
-    ours, theirs = pair()
-    client = Client(ours, CountingStream(theirs))
+    client_side, server_side = pair()
+    client = Client(client_side, RecordingStream(server_side))
 
     async def serve() -> None:
         await server.serve_stream(client.served, "client:1", CONTROLLER)
@@ -224,27 +214,26 @@ async def client_of(
 
 
 async def connect(port: int) -> trio.SocketStream:
-    """A client of that port on this machine."""
     return await trio.open_tcp_stream("127.0.0.1", port)
 
 
-async def receive(stream: trio.SocketStream, count: int) -> bytes:
-    """The next bytes, exactly so many."""
+async def expect(stream: trio.abc.ReceiveStream, expected: bytes) -> None:
+    """Check that the next bytes of a stream are ``expected``."""
     data = b""
-    while len(data) < count:
-        piece = await stream.receive_some(count - len(data))
-        assert piece, f"the end came after {data.hex()}"
+    while len(data) < len(expected):
+        piece = await stream.receive_some(len(expected) - len(data))
+        assert piece, f"the stream ended after {data.hex()}"
         data += piece
-    return data
+    assert data == expected
 
 
-async def receive_rest(stream: trio.SocketStream) -> bytes:
-    """Everything until the server closes its side."""
+async def receive_rest(stream: trio.abc.ReceiveStream) -> bytes:
+    """Receive until the server closes its side."""
     return b"".join([piece async for piece in stream])
 
 
-def configured() -> io.StringIO:
-    """The command's own log, with no other handler beside it."""
+def capture_log() -> io.StringIO:
+    """Configure the command's text log as the only handler, and return the stream that it writes to."""
     stream = io.StringIO()
     formatters.configure("text", stream=stream)
     return stream

@@ -1,4 +1,4 @@
-"""The connection's states and what closes it (kafka-behaviour § 3), each input whole and byte by byte."""
+"""Tests a connection's states and the inputs that close it, whole and byte by byte (kafka-behaviour § 3)."""
 
 from __future__ import annotations
 
@@ -6,141 +6,157 @@ import tracemalloc
 
 import pytest
 
-from kafkaproto.messages import ApiVersionsResponse, UnregisterControllerResponse
+from kafkaproto.messages import ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import RequestCheck
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection, ConnectionState, LocalProtocolError
 from tests.unit.listener.inputs import (
+    MAX_FRAME,
     SCHEMA_SET,
-    connection,
+    CloseEvent,
+    RequestEvent,
+    build_connection,
+    build_frame,
+    build_unregister,
     drive,
-    fed_whole_and_by_bytes,
-    frame,
-    pieces_of,
-    unregister,
+    feed_whole_and_split,
+    iter_pieces,
+    respond,
 )
 
-DESCRIBE_CLUSTER = frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
+DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
+UNDECODABLE_UNREGISTER = "UNREGISTER_CONTROLLER (94) version 0: "
 
 
-def request_out(made: Connection) -> Request:
-    event = made.next_request()
+def take_request(connection: Connection) -> Request:
+    event = connection.next_request()
     assert isinstance(event, Request)
     return event
 
 
-def reason(data: bytes, *, end: bool = False, max_frame: int = 104_857_600) -> str:
-    """Why an input closes the connection; nothing but the end happens."""
-    events = fed_whole_and_by_bytes(data, end=end, max_frame=max_frame)
-    assert [event[0] for event in events] == ["closed"], events
-    return str(events[0][1])
+def get_close_reason(data: bytes, *, end: bool = False, max_frame: int = MAX_FRAME) -> str:
+    """Return why an input closes the connection, and check that it yields no request."""
+    (event,) = feed_whole_and_split(data, end=end, max_frame=max_frame)
+    assert isinstance(event, CloseEvent)
+    return event.reason
 
 
-def test_one_request_is_out_at_a_time_and_its_answer_lets_the_next_one_out() -> None:
-    made = connection()
-    made.receive(unregister(9990, 1) + DESCRIBE_CLUSTER + unregister(9990, 2))
-    assert made.state is ConnectionState.READING
-    first = request_out(made)
-    assert first.api_key == 94
+def test_next_request_is_available_only_after_the_response() -> None:
+    connection = build_connection()
+    connection.receive(
+        build_unregister(9990, correlation_id=1) + DESCRIBE_CLUSTER + build_unregister(9990, correlation_id=2)
+    )
+    assert connection.state is ConnectionState.READING
+    first = take_request(connection)
+    assert first.api_key == ApiKey.UNREGISTER_CONTROLLER
     assert first.correlation_id == 1
-    assert made.state.name == "MUTED"
+    assert connection.state.name == "MUTED"
     with pytest.raises(LocalProtocolError):
-        made.next_request()
-    assert made.send_response(UnregisterControllerResponse(), 0) == frame("00000001 00  00000000 0000 01 00")
-    assert request_out(made).api_key == 60
-    made.send_response(UnregisterControllerResponse(), 0)
-    assert request_out(made).correlation_id == 2
-    made.send_response(UnregisterControllerResponse(), 0)
-    assert made.next_request() is NEED_DATA
-    assert made.buffered == 0
+        connection.next_request()
+    assert respond(connection) == build_frame("00000001 00  00000000 0000 01 00")
+    assert take_request(connection).api_key == ApiKey.DESCRIBE_CLUSTER
+    respond(connection)
+    assert take_request(connection).correlation_id == 2
+    respond(connection)
+    assert connection.next_request() is NEED_DATA
+    assert connection.buffered == 0
 
 
-def test_bytes_are_taken_while_a_request_is_out() -> None:
-    made = connection()
-    made.receive(unregister(1, 1))
-    request_out(made)
-    made.receive(unregister(2, 2))
-    made.send_response(UnregisterControllerResponse(), 0)
-    assert request_out(made).correlation_id == 2
+def test_bytes_are_buffered_while_a_request_is_pending() -> None:
+    connection = build_connection()
+    connection.receive(build_unregister(1, correlation_id=1))
+    take_request(connection)
+    connection.receive(build_unregister(2, correlation_id=2))
+    respond(connection)
+    assert take_request(connection).correlation_id == 2
 
 
-def test_an_answer_without_a_request_is_the_callers_mistake() -> None:
+def test_response_without_a_request_is_a_local_error() -> None:
     with pytest.raises(LocalProtocolError):
-        connection().send_response(UnregisterControllerResponse(), 0)
+        respond(build_connection())
 
 
-def test_bytes_after_the_end_are_the_callers_mistake() -> None:
-    made = connection()
-    made.receive(b"")
+def test_bytes_after_eof_are_a_local_error() -> None:
+    connection = build_connection()
+    connection.receive(b"")
     with pytest.raises(LocalProtocolError):
-        made.receive(b"x")
+        connection.receive(b"x")
 
 
 @pytest.mark.parametrize("correlation_id", [0, -1, -(2**31), 2**31 - 1])
 def test_any_correlation_id_is_echoed(correlation_id: int) -> None:
-    made = connection()
-    made.receive(unregister(1, correlation_id))
-    request_out(made)
-    answer = made.send_response(UnregisterControllerResponse(), 0)
-    assert answer[4:8] == correlation_id.to_bytes(4, "big", signed=True)
+    connection = build_connection()
+    connection.receive(build_unregister(1, correlation_id))
+    take_request(connection)
+    response = respond(connection)
+    assert response[4:8] == correlation_id.to_bytes(4, "big", signed=True)
 
 
 @pytest.mark.parametrize(
-    ("bad", "says"),
+    ("invalid", "message"),
     [
-        (frame("00c8 0000 00000007 0003 726177 00 00"), "API key 200 is not served"),
-        (frame("ffff 0000 00000007 0003 726177 00 00"), "API key -1 is not served"),
-        (frame("0000 000d 00000007 0003 726177 00"), "PRODUCE (0) is not served"),
-        (frame("0003 000c 00000007 0003 726177 00"), "METADATA (3) is not served"),
-        (frame("003c 0009 00000007 0003 726177 00 00 02 00 00"), "(60) version 9 is not supported (0 to 2 are)"),
-        (frame("003c ffff 00000007 0003 726177"), "DESCRIBE_CLUSTER (60) version -1 is not supported"),
-        (frame("005e 0001 00000007 0003 726177 00 00000000 00"), "(94) version 1 is not supported (0 to 0 are)"),
+        (build_frame("00c8 0000 00000007 0003 726177 00 00"), "API key 200 is not served"),
+        (build_frame("ffff 0000 00000007 0003 726177 00 00"), "API key -1 is not served"),
+        (build_frame("0000 000d 00000007 0003 726177 00"), "PRODUCE (0) is not served"),
+        (build_frame("0003 000c 00000007 0003 726177 00"), "METADATA (3) is not served"),
+        (build_frame("003c 0009 00000007 0003 726177 00 00 02 00 00"), "(60) version 9 is not supported (0 to 2 are)"),
+        (build_frame("003c ffff 00000007 0003 726177"), "DESCRIBE_CLUSTER (60) version -1 is not supported"),
+        (build_frame("005e 0001 00000007 0003 726177 00 00000000 00"), "(94) version 1 is not supported (0 to 0 are)"),
         (bytes(4), "frame length 0 is not positive"),
         (bytes.fromhex("ffffffff"), "frame length -1 is not positive"),
         (bytes.fromhex("80000000"), "frame length -2147483648 is not positive"),
         (bytes.fromhex("06400001"), "frame length 104857601 is over the limit of 104857600 bytes"),
         (bytes.fromhex("7fffffff"), "frame length 2147483647 is over the limit"),
-        (frame("00"), "too short"),
-        (frame("005e 00"), "too short"),
-        (frame("005e 0000"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0003 726177 00 0000 27"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0003 726177 00 0000270f"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0064 000000270f00"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0003 726177 00 0000270f 01 00 7f 6162"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0003 726177 01 00 7f 61 0000270f 00"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("005e 0000 00000007 0003 726177 80808080808000 0000270f 00"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("deadbeef cafebabe 0102030405060708"), "API key -8531 is not served"),
-        (frame("0012 0063 00000007 0003 726177"), "API_VERSIONS (18) version 99: "),
+        (build_frame("00"), "too short"),
+        (build_frame("005e 00"), "too short"),
+        (build_frame("005e 0000"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0003 726177 00 0000 27"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0003 726177 00 0000270f"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0064 000000270f00"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0003 726177 00 0000270f 01 00 7f 6162"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0003 726177 01 00 7f 61 0000270f 00"), UNDECODABLE_UNREGISTER),
+        (build_frame("005e 0000 00000007 0003 726177 80808080808000 0000270f 00"), UNDECODABLE_UNREGISTER),
+        (build_frame("deadbeef cafebabe 0102030405060708"), "API key -8531 is not served"),
+        (build_frame("0012 0063 00000007 0003 726177"), "API_VERSIONS (18) version 99: "),
         (bytes.fromhex("0000000e 0032 3030 30303030 0000 30303030"), "(50) version 12336 is not"),
-        (frame("0013 0007 00000007 ffff 00 7fffffff"), "CREATE_TOPICS (19) version 7: "),
-        (frame("0013 0002 00000007 ffff 7fffffff"), "CREATE_TOPICS (19) version 2: "),
+        (build_frame("0013 0007 00000007 ffff 00 7fffffff"), "CREATE_TOPICS (19) version 7: "),
+        (build_frame("0013 0002 00000007 ffff 7fffffff"), "CREATE_TOPICS (19) version 2: "),
     ],
 )  # fmt: skip
-def test_what_closes_at_once(bad: bytes, says: str) -> None:
-    assert says in reason(bad)
+def test_invalid_frame_closes_the_connection(invalid: bytes, message: str) -> None:
+    assert message in get_close_reason(invalid)
 
 
-@pytest.mark.parametrize("bad", [bytes(4), bytes.fromhex("7fffffff"), frame("00c8 0000 00000007 0003 726177 00")])
-def test_requests_before_a_bad_one_are_answered_first_and_none_after_it(bad: bytes) -> None:
-    events = fed_whole_and_by_bytes(unregister(1, 1) + unregister(2, 2) + bad + unregister(3, 3))
-    assert [event[0] for event in events] == ["request", "request", "closed"]
-    assert [event[3] for event in events[:2]] == [1, 2]
+@pytest.mark.parametrize(
+    "invalid", [bytes(4), bytes.fromhex("7fffffff"), build_frame("00c8 0000 00000007 0003 726177 00")]
+)
+def test_only_requests_before_an_invalid_frame_are_handled(invalid: bytes) -> None:
+    events = feed_whole_and_split(
+        build_unregister(1, correlation_id=1)
+        + build_unregister(2, correlation_id=2)
+        + invalid
+        + build_unregister(3, correlation_id=3)
+    )
+    assert [type(event) for event in events] == [RequestEvent, RequestEvent, CloseEvent]
+    assert [event.correlation_id for event in events[:2]] == [1, 2]
 
 
-def test_a_large_frame_within_the_limit_is_waited_for_whatever_its_key() -> None:
-    """As Kafka, which looks at a request only when all of it is there."""
-    made = connection()
-    made.receive(bytes.fromhex("06400000") + bytes(16))
-    assert made.next_request() is NEED_DATA
-    assert made.state is ConnectionState.READING
+def test_large_frame_within_the_limit_is_waited_for_whatever_its_key() -> None:
+    """Like Kafka, the connection inspects a request only once it is complete."""
+    connection = build_connection()
+    connection.receive(bytes.fromhex("06400000") + bytes(16))
+    assert connection.next_request() is NEED_DATA
+    assert connection.state is ConnectionState.READING
 
 
-def test_the_frame_limit_counts_the_bytes_after_the_length() -> None:
-    data = unregister(1)
+def test_frame_limit_counts_the_bytes_after_the_length() -> None:
+    data = build_unregister(1)
     size = len(data) - 4
-    assert [event[0] for event in fed_whole_and_by_bytes(data, max_frame=size)] == ["request"]
-    assert f"frame length {size} is over the limit of {size - 1} bytes" in reason(data, max_frame=size - 1)
+    assert [type(event) for event in feed_whole_and_split(data, max_frame=size)] == [RequestEvent]
+    assert f"frame length {size} is over the limit of {size - 1} bytes" in get_close_reason(data, max_frame=size - 1)
 
 
 @pytest.mark.parametrize(
@@ -160,9 +176,9 @@ def test_the_frame_limit_counts_the_bytes_after_the_length() -> None:
 )
 def test_other_protocols_are_named(start: bytes, protocol: str | None) -> None:
     if protocol is None:
-        assert fed_whole_and_by_bytes(start) == []
+        assert feed_whole_and_split(start) == []
     else:
-        assert f"it looks like {protocol}" in reason(start)
+        assert f"it looks like {protocol}" in get_close_reason(start)
 
 
 @pytest.mark.parametrize(
@@ -175,58 +191,68 @@ def test_other_protocols_are_named(start: bytes, protocol: str | None) -> None:
         ("7fff", "00"),
     ],
 )
-def test_api_versions_of_an_unsupported_version_is_handed_out_unread(version: str, rest: str) -> None:
-    data = frame(f"0012 {version} 00000007 0003 726177 {rest}")
-    events = fed_whole_and_by_bytes(data + unregister(1))
-    assert [event[1] for event in events] == [18, 94]
-    assert events[0][5] is True
-    assert events[1][5] is False
+def test_unsupported_api_versions_request_is_returned_undecoded(version: str, rest: str) -> None:
+    data = build_frame(f"0012 {version} 00000007 0003 726177 {rest}")
+    events = feed_whole_and_split(data + build_unregister(1))
+    assert [event.api_key for event in events] == [ApiKey.API_VERSIONS, ApiKey.UNREGISTER_CONTROLLER]
+    assert events[0].unsupported_version is True
+    assert events[1].unsupported_version is False
 
 
-def test_the_answer_to_an_unsupported_api_versions_is_in_v0_with_header_v0() -> None:
-    made = connection()
-    made.receive(bytes.fromhex("0000001300120063000000070003726177000278023100"))
-    event = request_out(made)
+def test_response_to_unsupported_api_versions_has_version_0() -> None:
+    connection = build_connection()
+    connection.receive(bytes.fromhex("0000001300120063000000070003726177000278023100"))
+    event = take_request(connection)
     assert event.client_id == "raw"
     assert event.header_version == 2
     assert event.trailing == 5
-    body = ApiVersionsResponse(error_code=35, api_keys=[ApiVersion(api_key=18, min_version=0, max_version=5)])
-    assert made.send_response(body, 0).hex() == "0000001000000007002300000001001200000005"
+    body = ApiVersionsResponse(
+        error_code=ErrorCode.UNSUPPORTED_VERSION,
+        api_keys=[ApiVersion(api_key=ApiKey.API_VERSIONS, min_version=0, max_version=5)],
+    )
+    assert connection.send_response(body, version=0).hex() == "0000001000000007002300000001001200000005"
 
 
-def test_an_unsupported_api_versions_closes_where_18_is_not_served() -> None:
-    made = Connection(SCHEMA_SET, {94: (0, 0)})
-    made.receive(frame("0012 0063 00000007 0003 726177 00"))
-    assert isinstance(made.next_request(), Closed)
+def test_unsupported_api_versions_closes_a_listener_without_that_api() -> None:
+    connection = Connection(SCHEMA_SET, {ApiKey.UNREGISTER_CONTROLLER: (0, 0)})
+    connection.receive(build_frame("0012 0063 00000007 0003 726177 00"))
+    assert isinstance(connection.next_request(), Closed)
 
 
-def test_a_version_is_taken_only_if_the_gate_has_it_whatever_was_taken_before() -> None:
-    made = Connection(SCHEMA_SET, {60: (1, 1), 94: (0, 0)})
-    at_version_1 = frame("003c 0001 00000008 0003 726177 00  00 01 00")
-    made.receive(at_version_1 * 2 + DESCRIBE_CLUSTER)
+def test_accepted_version_does_not_admit_other_versions_of_its_api() -> None:
+    connection = Connection(SCHEMA_SET, {ApiKey.DESCRIBE_CLUSTER: (1, 1), ApiKey.UNREGISTER_CONTROLLER: (0, 0)})
+    at_version_1 = build_frame("003c 0001 00000008 0003 726177 00  00 01 00")
+    connection.receive(at_version_1 * 2 + DESCRIBE_CLUSTER)
     for _ in range(2):
-        assert request_out(made).api_version == 1
-        made.send_response(UnregisterControllerResponse(), 0)
-    assert isinstance(made.next_request(), Closed)
+        assert take_request(connection).api_version == 1
+        respond(connection)
+    assert isinstance(connection.next_request(), Closed)
 
 
-def test_a_check_closes_the_connection_and_is_looked_up_once() -> None:
-    """Of the api that it is for; what it refuses is answered by nobody."""
-    asked = []
+def test_failed_request_check_closes_the_connection() -> None:
+    """The check of each API is looked up only once."""
+    lookups = []
 
-    def check_of(key: int) -> RequestCheck | None:
-        asked.append(key)
-        return (lambda request: "of no use" if request.controller_id == 0 else None) if key == 94 else None
+    def reject_id_0(request):
+        return "invalid id" if request.controller_id == 0 else None
 
-    made = Connection(SCHEMA_SET, {60: (2, 2), 94: (0, 0)}, check_of=check_of)
-    kinds = drive([DESCRIBE_CLUSTER + unregister(1) * 2 + unregister(0) + unregister(1)], made=made)
-    assert [event[0] for event in kinds] == ["request"] * 3 + ["closed"]
-    assert kinds[-1][1] == "UNREGISTER_CONTROLLER (94) version 0: of no use"
-    assert asked == [60, 94]
+    def find_check(key: int) -> RequestCheck | None:
+        lookups.append(key)
+        return reject_id_0 if key == ApiKey.UNREGISTER_CONTROLLER else None
+
+    connection = Connection(
+        SCHEMA_SET, {ApiKey.DESCRIBE_CLUSTER: (2, 2), ApiKey.UNREGISTER_CONTROLLER: (0, 0)}, check_of=find_check
+    )
+    events = drive(
+        [DESCRIBE_CLUSTER + build_unregister(1) * 2 + build_unregister(0) + build_unregister(1)], connection=connection
+    )
+    assert [type(event) for event in events] == [RequestEvent] * 3 + [CloseEvent]
+    assert events[-1].reason == "UNREGISTER_CONTROLLER (94) version 0: invalid id"
+    assert lookups == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER]
 
 
 @pytest.mark.parametrize(
-    ("accepted", "client_id"),
+    ("payload", "client_id"),
     [
         ("005e 0000 00000007 0003 726177 00 0000270f 00 616263", "raw"),
         ("005e 0000 00000007 0003 726177 00 0000270f 02 00 01 61 00 01 62", "raw"),
@@ -238,112 +264,120 @@ def test_a_check_closes_the_connection_and_is_looked_up_once() -> None:
         ("005e 0000 00000007 0002 fffe 00 0000270f 00", "\ufffd\ufffd"),
     ],
 )
-def test_what_kafka_accepts_is_accepted(accepted: str, client_id: str | None) -> None:
+def test_irregular_frames_that_kafka_accepts_are_accepted(payload: str, client_id: str | None) -> None:
     """Trailing bytes; unknown, duplicate and descending tags in body and header; odd client ids."""
-    assert [event[:4] for event in fed_whole_and_by_bytes(frame(accepted))] == [("request", 94, 0, 7)]
-    made = connection()
-    made.receive(frame(accepted))
-    assert request_out(made).client_id == client_id
+    (event,) = feed_whole_and_split(build_frame(payload))
+    assert event.api_key == ApiKey.UNREGISTER_CONTROLLER
+    assert event.api_version == 0
+    assert event.correlation_id == 7
+
+    connection = build_connection()
+    connection.receive(build_frame(payload))
+    assert take_request(connection).client_id == client_id
 
 
-def test_a_half_closed_peer_gets_its_answers_then_the_end() -> None:
-    events = fed_whole_and_by_bytes(unregister(1, 1) + unregister(2, 2), end=True)
-    assert [event[0] for event in events] == ["request", "request", "closed"]
-    assert events[-1] == ("closed", "the peer closed the connection", True)
+def test_requests_before_eof_are_handled_before_closing() -> None:
+    events = feed_whole_and_split(
+        build_unregister(1, correlation_id=1) + build_unregister(2, correlation_id=2), end=True
+    )
+    assert [type(event) for event in events] == [RequestEvent, RequestEvent, CloseEvent]
+    assert events[-1] == CloseEvent("the peer closed the connection", by_peer=True)
 
 
 @pytest.mark.parametrize(
-    ("kept", "says"), [(2, "after 2 bytes"), (4, "after 4 of 23 bytes"), (22, "after 22 of 23 bytes")]
+    ("length", "message"), [(2, "after 2 bytes"), (4, "after 4 of 23 bytes"), (22, "after 22 of 23 bytes")]
 )
-def test_an_end_within_a_frame_says_so(kept: int, says: str) -> None:
-    data = unregister(1)
-    assert says in reason(data[:kept], end=True)
+def test_eof_within_a_frame_reports_the_bytes_received(length: int, message: str) -> None:
+    data = build_unregister(1)
+    assert message in get_close_reason(data[:length], end=True)
     assert len(data) == 23
 
 
-def test_the_end_may_come_while_a_request_is_out() -> None:
-    made = connection()
-    made.receive(unregister(1))
-    request_out(made)
-    made.receive(b"")
-    made.send_response(UnregisterControllerResponse(), 0)
-    event = made.next_request()
+def test_eof_may_arrive_while_a_request_is_pending() -> None:
+    connection = build_connection()
+    connection.receive(build_unregister(1))
+    take_request(connection)
+    connection.receive(b"")
+    respond(connection)
+    event = connection.next_request()
     assert isinstance(event, Closed)
     assert event.by_peer
 
 
 def test_closed_is_final_and_keeps_nothing() -> None:
-    made = connection()
-    made.receive(bytes(4))
-    first = made.next_request()
-    made.receive(b"x" * 100_000)
-    assert made.next_request() is first
-    assert made.buffered == 0
-    assert made.state is ConnectionState.CLOSED
+    connection = build_connection()
+    connection.receive(bytes(4))
+    first = connection.next_request()
+    connection.receive(b"x" * 100_000)
+    assert connection.next_request() is first
+    assert connection.buffered == 0
+    assert connection.state is ConnectionState.CLOSED
 
 
-def test_no_memory_is_taken_ahead_of_the_bytes_that_came() -> None:
+def test_announced_frame_length_allocates_no_memory() -> None:
     """K5: a frame of 100 MB is announced, then little of it comes."""
-    made = connection()
+    connection = build_connection()
     tracemalloc.start()
     try:
-        made.receive(bytes.fromhex("06400000"))
+        connection.receive(bytes.fromhex("06400000"))
         for _ in range(16):
-            made.receive(bytes(65_536))
-            assert made.next_request() is NEED_DATA
-        assert tracemalloc.get_traced_memory()[1] < 3 * 16 * 65_536
+            connection.receive(bytes(65_536))
+            assert connection.next_request() is NEED_DATA
+        _, peak = tracemalloc.get_traced_memory()
+        assert peak < 3 * 16 * 65_536
     finally:
         tracemalloc.stop()
 
 
-def test_a_claimed_array_length_takes_no_memory() -> None:
+def test_claimed_array_length_takes_no_memory() -> None:
     tracemalloc.start()
     try:
-        assert "version 2" in reason(frame("0013 0002 00000007 ffff 7fffffff"))
-        assert tracemalloc.get_traced_memory()[1] < 1_000_000
+        assert "version 2" in get_close_reason(build_frame("0013 0002 00000007 ffff 7fffffff"))
+        _, peak = tracemalloc.get_traced_memory()
+        assert peak < 1_000_000
     finally:
         tracemalloc.stop()
 
 
 def test_thousands_of_frames_in_one_piece_are_cut_in_place() -> None:
     """K5: the rest is not copied for each frame; the piece itself stays, and each frame is one small slice of it."""
-    data = b"".join(unregister(1, number) for number in range(5_000))
-    made = connection()
-    made.receive(data)
+    data = b"".join(build_unregister(1, number) for number in range(5_000))
+    connection = build_connection()
+    connection.receive(data)
     for number in range(5_000):
-        assert request_out(made).correlation_id == number
+        assert take_request(connection).correlation_id == number
         # White box, since copies can't be seen from outside: the piece given is still the buffer.
-        assert made._buffer is data
-        made.send_response(UnregisterControllerResponse(), 0)
+        assert connection._buffer is data
+        respond(connection)
 
 
-def test_a_big_frame_in_small_pieces_moves_each_byte_a_bounded_number_of_times() -> None:
+def test_big_frame_in_small_pieces_moves_each_byte_a_bounded_number_of_times() -> None:
     """K5: the buffer grows in place, so its address changes seldom, not with each of thousands of pieces."""
-    made = connection()
-    made.receive((8_000_000).to_bytes(4, "big"))
+    connection = build_connection()
+    connection.receive((8_000_000).to_bytes(4, "big"))
     buffers = set()
-    for piece in pieces_of(bytes(4_000_000), 1_000):
-        made.receive(piece)
-        assert made.next_request() is NEED_DATA
-        buffers.add(id(made._buffer))
+    for piece in iter_pieces(bytes(4_000_000), 1_000):
+        connection.receive(piece)
+        assert connection.next_request() is NEED_DATA
+        buffers.add(id(connection._buffer))
     # The first piece as it came, then one bytearray for all the others.
     assert len(buffers) <= 2
 
 
-def test_a_backlog_that_is_fed_and_drained_in_turns_stays_small() -> None:
-    made = connection()
-    one = unregister(1)
-    made.receive(one * 100 + one[:5])
+def test_backlog_that_is_fed_and_drained_in_turns_stays_small() -> None:
+    connection = build_connection()
+    request = build_unregister(1)
+    connection.receive(request * 100 + request[:5])
     for _ in range(2_000):
-        request_out(made)
-        made.send_response(UnregisterControllerResponse(), 0)
-        made.receive(one[5:] + one[:5])
-        assert len(made._buffer) <= 3 * 101 * len(one)
-    assert made.buffered == 100 * len(one) + 5
+        take_request(connection)
+        respond(connection)
+        connection.receive(request[5:] + request[:5])
+        assert len(connection._buffer) <= 3 * 101 * len(request)
+    assert connection.buffered == 100 * len(request) + 5
 
 
 def test_each_cut_of_a_pipeline_gives_the_same_events() -> None:
-    data = unregister(1, 1) + DESCRIBE_CLUSTER + unregister(2, 2)
+    data = build_unregister(1, correlation_id=1) + DESCRIBE_CLUSTER + build_unregister(2, correlation_id=2)
     whole = drive([data])
     assert len(whole) == 3
     for cut in range(1, len(data)):

@@ -1,4 +1,4 @@
-"""A hundred clients at once, each a hundred requests pipelined: every answer in order and right, memory flat (K5)."""
+"""Tests that pipelined requests of many clients get correct responses in order, without memory growth (K5)."""
 
 from __future__ import annotations
 
@@ -7,73 +7,80 @@ import struct
 import pytest
 import trio
 
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.node.node import Node
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.command.process import MockProcess
-from tests.unit.listener.inputs import frame, unregister
-from tests.unit.listener.stand_ins import answers, client_of
+from tests.unit.listener.inputs import build_frame, build_unregister
+from tests.unit.listener.stand_ins import build_responses, open_client
 
 CLIENTS = 100
 REQUESTS = 100
 ROUNDS = 2
 GROWTH_BYTES = 4_000_000
-"""Less than a hundredth of what it would be if 20,000 requests with their answers were kept."""
+"""Less than a hundredth of what it would be if 20,000 requests with their responses were kept."""
 
-CONTROLLER_ID_NOT_REGISTERED = 136
+# The API key and version that start a request header, and the client id and empty tags that end it.
+DESCRIBE_CLUSTER_V2 = struct.pack(">hh", ApiKey.DESCRIBE_CLUSTER, 2)
+UNREGISTER_CONTROLLER_V0 = struct.pack(">hh", ApiKey.UNREGISTER_CONTROLLER, 0)
+HEADER_END = b"\x00\x01c\x00"
+DESCRIBE_CONTROLLERS_BODY = b"\x00\x02\x00\x00"
+NO_TAGS = b"\x00"
 
 
-def requests_of(client: int) -> bytes:
-    """Key 94 for an id that no other request has, and DescribeCluster, in turns; correlation ids count up."""
+def build_client_requests(client: int) -> bytes:
+    """Alternate UnregisterController, each for a unique id, and DescribeCluster. Correlation ids count up."""
     frames = []
     for number in range(REQUESTS):
         correlation_id = struct.pack(">i", number)
         if number % 2:
-            frames.append(frame(b"\x00\x3c\x00\x02" + correlation_id + b"\x00\x01c\x00" + b"\x00\x02\x00\x00"))
+            frames.append(build_frame(DESCRIBE_CLUSTER_V2 + correlation_id + HEADER_END + DESCRIBE_CONTROLLERS_BODY))
         else:
-            controller_id = struct.pack(">i", id_of(client, number))
-            frames.append(frame(b"\x00\x5e\x00\x00" + correlation_id + b"\x00\x01c\x00" + controller_id + b"\x00"))
+            controller_id = struct.pack(">i", compute_controller_id(client, number))
+            frames.append(build_frame(UNREGISTER_CONTROLLER_V0 + correlation_id + HEADER_END + controller_id + NO_TAGS))
     return b"".join(frames)
 
 
-def id_of(client: int, number: int) -> int:
+def compute_controller_id(client: int, number: int) -> int:
     return 100_000 + client * REQUESTS + number
 
 
-def check(client: int, number: int, answer: bytes, cluster_id: bytes) -> None:
-    assert struct.unpack_from(">i", answer)[0] == number
-    assert answer[4] == 0
-    (error,) = struct.unpack_from(">h", answer, 9)
+def check_response(client: int, number: int, response: bytes, cluster_id: bytes) -> None:
+    correlation_id, tag_count, _throttle_ms, error = struct.unpack_from(">iBih", response)
+    assert correlation_id == number
+    assert tag_count == 0
     if number % 2:
-        assert error == 0
-        assert cluster_id in answer
+        assert error == ErrorCode.NONE
+        assert cluster_id in response
     else:
-        assert error == CONTROLLER_ID_NOT_REGISTERED
-        assert str(id_of(client, number)).encode() in answer
+        assert error == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert str(compute_controller_id(client, number)).encode() in response
 
 
-async def talk(port: int, client: int, cluster_id: bytes) -> None:
+async def run_client(port: int, client: int, cluster_id: bytes) -> None:
     async with await trio.open_tcp_stream("127.0.0.1", port) as stream:
-        await stream.send_all(requests_of(client))
+        await stream.send_all(build_client_requests(client))
         await stream.send_eof()
         data = b"".join([piece async for piece in stream])
     offset = 0
     for number in range(REQUESTS):
         (length,) = struct.unpack_from(">i", data, offset)
-        check(client, number, data[offset + 4 : offset + 4 + length], cluster_id)
+        check_response(client, number, data[offset + 4 : offset + 4 + length], cluster_id)
         offset += 4 + length
     assert offset == len(data)
 
 
-async def test_a_hundred_clients_with_a_hundred_requests_each() -> None:
+async def test_many_pipelining_clients_are_served_in_constant_memory() -> None:
     with MockProcess("--log-level", "warning") as mock:
         cluster_id = str(mock.ready["cluster_id"]).encode()
         peaks = []
         for _ in range(ROUNDS):
             async with trio.open_nursery() as nursery:
                 for client in range(CLIENTS):
-                    nursery.start_soon(talk, mock.port, client, cluster_id)
+                    nursery.start_soon(run_client, mock.port, client, cluster_id)
             peaks.append(mock.peak_memory() or 0)
         print(f"peak memory after each round: {peaks}")
         # The first round pays once for what every connection needs.
@@ -83,16 +90,16 @@ async def test_a_hundred_clients_with_a_hundred_requests_each() -> None:
 
 
 @pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)])
-async def test_a_burst_is_answered_by_one_send_with_the_real_controller(committer: HeldCommitter | None) -> None:
-    """Writes too: each waits for its commit, yet none of them long enough for the answers before it to leave."""
+async def test_responses_to_a_burst_of_writes_go_out_in_one_send(committer: HeldCommitter | None) -> None:
+    """Each write waits for its commit, but not long enough to flush the earlier responses."""
     register = [f"{9_000 + number}=4.0" for number in range(32)]
     node = Node(NodeConfig.of(register=register), committer=committer)
     async with trio.open_nursery() as nursery:
         await nursery.start(node.controller.run)
         await node.controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 1))
-        async with client_of(node.server) as client:
-            await client.send(b"".join(unregister(9_000 + number, number) for number in range(32)))
-            assert await client.receive_exactly(32 * len(answers(0))) == answers(*range(32))
+        async with open_client(node.server) as client:
+            await client.send(b"".join(build_unregister(9_000 + number, number) for number in range(32)))
+            await client.expect(build_responses(*range(32)))
             assert len(client.served.sent) == 1
         nursery.cancel_scope.cancel()
     assert list(node.controller.state.committed.registrations) == [3000]

@@ -1,6 +1,6 @@
-"""What real nodes did with frames sent by hand: the same connections close, and the same requests are answered.
+"""Tests that raw frames close the same connections, and get as many responses, as on real nodes.
 
-Recorded on 4.4.0, and on 4.2.1 in the rows named 42; `broker` rows went to a broker, whose listener takes other keys.
+The rows were recorded on 4.4.0, and those named 42 on 4.2.1. `broker` rows went to a broker, which serves other APIs.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ import pytest
 
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.connection import Connection
-from tests.unit.listener.inputs import SCHEMA_SET, drive, pieces_of
+from tests.unit.listener.inputs import SCHEMA_SET, CloseEvent, RequestEvent, drive, iter_pieces
 
 
-class Recorded(TypedDict):
+class Recording(TypedDict):
     scenario: str
     request: str
     answers: int
     state: str
 
 
-ROWS: list[Recorded] = [
+ROWS: list[Recording] = [
     json.loads(line) for line in (Path(__file__).parent / "recorded.jsonl").read_text(encoding="utf-8").splitlines()
 ]
 
@@ -34,12 +34,16 @@ def test_no_row_was_lost() -> None:
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row["scenario"])
-def test_closes_and_answers_as_the_real_node(row: Recorded) -> None:
+def test_connection_responds_and_closes_like_the_real_node(row: Recording) -> None:
     family = row["scenario"].partition("-")[0]
     listener = "broker" if "broker" in family else "controller"
     facts = release_facts("4.2" if "42" in family else "4.4")
     gate = {api.key: (api.min, api.max) for api in facts.apis.values() if listener in api.listeners and api.max >= 0}
     data = bytes.fromhex(row["request"])
-    for pieces in ([data], list(pieces_of(data, 1))):
-        kinds = [event[0] for event in drive(pieces, made=Connection(SCHEMA_SET, gate))]
-        assert kinds == ["request"] * row["answers"] + ["closed"] * (row["state"] == "closed")
+    expected = [RequestEvent] * row["answers"]
+    if row["state"] == "closed":
+        expected.append(CloseEvent)
+
+    for pieces in ([data], iter_pieces(data, size=1)):
+        events = drive(pieces, connection=Connection(SCHEMA_SET, gate))
+        assert [type(event) for event in events] == expected

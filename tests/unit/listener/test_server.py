@@ -1,4 +1,4 @@
-"""Listeners, limits and the stop of the server."""
+"""Tests the server's listeners, connection limits and shutdown."""
 
 from __future__ import annotations
 
@@ -15,110 +15,113 @@ from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, bound_port, open_listeners, peer_name
 from mockcontroller.options.listener_config import is_wildcard, loopback_of
-from tests.unit.listener.inputs import unregister
+from tests.unit.listener.inputs import build_unregister
 from tests.unit.listener.stand_ins import (
     DESCRIBE_CLUSTER,
+    HELD_ID,
     StandIn,
-    answers,
-    client_of,
+    build_requests,
+    build_responses,
     connect,
-    opened,
-    receive,
+    expect,
+    open_client,
     receive_rest,
-    unregisters,
+    wrap_listeners,
 )
 
 LOOPBACK = Address("127.0.0.1", 0)
 
 
-async def served(nursery: trio.Nursery, server: Server) -> int:
+async def start_serving(nursery: trio.Nursery, server: Server) -> int:
     """Serve on any free port, and return it."""
     listeners, port = await open_listeners(LOOPBACK)
-    await nursery.start(server.serve, opened(*listeners))
+    await nursery.start(server.serve, wrap_listeners(*listeners))
     return port
 
 
 async def test_serves_over_tcp_and_leaves_no_connection_behind(nursery: trio.Nursery) -> None:
     server = Server(StandIn())
-    port = await served(nursery, server)
+    port = await start_serving(nursery, server)
     async with await connect(port) as client:
-        await client.send_all(unregisters(1, 2))
+        await client.send_all(build_requests(1, 2))
         await client.send_eof()
-        assert await receive_rest(client) == answers(1, 2)
+        assert await receive_rest(client) == build_responses(1, 2)
     await trio.testing.wait_all_tasks_blocked(0.01)
     assert server.connections == 0
 
 
-async def test_answers_are_not_delayed_by_nagle(nursery: trio.Nursery) -> None:
-    accepted: list[int] = []
+async def test_accepted_sockets_have_tcp_nodelay(nursery: trio.Nursery) -> None:
+    nodelay_flags: list[int] = []
     listeners, port = await open_listeners(LOOPBACK)
 
     class Spy(trio.abc.Listener[trio.SocketStream]):
         async def accept(self) -> trio.SocketStream:
             stream = await listeners[0].accept()
-            accepted.append(stream.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
+            nodelay_flags.append(stream.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY))
             return stream
 
         async def aclose(self) -> None:
             await listeners[0].aclose()
 
-    await nursery.start(Server(StandIn()).serve, opened(Spy()))
+    await nursery.start(Server(StandIn()).serve, wrap_listeners(Spy()))
     async with await connect(port) as client:
-        await client.send_all(unregisters(1))
-        await receive(client, len(answers(1)))
-    assert accepted
-    assert all(accepted)
+        await client.send_all(build_requests(1))
+        await expect(client, build_responses(1))
+    assert nodelay_flags
+    assert all(nodelay_flags)
 
 
-async def test_answers_arrive_although_more_comes_after_the_bad_frame(nursery: trio.Nursery) -> None:
-    """A socket closed with bytes unread resets the connection: what was answered must arrive all the same."""
-    port = await served(nursery, Server(StandIn()))
+async def test_responses_arrive_despite_unread_bytes_after_an_invalid_frame(nursery: trio.Nursery) -> None:
+    """Closing a socket with unread bytes resets the connection, which could discard the responses."""
+    port = await start_serving(nursery, Server(StandIn()))
     async with await connect(port) as client:
-        await client.send_all(unregisters(*range(1_000)) + bytes(4) + bytes(300_000))
-        assert await receive_rest(client) == answers(*range(1_000))
+        await client.send_all(build_requests(*range(1_000)) + bytes(4) + bytes(300_000))
+        assert await receive_rest(client) == build_responses(*range(1_000))
 
 
-async def test_over_the_limit_a_connection_is_closed_with_one_line(
+async def test_connection_over_the_limit_is_closed_and_logged(
     nursery: trio.Nursery, caplog: pytest.LogCaptureFixture
 ) -> None:
     server = Server(StandIn(), limits=Limits(max_connections=2))
-    port = await served(nursery, server)
+    port = await start_serving(nursery, server)
     async with await connect(port) as first, await connect(port) as second:
         for client in (first, second):
-            await client.send_all(unregisters(1))
-            await receive(client, len(answers(1)))
+            await client.send_all(build_requests(1))
+            await expect(client, build_responses(1))
         async with await connect(port) as third:
             assert await receive_rest(third) == b""
         assert server.connections == 2
-        assert ["rejected: 2 connections are open" in record.getMessage() for record in caplog.records] == [True]
+        (message,) = caplog.messages
+        assert "rejected: 2 connections are open" in message
+
         await second.aclose()
         await trio.testing.wait_all_tasks_blocked(0.01)
         async with await connect(port) as fourth:
-            await fourth.send_all(unregisters(4))
-            assert await receive(fourth, len(answers(4))) == answers(4)
+            await fourth.send_all(build_requests(4))
+            await expect(fourth, build_responses(4))
 
 
-async def test_at_the_limit_the_oldest_client_that_has_asked_nothing_makes_room(nursery: trio.Nursery) -> None:
+async def test_oldest_silent_client_is_evicted_at_the_limit(nursery: trio.Nursery) -> None:
     server = Server(StandIn(), limits=Limits(max_connections=3))
-    port = await served(nursery, server)
-    async with await connect(port) as good, await connect(port) as silent, await connect(port) as other:
-        await good.send_all(unregisters(1))
-        await receive(good, len(answers(1)))
-        # A part of a request is none.
-        await silent.send_all(unregisters(1)[:-1])
+    port = await start_serving(nursery, server)
+    async with await connect(port) as active, await connect(port) as silent, await connect(port) as other:
+        await active.send_all(build_requests(1))
+        await expect(active, build_responses(1))
+        # An incomplete request does not count.
+        await silent.send_all(build_requests(1)[:-1])
         await trio.testing.wait_all_tasks_blocked(0.01)
-        async with await connect(port) as new:
-            await new.send_all(unregisters(2))
-            assert await receive(new, len(answers(2))) == answers(2)
+        async with await connect(port) as newcomer:
+            await newcomer.send_all(build_requests(2))
+            await expect(newcomer, build_responses(2))
             assert await receive_rest(silent) == b""
-            for client in (good, other):
-                await client.send_all(unregisters(3))
-                assert await receive(client, len(answers(3))) == answers(3)
+            for client in (active, other):
+                await client.send_all(build_requests(3))
+                await expect(client, build_responses(3))
             assert server.connections == 3
 
 
 class FailingListener(trio.abc.Listener[trio.abc.Stream]):
-    """Can't accept a number of times, then gives one stream, then nothing more."""
+    """Fails to accept ``times`` times, then returns one stream, and then waits forever."""
 
     def __init__(self, error: int, times: int, stream: trio.abc.Stream) -> None:
         self.error = error
@@ -141,14 +144,13 @@ class FailingListener(trio.abc.Listener[trio.abc.Stream]):
 
 
 @pytest.mark.parametrize("error", [errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM])
-async def test_accepting_is_tried_again_without_descriptors(
+async def test_accept_is_retried_when_resources_run_out(
     error: int, nursery: trio.Nursery, autojump_clock: trio.testing.MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
-    del autojump_clock
-    ours, theirs = trio.testing.memory_stream_pair()
-    await nursery.start(Server(StandIn()).serve, opened(FailingListener(error, 5, theirs)))
-    await ours.send_all(unregisters(1))
-    assert await ours.receive_some() == answers(1)
+    client_side, server_side = trio.testing.memory_stream_pair()
+    await nursery.start(Server(StandIn()).serve, wrap_listeners(FailingListener(error, times=5, stream=server_side)))
+    await client_side.send_all(build_requests(1))
+    assert await client_side.receive_some() == build_responses(1)
     assert trio.current_time() > 0.4
     lines = [record.getMessage() for record in caplog.records if record.levelno == logging.ERROR]
     assert len(lines) == 1
@@ -156,103 +158,108 @@ async def test_accepting_is_tried_again_without_descriptors(
 
 
 async def test_any_other_error_of_a_listener_ends_the_server() -> None:
-    listener = FailingListener(errno.EBADF, 1, trio.testing.memory_stream_pair()[0])
+    stream, _ = trio.testing.memory_stream_pair()
+    listener = FailingListener(errno.EBADF, times=1, stream=stream)
     with pytest.raises(BaseExceptionGroup):
-        await Server(StandIn()).serve(opened(listener))
+        await Server(StandIn()).serve(wrap_listeners(listener))
     assert listener.closed
 
 
-async def test_a_graceful_stop_answers_what_is_in_flight(nursery: trio.Nursery) -> None:
+async def test_graceful_stop_responds_to_requests_in_flight(nursery: trio.Nursery) -> None:
     controller = StandIn()
-    controller.held[1] = trio.Event()
+    controller.held[HELD_ID] = trio.Event()
     server = Server(controller)
-    done = trio.Event()
+    stopped = trio.Event()
     listeners, port = await open_listeners(LOOPBACK)
 
     async def serve(*, task_status: trio.TaskStatus[None]) -> None:
-        await server.serve(opened(*listeners), task_status=task_status)
-        done.set()
+        await server.serve(wrap_listeners(*listeners), task_status=task_status)
+        stopped.set()
 
     await nursery.start(serve)
     async with await connect(port) as busy, await connect(port) as idle:
-        await busy.send_all(unregister(1, 1) + unregisters(2))
-        await idle.send_all(unregisters(3))
-        await receive(idle, len(answers(3)))
+        await busy.send_all(build_unregister(HELD_ID, correlation_id=1) + build_requests(2))
+        await idle.send_all(build_requests(3))
+        await expect(idle, build_responses(3))
         while controller.handled.count(1) == 0:
             await trio.lowlevel.checkpoint()
+
         server.stop()
         server.stop()
         assert await receive_rest(idle) == b""
         with pytest.raises(OSError, match="all attempts to connect"):
             await connect(port)
-        assert not done.is_set()
-        controller.held[1].set()
-        assert await receive_rest(busy) == answers(1, 2)
-    await done.wait()
+        assert not stopped.is_set()
+
+        controller.held[HELD_ID].set()
+        assert await receive_rest(busy) == build_responses(1, 2)
+    await stopped.wait()
     assert server.connections == 0
 
 
-async def test_hanging_up_is_no_stop(nursery: trio.Nursery) -> None:
-    """L1: clients of one kind of listener are let go, after their answers, and may come again."""
+async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nursery: trio.Nursery) -> None:
+    """L1: clients get their pending responses first, and may reconnect."""
     controller = StandIn()
     controller.held[9990] = trio.Event()
     server = Server(controller)
-    port = await served(nursery, server)
-    async with await connect(port) as idle, await connect(port) as waits:
-        await waits.send_all(unregisters(1))
+    port = await start_serving(nursery, server)
+    async with await connect(port) as idle, await connect(port) as waiting:
+        await waiting.send_all(build_requests(1))
         await trio.testing.wait_all_tasks_blocked(0.01)
+
         server.hang_up("broker")
         await idle.send_all(DESCRIBE_CLUSTER)
         assert await idle.receive_some()
+
         server.hang_up("controller")
         assert await receive_rest(idle) == b""
         controller.held[9990].set()
-        assert await receive_rest(waits) == answers(1)
-    async with await connect(port) as again:
-        await again.send_all(unregisters(2))
-        await receive(again, len(answers(2)))
+        assert await receive_rest(waiting) == build_responses(1)
+
+    async with await connect(port) as reconnected:
+        await reconnected.send_all(build_requests(2))
+        await expect(reconnected, build_responses(2))
 
 
-async def test_a_graceful_stop_ends_in_bounded_time(autojump_clock: trio.testing.MockClock) -> None:
-    del autojump_clock
+async def test_graceful_stop_ends_in_bounded_time(autojump_clock: trio.testing.MockClock) -> None:
     controller = StandIn()
-    controller.held[1] = trio.Event()
+    controller.held[HELD_ID] = trio.Event()
     server = Server(controller, limits=Limits(stop_grace=5))
-    ours, theirs = trio.testing.memory_stream_pair()
-    listener = FailingListener(errno.EMFILE, 0, theirs)
+    client_side, server_side = trio.testing.memory_stream_pair()
+    listener = FailingListener(errno.EMFILE, times=0, stream=server_side)
     async with trio.open_nursery() as nursery:
-        await nursery.start(server.serve, opened(listener))
-        await ours.send_all(unregister(1, 1))
+        await nursery.start(server.serve, wrap_listeners(listener))
+        await client_side.send_all(build_unregister(HELD_ID, correlation_id=1))
         await trio.testing.wait_all_tasks_blocked()
         server.stop()
     assert trio.current_time() == pytest.approx(5, abs=0.1)
     assert listener.closed
-    assert await ours.receive_some() == b""
+    assert await client_side.receive_some() == b""
 
 
 async def test_cancelling_closes_everything_at_once() -> None:
     controller = StandIn()
-    controller.held[1] = trio.Event()
-    ours, theirs = trio.testing.memory_stream_pair()
-    listener = FailingListener(errno.EMFILE, 0, theirs)
+    controller.held[HELD_ID] = trio.Event()
+    client_side, server_side = trio.testing.memory_stream_pair()
+    listener = FailingListener(errno.EMFILE, times=0, stream=server_side)
     async with trio.open_nursery() as nursery:
-        await nursery.start(Server(controller).serve, opened(listener))
-        await ours.send_all(unregister(1, 1))
+        await nursery.start(Server(controller).serve, wrap_listeners(listener))
+        await client_side.send_all(build_unregister(HELD_ID, correlation_id=1))
         await trio.testing.wait_all_tasks_blocked()
         nursery.cancel_scope.cancel()
     assert listener.closed
-    assert await ours.receive_some() == b""
+    assert await client_side.receive_some() == b""
 
 
-async def test_a_stop_before_serving_ends_serving() -> None:
+async def test_stop_before_serving_ends_serving() -> None:
     server = Server(StandIn())
     server.stop()
     listeners, _ = await open_listeners(LOOPBACK)
     with trio.fail_after(10):
-        await server.serve(opened(*listeners))
+        await server.serve(wrap_listeners(*listeners))
 
 
-async def test_a_name_with_several_addresses_gets_one_port() -> None:
+async def test_name_with_several_addresses_gets_one_port() -> None:
     listeners, port = await open_listeners(Address("localhost", 0))
     try:
         assert {bound_port(listener) for listener in listeners} == {port}
@@ -262,22 +269,22 @@ async def test_a_name_with_several_addresses_gets_one_port() -> None:
             await listener.aclose()
 
 
-async def test_ipv6(nursery: trio.Nursery) -> None:
+async def test_ipv6_peer_is_named_in_brackets(nursery: trio.Nursery) -> None:
     try:
         listeners, port = await open_listeners(Address("::1", 0))
     except OSError:
         pytest.skip("this machine has no IPv6")
-    seen: list[str] = []
-    server = Server(StandIn(), on_request=lambda context: seen.append(context.client.peer))
-    await nursery.start(server.serve, opened(*listeners))
+    peers: list[str] = []
+    server = Server(StandIn(), on_request=lambda context: peers.append(context.client.peer))
+    await nursery.start(server.serve, wrap_listeners(*listeners))
     async with await trio.open_tcp_stream("::1", port) as client:
-        own = client.socket.getsockname()
-        await client.send_all(unregisters(1))
-        await receive(client, len(answers(1)))
-    assert seen == [f"[::1]:{own[1]}"]
+        _, client_port, *_ = client.socket.getsockname()
+        await client.send_all(build_requests(1))
+        await expect(client, build_responses(1))
+    assert peers == [f"[::1]:{client_port}"]
 
 
-async def test_a_port_in_use_is_an_os_error() -> None:
+async def test_port_in_use_is_an_os_error() -> None:
     listeners, port = await open_listeners(LOOPBACK)
     try:
         with pytest.raises(OSError, match=r"."):
@@ -286,8 +293,9 @@ async def test_a_port_in_use_is_an_os_error() -> None:
         await listeners[0].aclose()
 
 
-async def test_a_memory_stream_has_no_name() -> None:
-    assert peer_name(trio.testing.memory_stream_pair()[0]) == "?"
+async def test_memory_stream_has_no_name() -> None:
+    stream, _ = trio.testing.memory_stream_pair()
+    assert peer_name(stream) == "?"
 
 
 @pytest.mark.parametrize(
@@ -302,7 +310,7 @@ async def test_a_memory_stream_has_no_name() -> None:
         ("localhost", False),
     ],
 )
-def test_wildcards(host: str, wildcard: bool) -> None:
+def test_wildcard_hosts_are_recognized(host: str, wildcard: bool) -> None:
     assert is_wildcard(host) is wildcard
 
 
@@ -310,12 +318,12 @@ def test_wildcards(host: str, wildcard: bool) -> None:
     ("bound", "reached"),
     [("0.0.0.0:5", "127.0.0.1:5"), ("[::]:5", "[::1]:5"), ("127.0.0.1:5", "127.0.0.1:5"), ("example:5", "example:5")],
 )
-def test_where_a_listener_is_reached(bound: str, reached: str) -> None:
+def test_wildcard_address_is_reached_through_loopback(bound: str, reached: str) -> None:
     assert str(loopback_of(Address.parse(bound))) == reached
 
 
 @pytest.mark.parametrize(
-    "wrong",
+    "options",
     [
         {"max_frame_bytes": 0},
         {"max_frame_bytes": 2**31},
@@ -325,14 +333,14 @@ def test_where_a_listener_is_reached(bound: str, reached: str) -> None:
         {"stop_grace": -1},
     ],
 )
-def test_limits_that_nothing_satisfies_are_refused(wrong: dict[str, float]) -> None:
+def test_invalid_limits_are_rejected(options: dict[str, float]) -> None:
     with pytest.raises(ValueError, match=r"must|cannot"):
-        Limits(**wrong)  # type: ignore[arg-type]
+        Limits(**options)  # type: ignore[arg-type]
 
 
-async def test_the_frame_limit_is_the_servers_setting() -> None:
-    async with client_of(StandIn(), limits=Limits(max_frame_bytes=10)) as client:
-        await client.send(unregisters(1))
+async def test_frame_over_the_configured_limit_closes_the_connection() -> None:
+    async with open_client(StandIn(), limits=Limits(max_frame_bytes=10)) as client:
+        await client.send(build_requests(1))
         assert await client.receive_rest() == b""
 
 
@@ -341,19 +349,19 @@ def test_serving_needs_no_main_thread() -> None:
 
     async def run() -> None:
         async with trio.open_nursery() as nursery:
-            port = await served(nursery, Server(StandIn()))
+            port = await start_serving(nursery, Server(StandIn()))
             async with await connect(port) as client:
-                await client.send_all(unregisters(1))
-                assert await receive(client, len(answers(1))) == answers(1)
+                await client.send_all(build_requests(1))
+                await expect(client, build_responses(1))
             nursery.cancel_scope.cancel()
 
-    def thread() -> None:
+    def run_in_thread() -> None:
         try:
             trio.run(run)
         except BaseException as error:
             errors.append(error)
 
-    worker = threading.Thread(target=thread)
+    worker = threading.Thread(target=run_in_thread)
     worker.start()
     worker.join()
     assert errors == []

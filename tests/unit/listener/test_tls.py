@@ -1,4 +1,4 @@
-"""L2: TLS at a listener: who is let in, as whom, and what the others and the log are told."""
+"""Tests TLS at a listener: which clients are accepted, their principals, and how rejections are reported (L2)."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from mockcontroller.listener.tls import with_tls
 from mockcontroller.security.listener_security import ListenerSecurity
 from tests.certificates import Certificates
 from tests.soak.handshakes import HELLO
-from tests.unit.listener.stand_ins import CONTROLLER, Client, answers, client_of, unregisters
-from tests.unit.listener.witness import Witness
+from tests.unit.listener.stand_ins import CONTROLLER, Client, build_requests, build_responses, open_client
+from tests.unit.listener.witness import PrincipalRecorder
 
 ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 
@@ -30,136 +30,138 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 
 
 @pytest.fixture(scope="module")
-def strangers(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
-    return Certificates(tmp_path_factory.mktemp("strangers"), trustme.CA())
+def other_authority(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
+    return Certificates(tmp_path_factory.mktemp("other_authority"), trustme.CA())
 
 
-def server_of(controller: Witness, certificates: Certificates, **settings: str) -> Server:
-    given = certificates.key("localhost") | certificates.trust()
-    given |= {name.replace("_", "."): value for name, value in settings.items()}
+def build_server(controller: PrincipalRecorder, certificates: Certificates, **settings: str) -> Server:
+    properties = certificates.key("localhost") | certificates.trust()
+    properties |= {name.replace("_", "."): value for name, value in settings.items()}
     return Server(
-        controller, access={"CONTROLLER": ListenerSecurity(CONTROLLER._replace(protocol="SSL", settings=given))}
+        controller, access={"CONTROLLER": ListenerSecurity(CONTROLLER._replace(protocol="SSL", settings=properties))}
     )
 
 
-def secured(client: Client, settings: dict[str, str]) -> trio.SSLStream[trio.abc.Stream]:
+def wrap_in_tls(client: Client, settings: dict[str, str]) -> trio.SSLStream[trio.abc.Stream]:
     context = ssl_context(settings, server_side=False)
     return trio.SSLStream(client.stream, context, server_hostname="localhost", https_compatible=True)
 
 
-async def test_requests_in_tls(certificates: Certificates) -> None:
-    controller = Witness()
-    async with client_of(server_of(controller, certificates)) as client:
-        async with secured(client, certificates.trust()) as stream:
-            await stream.send_all(unregisters(1, 2))
-            assert await stream.receive_some() == answers(1, 2)
+async def test_client_without_a_certificate_is_anonymous(certificates: Certificates) -> None:
+    controller = PrincipalRecorder()
+    async with open_client(build_server(controller, certificates)) as client:
+        async with wrap_in_tls(client, certificates.trust()) as stream:
+            await stream.send_all(build_requests(1, 2))
+            assert await stream.receive_some() == build_responses(1, 2)
         await client.ended.wait()
     assert controller.principals == ["User:ANONYMOUS"] * 2
 
 
-async def test_a_client_is_who_its_certificate_names(certificates: Certificates) -> None:
-    controller = Witness()
+async def test_principal_is_mapped_from_the_client_certificate(certificates: Certificates) -> None:
+    controller = PrincipalRecorder()
     rules = {"ssl_client_auth": "required", "ssl_principal_mapping_rules": "RULE:^OU=Testing cert.*$/tester/"}
     settings = certificates.trust() | certificates.key("alice")
     async with (
-        client_of(server_of(controller, certificates, **rules)) as client,
-        secured(client, settings) as stream,
+        open_client(build_server(controller, certificates, **rules)) as client,
+        wrap_in_tls(client, settings) as stream,
     ):
-        await stream.send_all(unregisters(1))
-        assert await stream.receive_some() == answers(1)
+        await stream.send_all(build_requests(1))
+        assert await stream.receive_some() == build_responses(1)
     assert controller.principals == ["User:tester"]
 
 
-async def test_a_client_without_tls_is_told_so_as_by_a_real_node(
+async def test_plaintext_client_gets_the_alert_of_a_real_node(
     certificates: Certificates, caplog: pytest.LogCaptureFixture
 ) -> None:
-    for data in (unregisters(1), b"GET / HTTP/1.1\r\n\r\n"):
+    for data in (build_requests(1), b"GET / HTTP/1.1\r\n\r\n"):
         caplog.clear()
-        async with client_of(server_of(Witness(), certificates)) as client:
+        async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
             await client.send(data)
             assert await client.receive_rest() == ALERT
             await client.stream.send_eof()
             await client.ended.wait()
         lines = ["client:1: closed: it does not use TLS, which this listener requires"]
-        assert [one.getMessage() for one in caplog.records] == lines
+        assert caplog.messages == lines
 
 
-def expired(certificates: Certificates) -> trustme.LeafCert:
+def issue_expired_certificate(certificates: Certificates) -> trustme.LeafCert:
     past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
     return certificates.authority.issue_cert("alice", not_after=past)
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
 @pytest.mark.parametrize(
-    ("who", "told", "line"),
+    ("certificate", "alert", "line"),
     [
-        ("nobody", "", "it has no certificate, and this listener requires one (ssl.client.auth)"),
-        ("stranger", "UNKNOWN_CA", "its certificate is rejected: unable to get local issuer certificate"),
+        ("missing", "", "it has no certificate, and this listener requires one (ssl.client.auth)"),
+        ("untrusted", "UNKNOWN_CA", "its certificate is rejected: unable to get local issuer certificate"),
         ("expired", "CERTIFICATE_EXPIRED", "its certificate is rejected: certificate has expired"),
     ],
 )
-async def test_a_refused_certificate(
-    who: str,
-    told: str,
+async def test_rejected_certificate_gets_an_alert_and_is_logged(
+    certificate: str,
+    alert: str,
     line: str,
     version: ssl.TLSVersion,
     certificates: Certificates,
-    strangers: Certificates,
+    other_authority: Certificates,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """The client hears of it, so that it doesn't try again for a minute."""
-    controller = Witness()
+    """Without the alert, the client would retry for a minute."""
+    controller = PrincipalRecorder()
     context = ssl_context(certificates.trust(), server_side=False)
     context.maximum_version = version
-    if who == "stranger":
-        strangers.authority.issue_cert("alice").configure_cert(context)
-    if who == "expired":
-        expired(certificates).configure_cert(context)
-    async with client_of(server_of(controller, certificates, ssl_client_auth="required")) as client:
+    if certificate == "untrusted":
+        other_authority.authority.issue_cert("alice").configure_cert(context)
+    if certificate == "expired":
+        issue_expired_certificate(certificates).configure_cert(context)
+    async with open_client(build_server(controller, certificates, ssl_client_auth="required")) as client:
         stream = trio.SSLStream(client.stream, context, server_hostname="localhost", https_compatible=True)
-        with pytest.raises(trio.BrokenResourceError) as refused:  # noqa: PT012 - with TLS 1.3 it is the second one
-            await stream.send_all(unregisters(1))
+        with pytest.raises(trio.BrokenResourceError) as raised:  # noqa: PT012 - TLS 1.3 fails only on receiving
+            await stream.send_all(build_requests(1))
             await stream.receive_some()
-        assert isinstance(refused.value.__cause__, ssl.SSLError)
-        assert told in str(refused.value.__cause__.reason)
+        assert isinstance(raised.value.__cause__, ssl.SSLError)
+        assert alert in str(raised.value.__cause__.reason)
         await client.stream.send_eof()
         await client.ended.wait()
-    assert [one.getMessage() for one in caplog.records] == [f"client:1: closed: {line}"]
+    assert caplog.messages == [f"client:1: closed: {line}"]
     assert controller.handled == []
 
 
 @pytest.mark.parametrize(
-    ("says_why", "line"),
+    ("sends_alert", "line"),
     [
         (True, "it doesn't trust the authority of this listener's certificate"),
         (False, "it disconnected during the TLS handshake; it may not trust this listener's certificate"),
     ],
 )
-async def test_a_client_that_does_not_trust_the_listener(
-    says_why: bool, line: str, certificates: Certificates, strangers: Certificates, caplog: pytest.LogCaptureFixture
+async def test_client_that_distrusts_the_listener_is_logged(
+    sends_alert: bool,
+    line: str,
+    certificates: Certificates,
+    other_authority: Certificates,
+    caplog: pytest.LogCaptureFixture,
 ) -> None:
-    async with client_of(server_of(Witness(), certificates)) as client:
-        stream = secured(client, strangers.trust())
+    async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
+        stream = wrap_in_tls(client, other_authority.trust())
         with pytest.raises(trio.BrokenResourceError):
             await stream.do_handshake()
-        if says_why:
+        if sends_alert:
             await client.stream.send_all(stream._outgoing.read())
         await client.stream.aclose()
         await client.ended.wait()
-    assert [one.getMessage() for one in caplog.records] == [f"client:1: closed: {line}"]
+    assert caplog.messages == [f"client:1: closed: {line}"]
 
 
-async def test_whoever_only_tries_the_port_is_not_worth_a_line(
-    certificates: Certificates, caplog: pytest.LogCaptureFixture
-) -> None:
-    async with client_of(server_of(Witness(), certificates)) as client:
+async def test_port_probe_is_not_logged(certificates: Certificates, caplog: pytest.LogCaptureFixture) -> None:
+    async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
         await client.stream.aclose()
         await client.ended.wait()
     assert caplog.records == []
 
 
-async def test_one_handshake_at_each_turn_of_the_event_loop(certificates: Certificates) -> None:
-    """So that clients that are connected don't wait until the handshakes of all others are over."""
+async def test_only_one_handshake_runs_per_turn_of_the_event_loop(certificates: Certificates) -> None:
+    """Otherwise connected clients would wait for all pending handshakes."""
     context = ssl_context(certificates.key("localhost"), server_side=True)
     turns = list[int]()
     turn = 0
@@ -167,24 +169,24 @@ async def test_one_handshake_at_each_turn_of_the_event_loop(certificates: Certif
     class Spy:
         def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO, **options: Any) -> None:
             self._incoming = incoming
-            self._made = context.wrap_bio(incoming, outgoing, **options)
+            self._ssl_object = context.wrap_bio(incoming, outgoing, **options)
 
         def do_handshake(self) -> None:
             if self._incoming.pending:
                 turns.append(turn)
-            self._made.do_handshake()
+            self._ssl_object.do_handshake()
 
         def __getattr__(self, name: str) -> Any:
-            return getattr(self._made, name)
+            return getattr(self._ssl_object, name)
 
-    async def begin(nursery: trio.Nursery) -> None:
+    async def start_handshake(nursery: trio.Nursery) -> None:
         client, server = trio.testing.memory_stream_pair()
         await client.send_all(HELLO)
         nursery.start_soon(with_tls, server, cast("ssl.SSLContext", SimpleNamespace(wrap_bio=Spy)))
 
     async with trio.open_nursery() as nursery:
         for _ in range(5):
-            await begin(nursery)
+            await start_handshake(nursery)
         while len(turns) < 5:
             await trio.lowlevel.checkpoint()
             turn += 1

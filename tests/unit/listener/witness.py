@@ -7,11 +7,11 @@ from kafkaproto.messages import (
     ApiVersionsResponse,
 )
 from mockcontroller.exchange.requests import Reply, RequestContext
-from tests.unit.listener.stand_ins import AtOnce
+from tests.unit.listener.stand_ins import ImmediateStandIn
 
 
-class Witness(AtOnce):
-    """Knows who asked. ApiVersions is answered without a version."""
+class PrincipalRecorder(ImmediateStandIn):
+    """Records the principal of each request. A supported ApiVersions gets an empty response and is not recorded."""
 
     def __init__(self) -> None:
         super().__init__()
