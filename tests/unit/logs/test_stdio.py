@@ -1,4 +1,4 @@
-"""Output never waits for a reader, and tells one who comes late what is missing."""
+"""Tests that output never blocks on its reader, and that dropped lines are counted."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from mockcontroller.logs import stdio
 from mockcontroller.logs.stdio import Output, open_nonblocking
 
 LINE = "x" * 99 + "\n"
-LINES = 20_000
-"""More than any pipe, socket or terminal takes by itself."""
+LINE_COUNT = 20_000
+"""More than any pipe, socket or terminal can buffer."""
 
 
-def _socket_pair() -> tuple[int, int]:
-    one, other = socket.socketpair()
-    return one.detach(), other.detach()
+def _open_socket_pair() -> tuple[int, int]:
+    reader, writer = socket.socketpair()
+    return reader.detach(), writer.detach()
 
 
-@pytest.fixture(params=[os.pipe, pty.openpty, _socket_pair], ids=["pipe", "terminal", "socket"])
-def unread(request: pytest.FixtureRequest) -> Iterator[tuple[int, TextIO]]:
-    """The descriptor of a reader who has not read yet, and the stream whose lines it gets."""
-    open_both: Callable[[], tuple[int, int]] = request.param
-    reader, writer = open_both()
+@pytest.fixture(params=[os.pipe, pty.openpty, _open_socket_pair], ids=["pipe", "terminal", "socket"])
+def unread_stream(request: pytest.FixtureRequest) -> Iterator[tuple[int, TextIO]]:
+    """Yield the descriptor of the reading end, and a stream for the writing end."""
+    open_pair: Callable[[], tuple[int, int]] = request.param
+    reader, writer = open_pair()
     with os.fdopen(writer, "w", encoding="utf-8") as stream:
         yield reader, stream
         with suppress(OSError):
@@ -36,63 +36,63 @@ def unread(request: pytest.FixtureRequest) -> Iterator[tuple[int, TextIO]]:
 
 
 @pytest.fixture(params=[True, False], ids=["at once", "by the thread alone"])
-def _every_way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Not every system lets a stream be written to without waiting."""
+def _each_write_mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run with and without non-blocking writes, which not every system supports."""
     if not request.param:
         monkeypatch.setattr(stdio, "_build_nonblocking_writer", lambda _: lambda _: 0)
 
 
-def read_to(reader: int, end: str) -> list[str]:
-    """The lines up to the one with that end."""
+def read_until(reader: int, end: str) -> list[str]:
+    """Read lines until one ends with ``end``."""
     text = ""
     while not text.rstrip().endswith(end):
         text += os.read(reader, 65_536).decode()
     return text.splitlines()
 
 
-@pytest.mark.usefixtures("_every_way")
-def test_nobody_waits_for_a_reader_and_no_line_is_lost(unread: tuple[int, TextIO]) -> None:
-    reader, stream = unread
+@pytest.mark.usefixtures("_each_write_mode")
+def test_writes_do_not_block_and_no_line_is_lost(unread_stream: tuple[int, TextIO]) -> None:
+    reader, stream = unread_stream
     output = open_nonblocking(stream)
     assert isinstance(output, Output)
-    for _ in range(LINES):
+    for _ in range(LINE_COUNT):
         output.write(LINE)
     output.write("the end\n")
-    assert os.get_blocking(stream.fileno()), "other processes that have the stream would no longer wait"
-    lines = read_to(reader, "the end")
-    assert lines == [LINE.rstrip()] * LINES + ["the end"]
+    assert os.get_blocking(stream.fileno()), "the stream must stay blocking for other processes"
+    lines = read_until(reader, "the end")
+    assert lines == [LINE.rstrip()] * LINE_COUNT + ["the end"]
 
 
-def test_lines_that_are_too_many_are_left_out_and_counted(unread: tuple[int, TextIO]) -> None:
-    reader, stream = unread
+def test_excess_lines_are_dropped_and_counted(unread_stream: tuple[int, TextIO]) -> None:
+    reader, stream = unread_stream
     output = Output(stream, "{} are missing\n".format, most_waiting=10_000)
-    for _ in range(LINES):
+    for _ in range(LINE_COUNT):
         output.write(LINE)
-    *lines, last = read_to(reader, " are missing")
+    *lines, last = read_until(reader, " are missing")
     assert set(lines) == {LINE.rstrip()}
-    assert last == f"{LINES - len(lines)} are missing"
-    assert len(lines) < LINES
-    # There is room again, so nothing more is left out.
+    assert last == f"{LINE_COUNT - len(lines)} are missing"
+    assert len(lines) < LINE_COUNT
+    # The backlog is drained, so no more lines are dropped.
     output.write("the end\n")
-    assert read_to(reader, "the end") == ["the end"]
+    assert read_until(reader, "the end") == ["the end"]
 
 
-def test_the_end_does_not_wait_for_a_reader_who_takes_nothing(
-    unread: tuple[int, TextIO], monkeypatch: pytest.MonkeyPatch
+def test_finish_does_not_wait_for_a_stalled_reader(
+    unread_stream: tuple[int, TextIO], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(stdio, "_STALL_TIMEOUT_S", 0.01)
-    _, stream = unread
+    _, stream = unread_stream
     output = Output(stream, str)
-    for _ in range(LINES):
+    for _ in range(LINE_COUNT):
         output.write(LINE)
     output.finish()
 
 
-def test_a_reader_who_goes_away_ends_the_waiting() -> None:
+def test_finish_returns_when_the_reader_closes() -> None:
     reader, writer = os.pipe()
     with os.fdopen(writer, "w", encoding="utf-8") as stream:
         output = Output(stream, str)
-        for _ in range(LINES):
+        for _ in range(LINE_COUNT):
             output.write(LINE)
         os.close(reader)
         output.finish()
