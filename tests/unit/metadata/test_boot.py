@@ -1,4 +1,4 @@
-"""The log of a fresh node, against what real nodes wrote (kafka-behaviour, §7)."""
+"""Tests the log of a fresh node against what real nodes wrote (kafka-behaviour, §7)."""
 
 from __future__ import annotations
 
@@ -14,31 +14,36 @@ from kafkaproto.messages import (
 from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES
-from tests.unit.controller.harness import HOST, PORT, STALE_4_0, Peer, running
+from tests.unit.controller.harness import CONTROLLER_ENDPOINTS, HOST, MV_3_7, PORT, STALE_4_0, Peer, running
 
 
-def _shape(peer: Peer) -> list[tuple[bool, list[str]]]:
-    return [(batch.control, [record.message.NAME for record in batch.records]) for batch in peer.controller.log]
+def _summarize_log(peer: Peer) -> list[tuple[str, list[str]]]:
+    """Return the kind of each batch, with the names of its records."""
+    summary = []
+    for batch in peer.controller.log:
+        kind = "control" if batch.control else "data"
+        summary.append((kind, [record.message.NAME for record in batch.records]))
+    return summary
 
 
-async def test_dynamic_boot_at_level_33() -> None:
-    """The batches that 4.4.0 writes, record for record."""
+async def test_dynamic_boot_writes_the_batches_of_kafka_4_4() -> None:
     async with running(release="4.4") as peer:
-        assert _shape(peer) == [
-            (True, ["LeaderChangeMessage", "KRaftVersionRecord", "VotersRecord"]),
-            (False, ["BeginTransactionRecord", *["FeatureLevelRecord"] * 6, "ConfigRecord", "EndTransactionRecord"]),
-            (False, ["RegisterControllerRecord"]),
+        assert _summarize_log(peer) == [
+            ("control", ["LeaderChangeMessage", "KRaftVersionRecord", "VotersRecord"]),
+            ("data", ["BeginTransactionRecord", *["FeatureLevelRecord"] * 6, "ConfigRecord", "EndTransactionRecord"]),
+            ("data", ["RegisterControllerRecord"]),
         ]
         assert all(batch.epoch == 1 for batch in peer.controller.log)
-        voters = peer.records[2]
-        assert isinstance(voters, VotersRecord)
-        assert [(one.name, one.host, one.port) for one in voters.voters[0].endpoints] == [("CONTROLLER", HOST, PORT)]
+        (record,) = [record for record in peer.records if isinstance(record, VotersRecord)]
+        (endpoint,) = record.voters[0].endpoints
+        assert endpoint.name == "CONTROLLER"
+        assert endpoint.host == HOST
+        assert endpoint.port == PORT
 
 
-async def test_static_boot() -> None:
-    """A static quorum keeps its voters out of the log."""
+async def test_static_boot_writes_no_voters_record() -> None:
     async with running(release="4.4", quorum="static", voters=[3000, 3001]) as peer:
-        assert _shape(peer)[0] == (True, ["LeaderChangeMessage"])
+        assert _summarize_log(peer)[0] == ("control", ["LeaderChangeMessage"])
         assert peer.records[0] == LeaderChangeMessage(
             leader_id=3000,
             voters=[Voter(voter_id=3000), Voter(voter_id=3001)],
@@ -58,8 +63,9 @@ async def test_static_boot() -> None:
 async def test_transactions_begin_at_level_13(level: int, second_batch: list[str]) -> None:
     """metadata.version 3.6-IV1 (13) is the first whose bootstrap is a transaction, as measured on 4.2.1 and 4.4.0."""
     async with running(release="4.0", metadata_version=level) as peer:
-        assert _shape(peer)[1] == (False, second_batch)
-        assert ("RegisterControllerRecord" if level >= 15 else second_batch[-1]) == peer.records[-1].NAME
+        assert _summarize_log(peer)[1] == ("data", second_batch)
+        expected_last = "RegisterControllerRecord" if level >= MV_3_7 else second_batch[-1]
+        assert expected_last == peer.records[-1].NAME
 
 
 @pytest.mark.parametrize(
@@ -78,38 +84,41 @@ async def test_transactions_begin_at_level_13(level: int, second_batch: list[str
         ("4.0", 15, "dynamic", 5, {"kraft.version": 1, "metadata.version": 15}),
     ],
 )  # fmt: skip
-async def test_finalized_features(release: str, level: int, quorum: str, epoch: int, finalized: dict[str, int]) -> None:
-    """Epochs and levels that the recorded sessions show for the same states; kraft.version only where it is 1."""
+async def test_finalized_features_match_the_recorded_sessions(
+    release: str, level: int, quorum: str, epoch: int, finalized: dict[str, int]
+) -> None:
+    """kraft.version is listed only where it is 1."""
     async with running(release=release, metadata_version=level, quorum=quorum, register=[STALE_4_0]) as peer:
-        answer = await peer.api_versions()
-        assert answer.finalized_features_epoch == epoch
-        assert {one.name: one.max_version_level for one in answer.finalized_features} == finalized
-        assert all(one.max_version_level == one.min_version_level for one in answer.finalized_features)
+        response = await peer.api_versions()
+        assert response.finalized_features_epoch == epoch
+        assert {feature.name: feature.max_version_level for feature in response.finalized_features} == finalized
+        assert all(feature.max_version_level == feature.min_version_level for feature in response.finalized_features)
 
 
-async def test_registrations_left_behind_come_before_the_own_one() -> None:
+async def test_stale_registrations_precede_the_nodes_own() -> None:
     async with running(register=[STALE_4_0, "9991=4.2@there.example:9095"]) as peer:
-        assert _shape(peer)[2:] == [
-            (False, ["RegisterControllerRecord", "RegisterControllerRecord"]),
-            (False, ["RegisterControllerRecord"]),
+        assert _summarize_log(peer)[2:] == [
+            ("data", ["RegisterControllerRecord", "RegisterControllerRecord"]),
+            ("data", ["RegisterControllerRecord"]),
         ]
-        stale, other, own = (peer.registration(one) for one in (9990, 9991, 3000))
-        assert [(one.host, one.port) for one in stale.end_points] == [("127.0.0.1", 1)]
-        assert [(one.host, one.port) for one in other.end_points] == [("there.example", 9095)]
-        assert [(one.host, one.port) for one in own.end_points] == [(HOST, PORT)]
+        stale, other, own = (peer.registration(node_id) for node_id in (9990, 9991, 3000))
+        assert [(endpoint.host, endpoint.port) for endpoint in stale.end_points] == [("127.0.0.1", 1)]
+        assert [(endpoint.host, endpoint.port) for endpoint in other.end_points] == [("there.example", 9095)]
+        assert [(endpoint.host, endpoint.port) for endpoint in own.end_points] == [(HOST, PORT)]
         assert stale.features[0].max_supported_version == 25
-        assert len({one.incarnation_id for one in (stale, other, own)}) == 3
+        assert len({registration.incarnation_id for registration in (stale, other, own)}) == 3
 
 
-async def test_before_it_leads_it_answers_as_a_node_without_a_leader() -> None:
-    """As recorded: ApiVersions without finalized features, DescribeCluster 35, writes 41."""
+async def test_node_responds_like_a_leaderless_node_before_its_election() -> None:
     async with running(registered=False) as peer:
-        answer = await peer.api_versions()
-        assert answer.finalized_features_epoch == -1
-        assert answer.finalized_features == []
-        described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        assert described.error_code == ErrorCode.UNSUPPORTED_VERSION
-        assert await peer.retire_code(9990) == 41
+        response = await peer.api_versions()
+        assert response.finalized_features_epoch == -1
+        assert response.finalized_features == []
+        cluster = await peer.ask(
+            DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
+        )
+        assert cluster.error_code == ErrorCode.UNSUPPORTED_VERSION
+        assert await peer.retire_code(9990) == ErrorCode.NOT_CONTROLLER
         assert len(peer.controller.log) == 0
 
 
@@ -117,16 +126,16 @@ async def test_before_it_leads_it_answers_as_a_node_without_a_leader() -> None:
 async def test_every_release_boots(release: str) -> None:
     async with running(release=release) as peer:
         assert await peer.list_controller_ids() == [3000]
-        levels = [one for one in peer.records if isinstance(one, FeatureLevelRecord)]
+        levels = [record for record in peer.records if isinstance(record, FeatureLevelRecord)]
         assert levels[0].feature_level == peer.controller.config.facts.latest_production_metadata_version.level
 
 
-async def test_ids_come_from_the_given_randomness() -> None:
-    """Two runs of one seed are the same, another seed is not; the cluster id has Kafka's form."""
+async def test_seed_determines_all_ids() -> None:
     logs = []
     for seed in (1, 1, 2):
         async with running(register=[STALE_4_0], seed=seed) as peer:
             assert len(peer.controller.cluster_id) == 22
             logs.append((peer.controller.cluster_id, list(peer.controller.log)))
-    assert logs[0] == logs[1]
-    assert logs[0] != logs[2]
+    first, same_seed, other_seed = logs
+    assert same_seed == first
+    assert other_seed != first

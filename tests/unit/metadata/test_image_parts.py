@@ -1,4 +1,4 @@
-"""Every kind of metadata record replays and is in the next snapshot, as far as a level's versions hold it (S3, K1)."""
+"""Tests that every metadata record is replayed and reaches the next snapshot, as far as its level allows (S3, K1)."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto import messages
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     AbortTransactionRecord,
     BeginTransactionRecord,
@@ -42,12 +43,17 @@ from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.metadata.topics import Topics
 
 TOPIC = uuid.UUID(int=1)
-OTHER = uuid.UUID(int=2)
-ONE = uuid.UUID(int=101)
-TWO = uuid.UUID(int=102)
+OTHER_TOPIC = uuid.UUID(int=2)
+DIR_1 = uuid.UUID(int=101)
+DIR_2 = uuid.UUID(int=102)
+
+# Values of the field ``fenced`` in a BrokerRegistrationChangeRecord.
+FENCE = 1
+UNCHANGED = 0
+UNFENCE = -1
 
 
-def replayed(*records: Message, level: int = 33) -> Image:
+def replay(*records: Message, level: int = 33) -> Image:
     log = InMemoryLog()
     log.append(
         PendingBatch.data(FeatureLevelRecord(name="metadata.version", feature_level=level)), epoch=1, timestamp=0
@@ -60,106 +66,131 @@ def replayed(*records: Message, level: int = 33) -> Image:
     return image
 
 
-def kept(*replayed_ones: Message, level: int = 33) -> list[Message]:
-    """What a snapshot holds beside metadata.version; each record can be written in its version, and reads back."""
-    image = replayed(*replayed_ones, level=level)
+def take_snapshot(*log_records: Message, level: int = 33) -> list[Message]:
+    """Replay records, and return the snapshot without its metadata.version. Check that the snapshot reads back."""
+    image = replay(*log_records, level=level)
     records = list(image.records())[1:]
-    for one in records:
-        version = record_version(one, level)
-        assert kafkaproto.decode(type(one), version, kafkaproto.encode(one, version)) == one
-    # Below that level a snapshot can't say all.
-    assert level < 30 or replayed(*records, level=level).same_content(image)
+    for record in records:
+        version = record_version(record, level)
+        assert kafkaproto.decode(type(record), version, kafkaproto.encode(record, version)) == record
+    # Below level 30, the record versions cannot hold every field.
+    if level >= 30:
+        assert replay(*records, level=level).same_content(image)
     return records
 
 
-def broker(**more: object) -> RegisterBrokerRecord:
+def build_broker(**overrides: object) -> RegisterBrokerRecord:
     return RegisterBrokerRecord(
         broker_id=7,
         broker_epoch=5,
-        incarnation_id=ONE,
+        incarnation_id=DIR_1,
         rack="r",
         end_points=[BrokerEndpoint(name="P", host="h", port=9092)],
         features=[BrokerFeature(name="metadata.version", min_supported_version=7, max_supported_version=33)],
-        log_dirs=[ONE, TWO],
-        **more,  # type: ignore[arg-type]
+        log_dirs=[DIR_1, DIR_2],
+        **overrides,  # type: ignore[arg-type]
     )
 
 
-def change(**more: object) -> BrokerRegistrationChangeRecord:
-    return BrokerRegistrationChangeRecord(broker_id=7, broker_epoch=5, **more)  # type: ignore[arg-type]
+def build_change(**overrides: object) -> BrokerRegistrationChangeRecord:
+    return BrokerRegistrationChangeRecord(broker_id=7, broker_epoch=5, **overrides)  # type: ignore[arg-type]
 
 
-def test_every_metadata_record_of_4_4_has_its_part() -> None:
-    """But for those of tiered storage, which has a topic of its own."""
-    kinds = {
-        one.name: one.kind
-        for one in (getattr(messages, name).schema() for name in dir(messages) if name.endswith("Record"))
-    }
+def test_every_metadata_record_of_4_4_can_be_replayed() -> None:
+    """The records of tiered storage are excluded, since they have their own topic."""
+    schemas = [getattr(messages, name).schema() for name in dir(messages) if name.endswith("Record")]
+    kinds = {schema.name: schema.kind for schema in schemas}
     names = {name for name, kind in kinds.items() if kind is MessageKind.METADATA and not name.startswith("Remote")}
     assert len(names) == 27
     assert not names - _SECTION_REPLAYS.keys() - _IMAGE_REPLAYS.keys()
 
 
 def test_brokers_are_replaced_changed_and_removed() -> None:
-    assert kept(broker(), broker(cordoned_log_dirs=[ONE])) == [broker(cordoned_log_dirs=[ONE])]
-    assert kept(broker(), change(fenced=-1)) == [broker(fenced=False)]
-    assert kept(broker(fenced=False), change(fenced=1)) == [broker()]
-    assert kept(broker(), change(in_controlled_shutdown=1)) == [broker(in_controlled_shutdown=True)]
-    assert kept(broker(), change(cordoned_log_dirs=[])) == [broker(cordoned_log_dirs=[])]
-    (left,) = kept(broker(), change(log_dirs=[TWO]), change(log_dirs=[]))
-    assert isinstance(left, RegisterBrokerRecord)
-    assert left.log_dirs == [TWO]
-    assert kept(broker(), UnfenceBrokerRecord(id=7, epoch=5)) == [broker(fenced=False)]
-    assert kept(broker(fenced=False), FenceBrokerRecord(id=7, epoch=5)) == [broker()]
-    assert kept(broker(), UnregisterBrokerRecord(broker_id=7)) == []
+    assert take_snapshot(build_broker(), build_broker(cordoned_log_dirs=[DIR_1])) == [
+        build_broker(cordoned_log_dirs=[DIR_1])
+    ]
+    assert take_snapshot(build_broker(), build_change(fenced=UNFENCE)) == [build_broker(fenced=False)]
+    assert take_snapshot(build_broker(fenced=False), build_change(fenced=FENCE)) == [build_broker()]
+    assert take_snapshot(build_broker(), build_change(in_controlled_shutdown=1)) == [
+        build_broker(in_controlled_shutdown=True)
+    ]
+    assert take_snapshot(build_broker(), build_change(cordoned_log_dirs=[])) == [build_broker(cordoned_log_dirs=[])]
+    (registration,) = take_snapshot(build_broker(), build_change(log_dirs=[DIR_2]), build_change(log_dirs=[]))
+    assert isinstance(registration, RegisterBrokerRecord)
+    assert registration.log_dirs == [DIR_2]
+    assert take_snapshot(build_broker(), UnfenceBrokerRecord(id=7, epoch=5)) == [build_broker(fenced=False)]
+    assert take_snapshot(build_broker(fenced=False), FenceBrokerRecord(id=7, epoch=5)) == [build_broker()]
+    assert take_snapshot(build_broker(), UnregisterBrokerRecord(broker_id=7)) == []
 
 
-def test_a_change_of_an_earlier_registration_says_nothing() -> None:
-    late = BrokerRegistrationChangeRecord(broker_id=7, broker_epoch=4, fenced=-1)
-    assert kept(broker(), late, UnfenceBrokerRecord(id=7, epoch=4), UnfenceBrokerRecord(id=8, epoch=5)) == [broker()]
+def test_change_for_an_earlier_broker_epoch_is_ignored() -> None:
+    stale_change = BrokerRegistrationChangeRecord(broker_id=7, broker_epoch=4, fenced=UNFENCE)
+    assert take_snapshot(
+        build_broker(), stale_change, UnfenceBrokerRecord(id=7, epoch=4), UnfenceBrokerRecord(id=8, epoch=5)
+    ) == [build_broker()]
 
 
 @pytest.mark.parametrize(("level", "version"), [(7, 1), (8, 2), (17, 3), (30, 4)])
-def test_brokers_at_older_levels(level: int, version: int) -> None:
-    (left,) = kept(broker(cordoned_log_dirs=[ONE]), level=level)
-    assert record_version(left, level) == version
-    assert isinstance(left, RegisterBrokerRecord)
-    assert bool(left.log_dirs) is (level >= 17)
-    assert (left.cordoned_log_dirs is None) is (level < 30)
+def test_broker_record_version_follows_the_level(level: int, version: int) -> None:
+    (registration,) = take_snapshot(build_broker(cordoned_log_dirs=[DIR_1]), level=level)
+    assert record_version(registration, level) == version
+    assert isinstance(registration, RegisterBrokerRecord)
+    assert bool(registration.log_dirs) is (level >= 17)
+    assert (registration.cordoned_log_dirs is None) is (level < 30)
 
 
-def partition(**more: object) -> PartitionRecord:
+def build_partition(**overrides: object) -> PartitionRecord:
     fields: dict[str, object] = {
-        "partition_id": 0, "topic_id": TOPIC, "replicas": [1, 2, 3], "isr": [1, 2], "leader": 1, "leader_epoch": 4,
-        "partition_epoch": 8, "directories": [ONE, TWO, TWO], "eligible_leader_replicas": [3],
-    }  # fmt: skip
-    return PartitionRecord(**{**fields, **more})  # type: ignore[arg-type]
+        "partition_id": 0,
+        "topic_id": TOPIC,
+        "replicas": [1, 2, 3],
+        "isr": [1, 2],
+        "leader": 1,
+        "leader_epoch": 4,
+        "partition_epoch": 8,
+        "directories": [DIR_1, DIR_2, DIR_2],
+        "eligible_leader_replicas": [3],
+    }
+    return PartitionRecord(**{**fields, **overrides})  # type: ignore[arg-type]
 
 
-def test_topics_and_partitions() -> None:
+def test_partition_change_updates_fields_and_epochs() -> None:
     topic = TopicRecord(name="t", topic_id=TOPIC)
 
-    def changed(**more: object) -> list[Message]:
-        return kept(topic, partition(), PartitionChangeRecord(partition_id=0, topic_id=TOPIC, **more))  # type: ignore[arg-type]
+    def snapshot_after(**overrides: object) -> list[Message]:
+        return take_snapshot(
+            topic, build_partition(), PartitionChangeRecord(partition_id=0, topic_id=TOPIC, **overrides)
+        )  # type: ignore[arg-type]
 
-    assert kept(topic, partition()) == [topic, partition()]
-    assert changed() == [topic, partition(partition_epoch=9)]
-    assert changed(leader=2, isr=[2]) == [topic, partition(leader=2, leader_epoch=5, partition_epoch=9, isr=[2])]
-    assert changed(leader=-1, leader_recovery_state=1) == [
-        topic, partition(leader=-1, leader_epoch=5, partition_epoch=9, leader_recovery_state=1),
-    ]  # fmt: skip
-    assert changed(eligible_leader_replicas=[], last_known_elr=[3], adding_replicas=[4]) == [
-        topic, partition(partition_epoch=9, eligible_leader_replicas=None, last_known_elr=[3], adding_replicas=[4]),
-    ]  # fmt: skip
-    for name in ("", "t", "u"):
-        without = [topic, partition(partition_epoch=9, eligible_leader_replicas=None)]
-        expected = [topic, partition()] if name == "u" else without
-        assert kept(topic, partition(), ClearElrRecord(topic_name=name)) == expected
-    (_, at_16) = kept(topic, partition(), level=16)
-    assert at_16 == partition(eligible_leader_replicas=None, directories=[])
+    assert take_snapshot(topic, build_partition()) == [topic, build_partition()]
+    assert snapshot_after() == [topic, build_partition(partition_epoch=9)]
+    assert snapshot_after(leader=2, isr=[2]) == [
+        topic,
+        build_partition(leader=2, leader_epoch=5, partition_epoch=9, isr=[2]),
+    ]
+    assert snapshot_after(leader=-1, leader_recovery_state=1) == [
+        topic,
+        build_partition(leader=-1, leader_epoch=5, partition_epoch=9, leader_recovery_state=1),
+    ]
+    assert snapshot_after(eligible_leader_replicas=[], last_known_elr=[3], adding_replicas=[4]) == [
+        topic,
+        build_partition(partition_epoch=9, eligible_leader_replicas=None, last_known_elr=[3], adding_replicas=[4]),
+    ]
 
 
-def test_a_change_of_a_partition_loses_no_field() -> None:
+def test_clear_elr_applies_to_all_topics_or_the_named_one() -> None:
+    topic = TopicRecord(name="t", topic_id=TOPIC)
+    cleared = build_partition(partition_epoch=9, eligible_leader_replicas=None)
+    for name, expected in (("", cleared), ("t", cleared), ("u", build_partition())):
+        assert take_snapshot(topic, build_partition(), ClearElrRecord(topic_name=name)) == [topic, expected]
+
+
+def test_partition_at_level_16_has_no_elr_or_directories() -> None:
+    _, at_16 = take_snapshot(TopicRecord(name="t", topic_id=TOPIC), build_partition(), level=16)
+    assert at_16 == build_partition(eligible_leader_replicas=None, directories=[])
+
+
+def test_change_of_a_partition_loses_no_field() -> None:
     """The image names each field, so this fails if a later release of Kafka adds one that it doesn't know."""
     before = PartitionRecord()
     for number, name in enumerate(PartitionRecord.FIELDS, 10):
@@ -168,7 +199,7 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     before.partition_id = 0
     before.directories = [TOPIC]
 
-    def changed(change: PartitionChangeRecord) -> dict[str, object]:
+    def apply_change(change: PartitionChangeRecord) -> dict[str, object]:
         topics = Topics()
         topics.set_partition(before)
         change.topic_id = TOPIC
@@ -177,96 +208,116 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
         after = topics.partitions(TOPIC)[0]
         return {name: getattr(after, name) for name in after.FIELDS}
 
-    same = {name: getattr(before, name) for name in before.FIELDS} | {"partition_epoch": before.partition_epoch + 1}
-    assert changed(PartitionChangeRecord()) == same
+    unchanged = {name: getattr(before, name) for name in before.FIELDS} | {
+        "partition_epoch": before.partition_epoch + 1
+    }
+    assert apply_change(PartitionChangeRecord()) == unchanged
     for name in set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id"}:
         change = PartitionChangeRecord()
         value = [99] if name in ("isr", "replicas", "directories") else 99
         setattr(change, name, value)
-        more = {"leader_epoch": before.leader_epoch + 1} if name == "leader" else {}
-        assert changed(change) == {**same, name: value, **more}
+        side_effects = {"leader_epoch": before.leader_epoch + 1} if name == "leader" else {}
+        assert apply_change(change) == {**unchanged, name: value, **side_effects}
 
 
-def test_a_removed_topic_takes_its_configs_along() -> None:
-    topics = [TopicRecord(name="t", topic_id=TOPIC), TopicRecord(name="u", topic_id=OTHER)]
-    configs = [
-        ConfigRecord(resource_type=kind, resource_name=name, name="n", value="v") for kind, name in ((2, "t"), (4, "t"))
-    ]
-    removal = RemoveTopicRecord(topic_id=TOPIC)
-    assert kept(*topics, partition(), *configs, removal, RemoveTopicRecord(topic_id=ONE)) == [topics[1], configs[1]]
+def test_removing_a_topic_removes_its_configs() -> None:
+    topic = TopicRecord(name="t", topic_id=TOPIC)
+    other_topic = TopicRecord(name="u", topic_id=OTHER_TOPIC)
+    topic_config = ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="n", value="v")
+    broker_config = ConfigRecord(resource_type=ConfigResourceType.BROKER, resource_name="t", name="n", value="v")
+    unknown_topic_id = uuid.UUID(int=101)
+    removals = [RemoveTopicRecord(topic_id=TOPIC), RemoveTopicRecord(topic_id=unknown_topic_id)]
+
+    snapshot = take_snapshot(topic, other_topic, build_partition(), topic_config, broker_config, *removals)
+
+    assert snapshot == [other_topic, broker_config]
 
 
-def test_quotas_credentials_tokens_and_producer_ids() -> None:
-    def quota(value: float, *, remove: bool = False, turned: bool = False) -> ClientQuotaRecord:
+def test_quota_is_identified_by_its_entity_in_any_order() -> None:
+    def build_quota(value: float, *, remove: bool = False, reverse: bool = False) -> ClientQuotaRecord:
         entity = [EntityData(entity_type="user", entity_name="u"), EntityData(entity_type="client-id")]
-        return ClientQuotaRecord(entity=entity[::-1] if turned else entity, key="k", value=value, remove=remove)
+        return ClientQuotaRecord(entity=entity[::-1] if reverse else entity, key="k", value=value, remove=remove)
 
-    def credential(salt: bytes) -> UserScramCredentialRecord:
+    assert take_snapshot(build_quota(1.0), build_quota(2.0, reverse=True)) == [build_quota(2.0, reverse=True)]
+    assert take_snapshot(build_quota(1.0), build_quota(0.0, remove=True, reverse=True)) == []
+
+
+def test_credential_is_identified_by_user_and_mechanism() -> None:
+    def build_credential(salt: bytes) -> UserScramCredentialRecord:
         return UserScramCredentialRecord(name="u", mechanism=1, salt=salt)
 
+    assert take_snapshot(build_credential(b"a"), build_credential(b"b")) == [build_credential(b"b")]
+    assert take_snapshot(build_credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=2)) == [
+        build_credential(b"a")
+    ]
+    assert take_snapshot(build_credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=1)) == []
+
+
+def test_delegation_token_is_kept_until_removed() -> None:
     token = DelegationTokenRecord(token_id="t", owner="o", renewers=["r"])
-    assert kept(quota(1.0), quota(2.0, turned=True)) == [quota(2.0, turned=True)]
-    assert kept(quota(1.0), quota(0.0, remove=True, turned=True)) == []
-    assert kept(credential(b"a"), credential(b"b")) == [credential(b"b")]
-    assert kept(credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=2)) == [credential(b"a")]
-    assert kept(credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=1)) == []
-    assert kept(token) == [token]
-    assert kept(token, RemoveDelegationTokenRecord(token_id="t")) == []
+    assert take_snapshot(token) == [token]
+    assert take_snapshot(token, RemoveDelegationTokenRecord(token_id="t")) == []
+
+
+def test_snapshot_keeps_only_the_next_producer_id() -> None:
     ids = ProducerIdsRecord(broker_id=1, broker_epoch=9, next_producer_id=3000)
-    assert kept(ids) == [ProducerIdsRecord(broker_id=-1, broker_epoch=-1, next_producer_id=3000)]
-    assert kept(ZkMigrationStateRecord(zk_migration_state=3)) == []
+    assert take_snapshot(ids) == [ProducerIdsRecord(broker_id=-1, broker_epoch=-1, next_producer_id=3000)]
 
 
-def test_unknown_tags_end_here_too() -> None:
+def test_zk_migration_state_is_dropped() -> None:
+    assert take_snapshot(ZkMigrationStateRecord(zk_migration_state=3)) == []
+
+
+def test_unknown_tags_do_not_reach_the_snapshot() -> None:
     tags = [UnknownTag(9, b"x")]
     quota = ClientQuotaRecord(
         entity=[EntityData(entity_type="u", unknown_tagged_fields=tags)], unknown_tagged_fields=tags
     )
-    assert kept(quota) == [ClientQuotaRecord(entity=[EntityData(entity_type="u")])]
+    assert take_snapshot(quota) == [ClientQuotaRecord(entity=[EntityData(entity_type="u")])]
     assert quota.entity[0].unknown_tagged_fields == tags
-    assert kept(partition(unknown_tagged_fields=tags), TopicRecord(name="t", topic_id=TOPIC)) == [
-        TopicRecord(name="t", topic_id=TOPIC), partition(),
-    ]  # fmt: skip
+    assert take_snapshot(build_partition(unknown_tagged_fields=tags), TopicRecord(name="t", topic_id=TOPIC)) == [
+        TopicRecord(name="t", topic_id=TOPIC),
+        build_partition(),
+    ]
 
 
-def test_an_aborted_transaction_takes_all_parts_back() -> None:
-    things: list[Message] = [
-        broker(), TopicRecord(name="t", topic_id=TOPIC), partition(), ProducerIdsRecord(next_producer_id=5),
-        UserScramCredentialRecord(name="u"), DelegationTokenRecord(token_id="t"), ClientQuotaRecord(key="k"),
-    ]  # fmt: skip
-    assert len(kept(*things)) == len(things)
-    assert kept(BeginTransactionRecord(), *things, AbortTransactionRecord()) == []
+def test_aborted_transaction_rolls_back_every_section() -> None:
+    records: list[Message] = [
+        build_broker(),
+        TopicRecord(name="t", topic_id=TOPIC),
+        build_partition(),
+        ProducerIdsRecord(next_producer_id=5),
+        UserScramCredentialRecord(name="u"),
+        DelegationTokenRecord(token_id="t"),
+        ClientQuotaRecord(key="k"),
+    ]
+    assert len(take_snapshot(*records)) == len(records)
+    assert take_snapshot(BeginTransactionRecord(), *records, AbortTransactionRecord()) == []
 
 
 def test_clones_share_nothing_that_changes(seed: int) -> None:
-    source = random.Random(seed)
+    rng = random.Random(seed)
     log = InMemoryLog()
     for _ in range(80):
-        topic = uuid.UUID(int=source.randrange(3))
-        log.append(
-            PendingBatch.data(
-                source.choice(
-                    [
-                        TopicRecord(name=str(topic), topic_id=topic),
-                        PartitionRecord(topic_id=topic, partition_id=source.randrange(2), isr=[source.randrange(5)]),
-                        PartitionChangeRecord(topic_id=topic, partition_id=source.randrange(2), isr=[9], leader=1),
-                        RemoveTopicRecord(topic_id=topic),
-                        broker(fenced=source.random() < 0.5),
-                        change(fenced=source.choice([-1, 0, 1])),
-                        ClearElrRecord(),
-                        UserScramCredentialRecord(name=source.choice("ab"), iterations=source.randrange(9)),
-                    ]
-                )
-            ),
-            epoch=1,
-            timestamp=0,
-        )
+        topic = uuid.UUID(int=rng.randrange(3))
+        candidates = [
+            TopicRecord(name=str(topic), topic_id=topic),
+            PartitionRecord(topic_id=topic, partition_id=rng.randrange(2), isr=[rng.randrange(5)]),
+            PartitionChangeRecord(topic_id=topic, partition_id=rng.randrange(2), isr=[9], leader=1),
+            RemoveTopicRecord(topic_id=topic),
+            build_broker(fenced=rng.random() < 0.5),
+            build_change(fenced=rng.choice([UNFENCE, UNCHANGED, FENCE])),
+            ClearElrRecord(),
+            UserScramCredentialRecord(name=rng.choice("ab"), iterations=rng.randrange(9)),
+        ]
+        log.append(PendingBatch.data(rng.choice(candidates)), epoch=1, timestamp=0)
     batches = list(log)
-    cut = source.randrange(80)
+    cut = rng.randrange(80)
     original = Image()
     for batch in batches[:cut]:
         original.replay(batch)
     before = list(map(repr, original.records()))
+
     copy = original.clone()
     assert copy == original
     for batch in batches[cut:]:

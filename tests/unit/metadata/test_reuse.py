@@ -1,10 +1,11 @@
-"""Under random histories, whatever images share or derive equals what a fresh replay of the log gives."""
+"""Tests that cached and shared results of an image equal those of a fresh replay, under random histories."""
 
 import random
 
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.constants import AclOperation
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from mockcontroller.handlers import describe_configs
 from mockcontroller.metadata.image import Image
@@ -12,7 +13,7 @@ from tests.seeding import SEED
 from tests.unit.controller.harness import running
 from tests.unit.handlers import acl_requests
 from tests.unit.handlers.broker_requests import CLUSTER_OPTIONS
-from tests.unit.handlers.config_requests import SET, TOPIC, alter_configs
+from tests.unit.handlers.config_requests import BROKER, SET, TOPIC, alter_configs
 from tests.unit.handlers.history_steps import BROKERS, list_directories, take_step
 from tests.unit.handlers.partitions import Cluster
 from tests.unit.handlers.topic_requests import build_topic, create_topics
@@ -27,6 +28,12 @@ READS = [
     (messages.DescribeConfigsRequest(resources=RESOURCES, include_synonyms=True), 4),
     (messages.ListPartitionReassignmentsRequest(), 0),
 ]
+"""Requests whose responses use cached results, each with its version."""
+
+
+async def send_reads(peer, principal):
+    replies = [await peer.reply(request, version, kind="broker", principal=principal) for request, version in READS]
+    return [reply.body for reply in replies]
 
 
 def replay(peer, end_offset):
@@ -36,30 +43,29 @@ def replay(peer, end_offset):
     return image
 
 
-async def change(cluster, source, alive):
+async def make_random_change(cluster, rng, alive):
     peer = cluster.peer
-    name = source.choice(NAMES)
-    match source.randrange(10):
+    name = rng.choice(NAMES)
+    match rng.randrange(10):
         case 0 | 1:
-            await create_topics(peer, build_topic(name, source.randint(1, 3)))
+            await create_topics(peer, build_topic(name, rng.randint(1, 3)))
         case 2:
-            await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), 5)
+            await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), version=5)
         case 3:
-            await acl_requests.create_acls(
-                peer, acl_requests.build_acl(resource_name=name, operation=source.choice([3, 4, 10]))
-            )
+            operation = rng.choice([AclOperation.READ, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS])
+            await acl_requests.create_acls(peer, acl_requests.build_acl(resource_name=name, operation=operation))
         case 4:
             await acl_requests.delete_acls(peer, acl_requests.build_delete_filter(resource_name_filter=name))
         case 5:
-            kind, owner, config = source.choice([(TOPIC, name, "retention.ms"), (4, "", "log.retention.ms")])
-            await alter_configs(peer, kind, owner, (config, str(source.randrange(1000)), SET))
+            kind, owner, config = rng.choice([(TOPIC, name, "retention.ms"), (BROKER, "", "log.retention.ms")])
+            await alter_configs(peer, kind, owner, (config, str(rng.randrange(1000)), SET))
         case _:
-            await take_step(cluster, source, alive)
+            await take_step(cluster, rng, alive)
 
 
 @pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER])
 async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
-    source = random.Random(SEED)
+    rng = random.Random(SEED)
     clones = []
     async with running({**CLUSTER_OPTIONS, **options}) as peer:
         cluster = Cluster(peer)
@@ -69,22 +75,24 @@ async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypa
             await cluster.start(broker_id, log_dirs=list_directories(broker_id))
         await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
         await create_topics(peer, *map(build_topic, NAMES))
+
         for _ in range(80):
-            await change(cluster, source, alive)
-            if source.random() < 0.2:
+            await make_random_change(cluster, rng, alive)
+            if rng.random() < 0.2:
                 clones.append(state.committed.clone())
-            client = {"kind": "broker", "principal": source.choice(["User:a", "User:ANONYMOUS"])}
-            reused = [(await peer.reply(*read, **client)).body for read in READS]
+            principal = rng.choice(["User:a", "User:ANONYMOUS"])
+            reused = await send_reads(peer, principal)
+            # Repeat the reads on a fresh image, without any cache.
             with monkeypatch.context() as patch:
                 patch.setattr(state, "committed", replay(peer, state.committed.end_offset))
                 patch.setattr("mockcontroller.metadata.topics.Topic.derive", lambda self, make, key: make(self, key))
                 patch.setattr(
                     describe_configs, "_build_topic_defaults", describe_configs._build_topic_defaults.__wrapped__
                 )
-                assert reused == [(await peer.reply(*read, **client)).body for read in READS]
+                assert reused == await send_reads(peer, principal)
+
         for clone in clones:
             fresh = replay(peer, clone.end_offset)
             assert clone == fresh
-            assert [clone.acls.about(TOPIC, name) for name in NAMES] == [
-                fresh.acls.about(TOPIC, name) for name in NAMES
-            ]
+            for name in NAMES:
+                assert clone.acls.about(TOPIC, name) == fresh.acls.about(TOPIC, name)
