@@ -1,4 +1,4 @@
-"""Controllers that answer a broker by script, over memory streams."""
+"""Scripted controllers that serve a mock broker over memory streams."""
 
 from __future__ import annotations
 
@@ -22,148 +22,161 @@ from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatu
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest, BrokerRegistrationResponse
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.sets import SchemaSet
 from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo
 from mockcontroller.mock_broker.settings import BrokerSettings
 from tests.unit.client.scripted import read_frame
+from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
-SET = SchemaSet.bundled("static-configs")
+SCHEMA_SET = SchemaSet.bundled("static-configs")
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 EPOCH = 537
-ONE = Address("one.example", 9093)
-OTHER = Address("other.example", 9093)
+FIRST = Address("one.example", 9093)
+SECOND = Address("other.example", 9093)
 
 
 @dataclass
 class Cluster:
-    """Controllers that share what they know: who is active, and how a broker fares.
+    """Two controllers with shared state, of which ``active`` leads.
 
-    ``registration_codes`` and ``heartbeat_codes`` are answered one after the other, then success.  ``catches_up_after``
-    and ``lets_go_after`` count heartbeats.  ``metadata_version`` is what is finalized, ``None`` is not told.
+    ``registration_codes`` and ``heartbeat_codes`` are returned in order, after which requests succeed.
+    ``catches_up_after`` and ``allows_shutdown_after`` count heartbeats. A ``metadata_version`` of None is not
+    advertised.
     """
 
-    active: Address | None = ONE
-    reachable: set[Address] = field(default_factory=lambda: {ONE, OTHER})
+    active: Address | None = FIRST
+    reachable: set[Address] = field(default_factory=lambda: {FIRST, SECOND})
     registration_versions: tuple[int, int] = (0, 4)
     heartbeat_versions: tuple[int, int] = (0, 2)
     metadata_version: int | None = 33
-    describe_code: int = 0
+    describe_code: int = ErrorCode.NONE
     registration_codes: list[int] = field(default_factory=list)
     heartbeat_codes: list[int] = field(default_factory=list)
     catches_up_after: int = 1
-    lets_go_after: int = 1
+    allows_shutdown_after: int = 1
     unregistered: bool = False
     received: list[tuple[float, Address, Request]] = field(default_factory=list)
     streams: list[trio.abc.Stream] = field(default_factory=list)
     nursery: trio.Nursery | None = None
 
     async def connect(self, address: Address) -> trio.abc.Stream:
-        """For the broker: a stream to one of them."""
+        """Open a stream to one of the controllers."""
         await trio.lowlevel.checkpoint()
         if address not in self.reachable:
             raise OSError(errno.ECONNREFUSED, "Connection refused")
-        near, far = trio.testing.memory_stream_pair()
+        client_side, server_side = trio.testing.memory_stream_pair()
         assert self.nursery is not None
-        self.nursery.start_soon(self._serve, address, far)
-        self.streams.append(far)
-        return near
+        self.nursery.start_soon(self._serve, address, server_side)
+        self.streams.append(server_side)
+        return client_side
 
-    async def lose(self) -> None:
-        """Close every connection."""
-        for one in self.streams:
-            await one.aclose()
+    async def close_connections(self) -> None:
+        for stream in self.streams:
+            await stream.aclose()
         self.streams.clear()
 
     def registrations(self) -> list[BrokerRegistrationRequest]:
-        return [one.body for _, _, one in self.received if isinstance(one.body, BrokerRegistrationRequest)]
+        return [request.body for request in self.list_requests(ApiKey.BROKER_REGISTRATION)]
+
+    def list_requests(self, api_key: int) -> list[Request]:
+        return [request for _, _, request in self.received if request.api_key == api_key]
 
     def heartbeats(self) -> list[tuple[float, Address, BrokerHeartbeatRequest]]:
-        """Time, controller and body of each."""
-        return [(at, by, one.body) for at, by, one in self.received if isinstance(one.body, BrokerHeartbeatRequest)]
+        """Return the time, controller and body of each heartbeat."""
+        return [
+            (time, address, request.body)
+            for time, address, request in self.received
+            if request.api_key == ApiKey.BROKER_HEARTBEAT
+        ]
 
     async def _serve(self, address: Address, stream: trio.abc.Stream) -> None:
         async with stream:
             try:
                 while frame := await read_frame(stream):
-                    request = SET.decode_request(frame)
+                    request = SCHEMA_SET.decode_request(frame)
                     self.received.append((trio.current_time(), address, request))
-                    answer = self._answer(address, request)
-                    sent = SET.encode_response(answer, request.api_version, correlation_id=request.correlation_id)
-                    await stream.send_all(sent)
+                    response = self._respond(address, request)
+                    encoded = SCHEMA_SET.encode_response(
+                        response, request.api_version, correlation_id=request.correlation_id
+                    )
+                    await stream.send_all(encoded)
             except (trio.BrokenResourceError, trio.ClosedResourceError):
                 return
 
-    def _answer(self, address: Address, request: Request) -> Message:
+    def _respond(self, address: Address, request: Request) -> Message:
         match request.body:
             case ApiVersionsRequest():
-                ranges = {18: (0, 5), 60: (0, 2), 62: self.registration_versions, 63: self.heartbeat_versions}
-                return ApiVersionsResponse(
-                    api_keys=[
-                        ApiVersion(api_key=key, min_version=low, max_version=high)
-                        for key, (low, high) in ranges.items()
-                    ],
-                    finalized_features_epoch=0,
-                    finalized_features=[]
-                    if self.metadata_version is None
-                    else [
-                        FinalizedFeatureKey(
-                            name="metadata.version",
-                            min_version_level=self.metadata_version,
-                            max_version_level=self.metadata_version,
-                        )
-                    ],
-                )
+                return self._list_api_versions()
             case DescribeClusterRequest():
-                return self._description()
+                return self._describe_cluster()
             case BrokerRegistrationRequest():
                 if address != self.active:
-                    return BrokerRegistrationResponse(error_code=41)
-                code = self.registration_codes.pop(0) if self.registration_codes else 0
-                return BrokerRegistrationResponse(error_code=code, broker_epoch=-1 if code else EPOCH)
+                    return BrokerRegistrationResponse(error_code=ErrorCode.NOT_CONTROLLER)
+                if self.registration_codes:
+                    return BrokerRegistrationResponse(error_code=self.registration_codes.pop(0), broker_epoch=-1)
+                return BrokerRegistrationResponse(broker_epoch=EPOCH)
             case BrokerHeartbeatRequest():
-                return self._heartbeat(address, request.body)
+                return self._handle_heartbeat(address, request.body)
             case _:
                 raise AssertionError(request)
 
-    def _description(self) -> DescribeClusterResponse:
+    def _list_api_versions(self) -> ApiVersionsResponse:
+        ranges = {
+            ApiKey.API_VERSIONS: (0, 5),
+            ApiKey.DESCRIBE_CLUSTER: (0, 2),
+            ApiKey.BROKER_REGISTRATION: self.registration_versions,
+            ApiKey.BROKER_HEARTBEAT: self.heartbeat_versions,
+        }
+        apis = [ApiVersion(api_key=key, min_version=low, max_version=high) for key, (low, high) in ranges.items()]
+        level = self.metadata_version
+        features = []
+        if level is not None:
+            features = [FinalizedFeatureKey(name="metadata.version", min_version_level=level, max_version_level=level)]
+        return ApiVersionsResponse(api_keys=apis, finalized_features_epoch=0, finalized_features=features)
+
+    def _describe_cluster(self) -> DescribeClusterResponse:
         if self.describe_code:
             return DescribeClusterResponse(error_code=self.describe_code)
-        ids = {ONE: 3000, OTHER: 3001}
+        ids = {FIRST: 3000, SECOND: 3001}
         return DescribeClusterResponse(
-            endpoint_type=2,
+            endpoint_type=CONTROLLER_ENDPOINTS,
             cluster_id=CLUSTER_ID,
             controller_id=ids[self.active] if self.active else -1,
-            brokers=[DescribeClusterBroker(broker_id=ids[one], host=one.host, port=one.port) for one in ids],
+            brokers=[
+                DescribeClusterBroker(broker_id=ids[address], host=address.host, port=address.port) for address in ids
+            ],
         )
 
-    def _heartbeat(self, address: Address, body: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse:
+    def _handle_heartbeat(self, address: Address, body: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse:
         if address != self.active:
-            return BrokerHeartbeatResponse(error_code=41)
+            return BrokerHeartbeatResponse(error_code=ErrorCode.NOT_CONTROLLER)
         if self.unregistered:
-            return BrokerHeartbeatResponse(error_code=77)
+            return BrokerHeartbeatResponse(error_code=ErrorCode.STALE_BROKER_EPOCH)
         if self.heartbeat_codes:
             return BrokerHeartbeatResponse(error_code=self.heartbeat_codes.pop(0))
         self.catches_up_after -= 1
         caught_up = self.catches_up_after <= 0
         if body.want_shut_down:
-            self.lets_go_after -= 1
+            self.allows_shutdown_after -= 1
         return BrokerHeartbeatResponse(
             is_caught_up=caught_up,
             is_fenced=body.want_fence or body.want_shut_down or not caught_up,
-            should_shut_down=body.want_shut_down and self.lets_go_after <= 0,
+            should_shut_down=body.want_shut_down and self.allows_shutdown_after <= 0,
         )
 
 
-def settings(**changes: object) -> BrokerSettings:
-    """Broker 1 of ``ONE`` and ``OTHER``, with the fields given."""
-    made = BrokerSettings.of(bootstrap_controller=f"{ONE},{OTHER}", broker_id=1)
-    return replace(made, **changes)  # type: ignore[arg-type]
+def build_settings(**changes: object) -> BrokerSettings:
+    """Build the settings of broker 1 with both controllers. ``changes`` override its fields."""
+    defaults = BrokerSettings.of(bootstrap_controller=f"{FIRST},{SECOND}", broker_id=1)
+    return replace(defaults, **changes)  # type: ignore[arg-type]
 
 
-def broker(
+def build_broker(
     cluster: Cluster, nursery: trio.Nursery, on_ready: Callable[[ReadyInfo], None] = lambda _: None, **changes: object
 ) -> MockBroker:
-    """A broker of that cluster, not yet run."""
+    """Build a broker that connects to ``cluster``, without running it."""
     cluster.nursery = nursery
-    return MockBroker(settings(**changes), on_ready=on_ready, connect=cluster.connect)
+    return MockBroker(build_settings(**changes), on_ready=on_ready, connect=cluster.connect)

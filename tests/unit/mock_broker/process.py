@@ -1,4 +1,4 @@
-"""``mock-broker`` as a process."""
+"""Runs ``mock-broker`` as a subprocess."""
 
 from __future__ import annotations
 
@@ -10,32 +10,37 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import IO, Any
+from typing import IO, Any, NamedTuple
 
 COMMAND = (sys.executable, "-m", "mockcontroller.broker")
 TIMEOUT_S = 60.0
 
 
+class ExitResult(NamedTuple):
+    code: int
+    stdout: str
+
+
 class Process:
-    """A mock broker that runs; ``ready`` waits for its line."""
+    """A running mock broker whose stderr goes to ``log``."""
 
     def __init__(self, log: IO[str], *options: str) -> None:
         self._log = log
         self.popen = subprocess.Popen([*COMMAND, *options], stdout=subprocess.PIPE, stderr=log, text=True)
 
     def ready(self) -> dict[str, Any]:
+        """Wait for the ready line, and return its fields."""
         assert self.popen.stdout is not None
         line = self.popen.stdout.readline()
         assert line, self.log()
-        found: dict[str, Any] = json.loads(line)
-        return found
+        return json.loads(line)
 
-    def end(self, number: signal.Signals = signal.SIGTERM) -> tuple[int, str]:
-        """Exit code, and what came on stdout after the ready line."""
-        self.popen.send_signal(number)
+    def end(self, signal_number: signal.Signals = signal.SIGTERM) -> ExitResult:
+        """Send a signal and wait for the exit. The result's ``stdout`` excludes a ready line that was read."""
+        self.popen.send_signal(signal_number)
         assert self.popen.stdout is not None
-        rest = self.popen.stdout.read()
-        return self.popen.wait(TIMEOUT_S), rest
+        stdout = self.popen.stdout.read()
+        return ExitResult(self.popen.wait(TIMEOUT_S), stdout)
 
     def log(self) -> str:
         self._log.seek(0)
@@ -44,6 +49,7 @@ class Process:
 
 @contextmanager
 def started(*options: str) -> Iterator[Process]:
+    """Start a mock broker, and kill it on exit if it still runs."""
     with tempfile.TemporaryFile("w+", encoding="utf-8") as log:
         process = Process(log, *options)
         try:
@@ -57,12 +63,13 @@ def started(*options: str) -> Iterator[Process]:
 
 
 def run(*options: str) -> tuple[int, str, str]:
-    done = subprocess.run([*COMMAND, *options], capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    return done.returncode, done.stdout, done.stderr
+    """Run a mock broker that exits by itself, and return its exit code, stdout and stderr."""
+    result = subprocess.run([*COMMAND, *options], capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    return result.returncode, result.stdout, result.stderr
 
 
 def until(condition: Callable[[], bool]) -> None:
-    """Ask again and again, for a minute, until it is so."""
+    """Poll until the condition holds, and fail after ``TIMEOUT_S``."""
     deadline = time.monotonic() + TIMEOUT_S
     while not condition():
         assert time.monotonic() < deadline

@@ -1,4 +1,4 @@
-"""What a mock broker is, from options and server.properties."""
+"""Tests building a mock broker's settings from options and server.properties."""
 
 from __future__ import annotations
 
@@ -10,40 +10,41 @@ from typing import Any
 import pytest
 
 from kafkaproto.client import Address
+from kafkaproto.constants import SecurityProtocol
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.mock_broker.settings import BrokerSettings
 
 from .controllers import CLUSTER_ID
 
-C: dict[str, Any] = {"bootstrap_controller": "127.0.0.1:9093"}
+BOOTSTRAP: dict[str, Any] = {"bootstrap_controller": "127.0.0.1:9093"}
 CANARY = "canary-5f2e"
 
 
-def of_file(tmp_path: Path, text: str, **options: Any) -> BrokerSettings:
+def load_settings(tmp_path: Path, text: str, **options: Any) -> BrokerSettings:
     path = tmp_path / "server.properties"
     path.write_text(text, encoding="iso-8859-1")
     return BrokerSettings.of(config=path, **options)
 
 
-def test_the_least_that_is_said() -> None:
-    made = BrokerSettings.of(**C, broker_id=1)
-    assert made.broker_id == 1
-    assert made.controllers == (Address("127.0.0.1", 9093),)
-    assert made.listeners == (Endpoint("PLAINTEXT", "127.0.0.1", 9092, 0),)
-    assert made.cluster_id is None
-    assert made.rack is None
-    assert made.max_version == 6
-    assert made.stay_fenced is False
-    assert made.heartbeat_interval_ms == 2000
-    assert made.session_timeout_ms == 9000
-    assert made.registration_timeout_ms == 60000
-    assert ("node.id", "1") in made.static_configs
-    assert made.features["metadata.version"] == (7, 33)
+def test_minimal_options_give_the_defaults() -> None:
+    settings = BrokerSettings.of(**BOOTSTRAP, broker_id=1)
+    assert settings.broker_id == 1
+    assert settings.controllers == (Address("127.0.0.1", 9093),)
+    assert settings.listeners == (Endpoint("PLAINTEXT", "127.0.0.1", 9092, SecurityProtocol.PLAINTEXT),)
+    assert settings.cluster_id is None
+    assert settings.rack is None
+    assert settings.max_version == 6
+    assert settings.stay_fenced is False
+    assert settings.heartbeat_interval_ms == 2000
+    assert settings.session_timeout_ms == 9000
+    assert settings.registration_timeout_ms == 60000
+    assert ("node.id", "1") in settings.static_configs
+    assert settings.features["metadata.version"] == (7, 33)
 
 
-def test_a_file_says_it_all(tmp_path: Path) -> None:
-    made = of_file(
+def test_settings_are_read_from_server_properties(tmp_path: Path) -> None:
+    settings = load_settings(
         tmp_path,
         "process.roles=broker\n"
         "node.id=7\n"
@@ -53,65 +54,73 @@ def test_a_file_says_it_all(tmp_path: Path) -> None:
         "advertised.listeners=INSIDE://h1:9092,OUTSIDE://[::1]:9094\n"
         "listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:SASL_SSL,CONTROLLER:PLAINTEXT\n"
         "broker.heartbeat.interval.ms=500\n",
-        **C,
+        **BOOTSTRAP,
     )
-    assert made.broker_id == 7
-    assert made.rack == "a"
-    assert made.heartbeat_interval_ms == 500
-    assert made.controllers == (Address("127.0.0.1", 9093),)
-    assert made.listeners == (Endpoint("INSIDE", "h1", 9092, 0), Endpoint("OUTSIDE", "::1", 9094, 3))
+    assert settings.broker_id == 7
+    assert settings.rack == "a"
+    assert settings.heartbeat_interval_ms == 500
+    assert settings.controllers == (Address("127.0.0.1", 9093),)
+    assert settings.listeners == (
+        Endpoint("INSIDE", "h1", 9092, SecurityProtocol.PLAINTEXT),
+        Endpoint("OUTSIDE", "::1", 9094, SecurityProtocol.SASL_SSL),
+    )
 
 
 @pytest.mark.parametrize(
     "entry", ["controller.quorum.bootstrap.servers=c1:9093,c2:9093", "controller.quorum.voters=3000@c1:9093"]
 )
-def test_the_controllers_of_a_real_broker_are_never_asked(tmp_path: Path, entry: str) -> None:
-    """S3: with its server.properties a mock would else register in the real cluster."""
+def test_remote_controllers_of_a_file_are_not_used(tmp_path: Path, entry: str) -> None:
+    """S3: with a real broker's server.properties, the mock would otherwise register in the real cluster."""
     with pytest.raises(ValueError, match=r"is required: controller c1:9093 is not on loopback"):
-        of_file(tmp_path, f"node.id=7\n{entry}\n")
+        load_settings(tmp_path, f"node.id=7\n{entry}\n")
 
 
-def test_listeners_without_advertised_ones(tmp_path: Path) -> None:
-    made = of_file(tmp_path, "node.id=1\ncontroller.listener.names=C\nlisteners=C://:1,SSL://:9092\n", **C)
-    assert made.listeners == (Endpoint("SSL", "localhost", 9092, 1),)
+def test_listeners_are_advertised_if_advertised_listeners_is_unset(tmp_path: Path) -> None:
+    settings = load_settings(
+        tmp_path, "node.id=1\ncontroller.listener.names=C\nlisteners=C://:1,SSL://:9092\n", **BOOTSTRAP
+    )
+    assert settings.listeners == (Endpoint("SSL", "localhost", 9092, SecurityProtocol.SSL),)
 
 
-def test_options_go_before_the_file(tmp_path: Path) -> None:
-    made = of_file(
+def test_options_override_the_file(tmp_path: Path) -> None:
+    settings = load_settings(
         tmp_path,
         "node.id=7\nlisteners=PLAINTEXT://h:1\nbroker.rack=a\nlog.segment.bytes=5\n",
-        **C,
+        **BOOTSTRAP,
         broker_id=8,
         override=["broker.rack=b", "node.id = 9", "log.segment.bytes=6"],
         listener=["x:2", "SSL://y:3"],
         release="4.0",
     )
-    assert made.broker_id == 8
-    assert made.rack == "b"
-    assert made.features["metadata.version"] == (7, 25)
-    assert [(one.name, one.host, one.port) for one in made.listeners] == [("PLAINTEXT", "x", 2), ("SSL", "y", 3)]
+    assert settings.broker_id == 8
+    assert settings.rack == "b"
+    assert settings.features["metadata.version"] == (7, 25)
+    assert [(listener.name, listener.host, listener.port) for listener in settings.listeners] == [
+        ("PLAINTEXT", "x", 2),
+        ("SSL", "y", 3),
+    ]
     # The static configs are those of the broker that registers.
-    told = dict(made.static_configs)
-    assert told["node.id"] == "8"
-    assert told["log.segment.bytes"] == "6"
-    assert told["advertised.listeners"] == "PLAINTEXT://x:2,SSL://y:3"
+    reported = dict(settings.static_configs)
+    assert reported["node.id"] == "8"
+    assert reported["log.segment.bytes"] == "6"
+    assert reported["advertised.listeners"] == "PLAINTEXT://x:2,SSL://y:3"
 
 
-def test_below_version_6_nothing_is_made_of_the_configs() -> None:
-    made = BrokerSettings.of(**C, broker_id=1, max_version=5, override=["log.segment.bytes=x"])
-    assert made.static_configs == ()
+def test_static_configs_are_not_collected_below_version_6() -> None:
+    settings = BrokerSettings.of(**BOOTSTRAP, broker_id=1, max_version=5, override=["log.segment.bytes=x"])
+    assert settings.static_configs == ()
 
 
-def test_formatted_directories_are_known(tmp_path: Path) -> None:
+def test_formatted_directories_supply_their_ids(tmp_path: Path) -> None:
     ids = []
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
-        ids.append(BrokerSettings.of(**C, broker_id=1).log_dirs[0])
+        ids.append(BrokerSettings.of(**BOOTSTRAP, broker_id=1).log_dirs[0])
         write_meta_properties(tmp_path / name / "meta.properties", MetaProperties(CLUSTER_ID, 1, ids[-1]))
-    made = of_file(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **C)
-    assert made.cluster_id == CLUSTER_ID
-    assert made.log_dirs[:2] == tuple(ids)
-    assert len(made.log_dirs) == 3
+    settings = load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **BOOTSTRAP)
+    assert settings.cluster_id == CLUSTER_ID
+    assert settings.log_dirs[:2] == tuple(ids)
+    assert len(settings.log_dirs) == 3
 
 
 @pytest.mark.parametrize(
@@ -121,8 +130,9 @@ def test_formatted_directories_are_known(tmp_path: Path) -> None:
         (1, "another", f"cluster.id is another, and {CLUSTER_ID} in another of log.dirs"),
     ],
 )
-def test_a_directory_of_another_node_or_cluster(tmp_path: Path, node_id: int, cluster_id: str, text: str) -> None:
-    """No broker starts on such a one."""
+def test_directory_of_another_node_or_cluster_is_rejected(
+    tmp_path: Path, node_id: int, cluster_id: str, text: str
+) -> None:
     for name, meta in (
         ("a", MetaProperties(CLUSTER_ID, 1, uuid.UUID(int=4711))),
         ("b", MetaProperties(cluster_id, node_id, uuid.UUID(int=4712))),
@@ -130,86 +140,87 @@ def test_a_directory_of_another_node_or_cluster(tmp_path: Path, node_id: int, cl
         (tmp_path / name).mkdir()
         write_meta_properties(tmp_path / name / "meta.properties", meta)
     with pytest.raises(ValueError, match=f"^{tmp_path}/b/meta.properties: {text}$"):
-        of_file(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a,{tmp_path}/b\n", **C)
+        load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a,{tmp_path}/b\n", **BOOTSTRAP)
 
 
 @pytest.mark.parametrize(
-    ("text", "places"),
+    ("text", "indexes"),
     [("", []), ("/n/b", [1]), ("/n/c, /n/a", [2, 0]), ("/n/a,/n/a", [0]), ("*", [0, 1, 2]), ("*,*", [0, 1, 2])],
 )
-def test_cordoned_directories(tmp_path: Path, text: str, places: list[int]) -> None:
-    """What a real 4.4.0 broker makes of these values."""
-    made = of_file(tmp_path, f"node.id=1\nlog.dirs=/n/a,/n/b, /n/c\ncordoned.log.dirs={text}\n", **C)
-    assert made.cordoned_log_dirs == tuple(made.log_dirs[one] for one in places)
+def test_cordoned_directories_are_resolved_as_in_kafka_4_4(tmp_path: Path, text: str, indexes: list[int]) -> None:
+    settings = load_settings(tmp_path, f"node.id=1\nlog.dirs=/n/a,/n/b, /n/c\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
+    assert settings.cordoned_log_dirs == tuple(settings.log_dirs[index] for index in indexes)
 
 
 @pytest.mark.parametrize("text", ["/n/z", "/n/a/", "*,/n/a", CANARY])
 def test_cordoned_directories_must_be_log_directories(tmp_path: Path, text: str) -> None:
-    """By the very text, as at a real 4.4.0 broker; C8."""
-    with pytest.raises(ValueError, match=r"cordoned\.log\.dirs: expected entries of log\.dirs") as told:
-        of_file(tmp_path, f"node.id=1\nlog.dirs=/n/a\ncordoned.log.dirs={text}\n", **C)
-    assert CANARY not in str(told.value)
+    """They are compared as text, as in a real 4.4.0 broker. The error does not quote the value (C8)."""
+    with pytest.raises(ValueError, match=r"cordoned\.log\.dirs: expected entries of log\.dirs") as raised:
+        load_settings(tmp_path, f"node.id=1\nlog.dirs=/n/a\ncordoned.log.dirs={text}\n", **BOOTSTRAP)
+    assert CANARY not in str(raised.value)
 
 
 @pytest.mark.parametrize(("release", "version"), [("4.0", 1), ("4.1", 1), ("4.2", 1), ("4.3", 2), ("4.4", 2)])
-def test_heartbeats_are_those_of_the_release(release: str, version: int) -> None:
-    assert BrokerSettings.of(**C, broker_id=1, release=release).max_heartbeat_version == version
+def test_heartbeat_version_follows_the_release(release: str, version: int) -> None:
+    assert BrokerSettings.of(**BOOTSTRAP, broker_id=1, release=release).max_heartbeat_version == version
 
 
 def test_every_start_is_another_incarnation() -> None:
-    assert BrokerSettings.of(**C, broker_id=1).incarnation_id != BrokerSettings.of(**C, broker_id=1).incarnation_id
+    first = BrokerSettings.of(**BOOTSTRAP, broker_id=1)
+    second = BrokerSettings.of(**BOOTSTRAP, broker_id=1)
+    assert first.incarnation_id != second.incarnation_id
 
 
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        (C, "a broker id is required: pass --id"),
+        (BOOTSTRAP, "a broker id is required: pass --id"),
         ({"broker_id": 1}, "--bootstrap-controller (-C) is required"),
         ({"broker_id": 1, "bootstrap_controller": "x"}, "--bootstrap-controller: 'x' has no port"),
-        (C | {"broker_id": 1, "listener": ["x"]}, "--listener: 'x' has no port"),
-        (C | {"broker_id": 1, "max_version": 7}, "--max-version: expected 0 to 6, got 7"),
-        (C | {"broker_id": 1, "release": "3.8"}, "--release: '3.8' is not one of 3.9"),
-        (C | {"broker_id": 1, "config": "/none/there"}, "--config: /none/there: No such file"),
-        (C | {"override": [f"node.id={CANARY}"]}, "node.id: expected an integer from 0"),
-        (C | {"broker_id": 1, "override": [CANARY]}, "--override: expected NAME=VALUE"),
+        (BOOTSTRAP | {"broker_id": 1, "listener": ["x"]}, "--listener: 'x' has no port"),
+        (BOOTSTRAP | {"broker_id": 1, "max_version": 7}, "--max-version: expected 0 to 6, got 7"),
+        (BOOTSTRAP | {"broker_id": 1, "release": "3.8"}, "--release: '3.8' is not one of 3.9"),
+        (BOOTSTRAP | {"broker_id": 1, "config": "/none/there"}, "--config: /none/there: No such file"),
+        (BOOTSTRAP | {"override": [f"node.id={CANARY}"]}, "node.id: expected an integer from 0"),
+        (BOOTSTRAP | {"broker_id": 1, "override": [CANARY]}, "--override: expected NAME=VALUE"),
         (
-            C | {"broker_id": 1, "max_version": 4, "override": [f"broker.heartbeat.interval.ms={CANARY}"]},
+            BOOTSTRAP | {"broker_id": 1, "max_version": 4, "override": [f"broker.heartbeat.interval.ms={CANARY}"]},
             "broker.heartbeat.interval.ms: expected an integer from 1",
         ),
-        (C | {"broker_id": 1, "override": [f"log.segment.bytes={CANARY}"]}, "log.segment.bytes: "),
+        (BOOTSTRAP | {"broker_id": 1, "override": [f"log.segment.bytes={CANARY}"]}, "log.segment.bytes: "),
         (
-            C | {"broker_id": 1, "override": [f"broker.rack={CANARY}", "listeners=x"]},
+            BOOTSTRAP | {"broker_id": 1, "override": [f"broker.rack={CANARY}", "listeners=x"]},
             "listeners: 'x'",
         ),
     ],
 )
-def test_what_is_wrong_is_told_without_values(options: dict[str, Any], text: str) -> None:
-    """C8 too."""
-    with pytest.raises(ValueError, match=f"^{re.escape(text)}") as told:
+def test_c8_invalid_options_are_reported_without_config_values(options: dict[str, Any], text: str) -> None:
+    with pytest.raises(ValueError, match=f"^{re.escape(text)}") as raised:
         BrokerSettings.of(**options)
-    assert CANARY not in str(told.value)
+    assert CANARY not in str(raised.value)
 
 
-def test_a_broken_file_is_not_quoted(tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match=r"server\.properties: has a \\u without") as told:
-        of_file(tmp_path, f"ssl.key.password={CANARY}\\uca.ry\n", **C)
-    assert "ca.r" not in str(told.value)
-    assert told.value.__context__ is None
+def test_broken_file_is_not_quoted(tmp_path: Path) -> None:
+    with pytest.raises(ValueError, match=r"server\.properties: has a \\u without") as raised:
+        load_settings(tmp_path, f"ssl.key.password={CANARY}\\uca.ry\n", **BOOTSTRAP)
+    assert "ca.r" not in str(raised.value)
+    assert raised.value.__context__ is None
 
 
-def test_c7_configs_that_only_a_file_defines_are_told(tmp_path: Path) -> None:
-    """With their defaults, and those that are sensitive by name; without the file nobody knows them."""
-    own = tmp_path / "own.toml"
-    own.write_text(
+def test_c7_configs_from_a_definitions_file_are_reported(tmp_path: Path) -> None:
+    """Defaults are included, and sensitive configs have no value."""
+    definitions_file = tmp_path / "own.toml"
+    definitions_file.write_text(
         '[[config]]\nname = "acme.tier"\ntype = "STRING"\ndefault = "gold"\n'
         '[[config]]\nname = "acme.zones"\ntype = "LIST"\ndefault = "north"\n'
         '[[config]]\nname = "acme.key"\ntype = "PASSWORD"\ndefault = ""\n'
     )
     text = f"node.id=1\nacme.zones=north, south\nacme.key={CANARY}\n"
-    plain = of_file(tmp_path, text, **C).static_configs
-    told = of_file(tmp_path, text, **C, config_constraints=own).static_configs
-    assert set(told) - set(plain) == {("acme.tier", "gold"), ("acme.zones", "north,south"), ("acme.key", None)}
-    assert set(plain) <= set(told)
-    for name, words in (("none.toml", "No such file"), ("server.properties", "server.properties")):
-        with pytest.raises(ValueError, match=f"--config-constraints: .*{words}"):
-            of_file(tmp_path, text, **C, config_constraints=tmp_path / name)
+    plain = load_settings(tmp_path, text, **BOOTSTRAP).static_configs
+    reported = load_settings(tmp_path, text, **BOOTSTRAP, config_constraints=definitions_file).static_configs
+    assert set(reported) - set(plain) == {("acme.tier", "gold"), ("acme.zones", "north,south"), ("acme.key", None)}
+    assert set(plain) <= set(reported)
+
+    for name, message in (("none.toml", "No such file"), ("server.properties", "server.properties")):
+        with pytest.raises(ValueError, match=f"--config-constraints: .*{message}"):
+            load_settings(tmp_path, text, **BOOTSTRAP, config_constraints=tmp_path / name)
