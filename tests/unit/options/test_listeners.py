@@ -1,4 +1,4 @@
-"""L2: listeners by the short options, by a node's own settings, and by both."""
+"""Tests configuring listeners through options, through server.properties, and through both (L2)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.listeners import listeners_of
 
-COMBINED = """\
+COMBINED_NODE_PROPERTIES = """\
 process.roles=broker,controller
 node.id=1
 log.dirs=/never/looked/at
@@ -28,9 +28,11 @@ socket.request.max.bytes=7
 """
 
 
-def short(found: tuple[ListenerConfig, ...]) -> list[str]:
-    """Each listener as one text."""
-    return [f"{one.kind} {one.name}={one.protocol} {one.listen} {one.advertised}" for one in found]
+def summarize(listeners: tuple[ListenerConfig, ...]) -> list[str]:
+    return [
+        f"{listener.kind} {listener.name}={listener.protocol} {listener.listen} {listener.advertised}"
+        for listener in listeners
+    ]
 
 
 @pytest.mark.parametrize(
@@ -53,41 +55,41 @@ def short(found: tuple[ListenerConfig, ...]) -> list[str]:
         ),
     ],
 )
-def test_protocols(options: dict[str, Any], expected: list[str]) -> None:
-    assert short(listeners_of(options)) == expected
+def test_security_options_select_the_protocols(options: dict[str, Any], expected: list[str]) -> None:
+    assert summarize(listeners_of(options)) == expected
 
 
-def test_a_file_of_a_real_node(tmp_path: Path) -> None:
+def test_listeners_are_read_from_server_properties(tmp_path: Path) -> None:
     file = tmp_path / "server.properties"
-    file.write_text(COMBINED)
-    found = listeners_of({"config": file})
-    assert short(found) == [
+    file.write_text(COMBINED_NODE_PROPERTIES)
+    listeners = listeners_of({"config": file})
+    assert summarize(listeners) == [
         "controller CONTROLLER=SASL_SSL 127.0.0.1:9093 kafka.example:19093",
         "broker PLAINTEXT=PLAINTEXT :9092 kafka.example:9092",
         "broker INNER=SSL 127.0.0.1:9192 127.0.0.1:9192",
     ]
-    assert [one.settings for one in found] == [
+    assert [listener.settings for listener in listeners] == [
         {"ssl.keystore.location": "/a.p12", "scram-sha-512.connections.max.reauth.ms": "5"},
         {"ssl.keystore.location": "/a.p12", "ssl.client.auth": "required"},
         {"ssl.keystore.location": "/b.p12", "ssl.client.auth": "required"},
     ]
-    assert "p12" not in repr(found), "C8: a value may be a secret"
+    assert "p12" not in repr(listeners), "C8: a value may be a secret"
 
 
-def test_options_go_before_a_file(tmp_path: Path) -> None:
+def test_options_override_the_file(tmp_path: Path) -> None:
     file = tmp_path / "server.properties"
-    file.write_text(COMBINED)
-    found = listeners_of({"config": file, "listen": "127.0.0.1:0", "broker_advertise": "localhost:5"})
-    assert short(found)[:2] == [
+    file.write_text(COMBINED_NODE_PROPERTIES)
+    listeners = listeners_of({"config": file, "listen": "127.0.0.1:0", "broker_advertise": "localhost:5"})
+    assert summarize(listeners)[:2] == [
         "controller CONTROLLER=SASL_SSL 127.0.0.1:0 127.0.0.1:0",
         "broker PLAINTEXT=PLAINTEXT :9092 localhost:5",
     ]
     overridden = listeners_of({"config": file, "override": ["listeners=CONTROLLER://h:1", "advertised.listeners="]})
-    assert short(overridden) == ["controller CONTROLLER=SASL_SSL h:1 h:1"]
+    assert summarize(overridden) == ["controller CONTROLLER=SASL_SSL h:1 h:1"]
 
 
 @pytest.mark.parametrize(
-    ("options", "text"),
+    ("options", "message"),
     [
         ({"config": "/none/there"}, "--config: /none/there: No such file"),
         ({"override": "x"}, "--override: expected NAME=VALUE"),
@@ -115,6 +117,6 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_is_wrong(options: dict[str, Any], text: str) -> None:
-    with pytest.raises(ValueError, match=f"^{re.escape(text)}"):
+def test_invalid_listener_options_are_rejected(options: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=f"^{re.escape(message)}"):
         listeners_of(options)

@@ -1,10 +1,9 @@
-"""Options of a node: defaults, and one clear line for each wrong one."""
+"""Tests the defaults, parsing and validation of a node's options."""
 
 from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -19,8 +18,7 @@ from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, OptionE
 from mockcontroller.options.typed import NodeOptions
 
 
-def test_defaults() -> None:
-    """A patched 4.4 at its latest level, alone in a dynamic quorum."""
+def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     config = NodeConfig.of()
     assert config.node_id == 3000
     assert config.release == "4.4"
@@ -29,7 +27,9 @@ def test_defaults() -> None:
     assert config.voters == (3000,)
     assert config.static_voters == ()
     assert config.registrations == ()
-    assert config.behaviour == Behaviour(True, "A+G", frozenset({"static", "live"}), escalate=True)
+    assert config.behaviour == Behaviour(
+        patched=True, encoding="A+G", guards=frozenset({"static", "live"}), escalate=True
+    )
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -43,23 +43,26 @@ def test_static_quorum_fills_the_static_list() -> None:
     assert config.voters == config.static_voters == (3000, 3001, 3002)
 
 
-def test_a_static_list_is_the_voter_set_of_a_static_quorum() -> None:
+def test_static_list_is_the_voter_set_of_a_static_quorum() -> None:
     config = NodeConfig.of(quorum="static", voters="3000,9990", static_voters="3000,3001")
     assert config.voters == config.static_voters == (3000, 3001)
     with pytest.raises(OptionError, match="--static-voters 3001: this node"):
         NodeConfig.of(quorum="static", voters="3000", static_voters="3001")
+
+
+def test_static_list_does_not_change_the_voters_of_a_dynamic_quorum() -> None:
     config = NodeConfig.of(voters="3000,9990", static_voters="3001")
     assert config.voters == (3000, 9990)
     assert config.static_voters == (3001,)
 
 
 @pytest.mark.parametrize(("text", "level"), [("15", 15), ("3.7-IV0", 15), ("3.7", 19), (15, 15)])
-def test_metadata_version_forms(text: int | str, level: int) -> None:
+def test_metadata_version_may_be_a_level_or_a_name(text: int | str, level: int) -> None:
     assert NodeConfig.of(release="4.0", metadata_version=text).metadata_version == level
     assert NodeConfig.of(release="4.0").metadata_version == 25
 
 
-def test_stale_registrations() -> None:
+def test_register_option_gives_id_release_and_address() -> None:
     config = NodeConfig.of(register=["9990=4.0", "9991=4.2@[::1]:9095", "9992=4.3@h.example:1234"])
     assert config.registrations == (
         StaleRegistration(9990, "4.0"),
@@ -68,38 +71,38 @@ def test_stale_registrations() -> None:
     )
 
 
-def understood(*configs: NodeConfig) -> list[NodeConfig]:
-    """What was made of the options, without the options as they were written."""
-    return [one._replace(values={}) for one in configs]
+def strip_raw_values(*configs: NodeConfig) -> list[NodeConfig]:
+    """Return the configs without the unparsed option values, for comparison."""
+    return [config._replace(values={}) for config in configs]
 
 
-def test_one_text_is_one_entry() -> None:
-    """A program may say what the command line repeats as a text, if there is only one; with several nodes too."""
-    assert {one.name for one in OPTIONS.values() if one.type is REPEATED and one.name in OF_ONE_NODE} == {
-        "register",
-        "topic",
-    }
+def test_repeatable_option_accepts_a_single_string() -> None:
+    repeatable = {option.name for option in OPTIONS.values() if option.type is REPEATED}
+    assert repeatable.intersection(OF_ONE_NODE) == {"register", "topic"}
+
     alone = NodeOptions(register="9990=4.0", topic="a:3")
     listed = NodeOptions(register=["9990=4.0"], topic=["a:3"])
-    assert understood(NodeConfig.of(**alone)) == understood(NodeConfig.of(**listed))
+    assert strip_raw_values(NodeConfig.of(**alone)) == strip_raw_values(NodeConfig.of(**listed))
     nodes = "3000=4.4,3001=4.4"
-    one_text, entries = (node_configs(nodes=nodes, seed=1, **dict[str, Any](one)) for one in (alone, listed))
-    assert understood(*one_text) == understood(*entries)
+    from_strings = node_configs(nodes=nodes, seed=1, **alone)
+    from_lists = node_configs(nodes=nodes, seed=1, **listed)
+    assert strip_raw_values(*from_strings) == strip_raw_values(*from_lists)
 
 
-def test_a_release_may_be_named_in_full() -> None:
-    assert understood(NodeConfig.of(release="4.2.1")) == understood(NodeConfig.of(release="4.2"))
-    assert understood(NodeConfig.of(register=["5=3.8.1"])) == understood(NodeConfig.of(register=["5=3.8"]))
-    in_full, short = (node_configs(nodes=f"3000={one}/vanilla", seed=1) for one in ("4.2.1", "4.2"))
-    assert understood(*in_full) == understood(*short)
+def test_release_may_be_named_in_full() -> None:
+    assert strip_raw_values(NodeConfig.of(release="4.2.1")) == strip_raw_values(NodeConfig.of(release="4.2"))
+    assert strip_raw_values(NodeConfig.of(register=["5=3.8.1"])) == strip_raw_values(NodeConfig.of(register=["5=3.8"]))
+    in_full = node_configs(nodes="3000=4.2.1/vanilla", seed=1)
+    short = node_configs(nodes="3000=4.2/vanilla", seed=1)
+    assert strip_raw_values(*in_full) == strip_raw_values(*short)
 
 
-def test_guards_none() -> None:
+def test_guards_none_disables_all_guards() -> None:
     assert NodeConfig.of(guards="none").behaviour.guards == frozenset()
 
 
 @pytest.mark.parametrize(
-    ("options", "named"),
+    ("options", "option_name"),
     [
         ({"release": "3.8"}, "--release"),
         ({"node_id": -1}, "--node-id"),
@@ -128,9 +131,8 @@ def test_guards_none() -> None:
         ({"register": ["9990=4.0"], "metadata_version": 14}, "--register"),
     ],
 )
-def test_wrong_options(options: dict[str, object], named: str) -> None:
-    """One line, naming the option."""
-    with pytest.raises(OptionError, match=named) as error:
+def test_invalid_option_is_named_in_one_line(options: dict[str, object], option_name: str) -> None:
+    with pytest.raises(OptionError, match=option_name) as error:
         NodeConfig.of(**options)  # type: ignore[arg-type]
     assert "\n" not in str(error.value)
 
@@ -147,8 +149,8 @@ def test_wrong_options(options: dict[str, object], named: str) -> None:
         (7, {"metadata.version": 7}),
     ],
 )  # fmt: skip
-def test_bootstrap_levels(level: int, levels: dict[str, int]) -> None:
-    """What real 4.4.0 finalizes when formatted at that level, in this order."""
+def test_bootstrap_levels_match_kafka_4_4(level: int, levels: dict[str, int]) -> None:
+    """Real 4.4.0 finalizes these features, in this order, when it is formatted at that level."""
     assert list(bootstrap_feature_levels(release_facts("4.4"), level).items()) == list(levels.items())
 
 

@@ -1,7 +1,8 @@
-"""The properties of ``--config`` and ``--override`` that take effect, and the warning about the others."""
+"""Tests which properties of ``--config`` and ``--override`` take effect, and the warning about the others."""
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType, ConfigSource, UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.node.plan import Plan
@@ -11,16 +12,17 @@ from tests.unit.broker_role.requests import create, send
 ANY_PORT = "127.0.0.1:0"
 MIN_ISR = "min.insync.replicas"
 SECRET = "hunter2"
-TOPIC = 2
-BROKER = 4
-CLUSTER_DEFAULT = 3
-STATIC = 4
-DEFAULT = 5
+TOPIC = ConfigResourceType.TOPIC
+BROKER = ConfigResourceType.BROKER
+CLUSTER_DEFAULT = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
+STATIC = ConfigSource.STATIC_BROKER_CONFIG
+DEFAULT = ConfigSource.DEFAULT_CONFIG
 
 
 def list_synonyms(server, resource_type, name, config=MIN_ISR):
+    """Return the value and source of each synonym of a config, in order of precedence."""
     resources = [{"resource_type": resource_type, "resource_name": name, "configuration_keys": [config]}]
-    (result,) = send(server, "DescribeConfigs", 4, resources=resources, include_synonyms=True).results
+    (result,) = send(server, "DescribeConfigs", version=4, resources=resources, include_synonyms=True).results
     return [(synonym.value, synonym.source) for entry in result.configs for synonym in entry.synonyms]
 
 
@@ -28,10 +30,11 @@ def list_synonyms(server, resource_type, name, config=MIN_ISR):
 def test_metadata_creates_a_topic_only_if_the_broker_allows_it(value, created):
     with running(broker_listen=ANY_PORT, override=f"auto.create.topics.enable={value}") as mock:
         server = mock.bootstrap_server
-        response = send(server, "Metadata", 12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
+        response = send(server, "Metadata", version=12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
         assert response.topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         create(server, [3000])  # Commits after the automatic creation, if there is one.
-        assert [topic.name for topic in send(server, "Metadata", 12, topics=None).topics] == [*created, "t"]
+        response = send(server, "Metadata", version=12, topics=None)
+        assert [topic.name for topic in response.topics] == [*created, "t"]
         assert list_synonyms(server, BROKER, "3000", "auto.create.topics.enable")[0] == (value.lower(), STATIC)
 
 
@@ -48,12 +51,17 @@ def test_brokers_and_topics_report_a_static_min_isr(release, cluster_default):
 def test_enabling_elr_makes_the_static_min_isr_the_cluster_default():
     with running(metadata_version="4.0", override=f"{MIN_ISR}=2") as mock:
         assert list_synonyms(mock.bootstrap, BROKER, "") == []
-        update = {"feature": "eligible.leader.replicas.version", "max_version_level": 1, "upgrade_type": 1}
-        assert send(mock.bootstrap, "UpdateFeatures", 1, feature_updates=[update]).error_code == ErrorCode.NONE
+        update = {
+            "feature": "eligible.leader.replicas.version",
+            "max_version_level": 1,
+            "upgrade_type": UpgradeType.UPGRADE,
+        }
+        response = send(mock.bootstrap, "UpdateFeatures", version=1, feature_updates=[update])
+        assert response.error_code == ErrorCode.NONE
         assert list_synonyms(mock.bootstrap, BROKER, "") == [("2", CLUSTER_DEFAULT)]
 
 
-def test_a_data_directory_keeps_its_cluster_default(tmp_path):
+def test_data_directory_keeps_its_cluster_default(tmp_path):
     with running(data_dir=tmp_path, override=f"{MIN_ISR}=2") as mock:
         assert list_synonyms(mock.bootstrap, BROKER, "") == [("2", CLUSTER_DEFAULT)]
     with running(data_dir=tmp_path, override=f"{MIN_ISR}=3") as mock:
@@ -68,13 +76,14 @@ def test_real_brokers_get_the_configs_unless_they_have_their_own():
 
 
 @pytest.mark.parametrize("entry", [f"{MIN_ISR}=0", f"{MIN_ISR}={SECRET}", f"auto.create.topics.enable={SECRET}"])
-def test_an_invalid_override_is_rejected_by_name(entry):
-    with pytest.raises(OptionError, match=f"^--override {entry.partition('=')[0]}: ") as raised:
+def test_invalid_override_is_rejected_by_name(entry):
+    name, _, _ = entry.partition("=")
+    with pytest.raises(OptionError, match=f"^--override {name}: ") as raised:
         Plan.of({"override": entry})
     assert SECRET not in str(raised.value)
 
 
-def test_a_file_sets_the_configs_and_only_its_invalid_values_get_a_warning(tmp_path, caplog):
+def test_file_sets_the_configs_and_only_its_invalid_values_get_a_warning(tmp_path, caplog):
     config = tmp_path / "server.properties"
     config.write_text(f"listeners=CONTROLLER://h:1\nlog.dirs=/a\n{MIN_ISR}=2\nauto.create.topics.enable={SECRET}\n")
     assert Plan.of({"config": config}).nodes[0].configs.properties == ((MIN_ISR, "2"),)
@@ -97,7 +106,7 @@ def test_a_file_sets_the_configs_and_only_its_invalid_values_get_a_warning(tmp_p
         ("log.retention.ms", {"real_brokers": 1}, "use --real-broker-property"),
     ],
 )
-def test_an_ignored_override_gets_one_warning_without_its_value(name, options, ending, caplog):
+def test_ignored_override_gets_one_warning_without_its_value(name, options, ending, caplog):
     Plan.of({"override": f"{name}={SECRET}", **options})
     (message,) = caplog.messages
     assert name in message
@@ -107,9 +116,14 @@ def test_an_ignored_override_gets_one_warning_without_its_value(name, options, e
 
 def test_overrides_that_take_effect_get_no_warning(caplog):
     override = [
-        f"{MIN_ISR}=2", "auto.create.topics.enable=false", f"listeners=C://{ANY_PORT}", "controller.listener.names=C",
-        "listener.security.protocol.map=C:SASL_SSL", "listener.name.c.ssl.client.auth=required",
-        "sasl.enabled.mechanisms=PLAIN", "connections.max.reauth.ms=1000",
-    ]  # fmt: skip
+        f"{MIN_ISR}=2",
+        "auto.create.topics.enable=false",
+        f"listeners=C://{ANY_PORT}",
+        "controller.listener.names=C",
+        "listener.security.protocol.map=C:SASL_SSL",
+        "listener.name.c.ssl.client.auth=required",
+        "sasl.enabled.mechanisms=PLAIN",
+        "connections.max.reauth.ms=1000",
+    ]
     Plan.of({"override": override, "tls": "auto", "sasl_user": "a=b"})
     assert caplog.messages == []

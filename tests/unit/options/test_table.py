@@ -1,4 +1,4 @@
-"""One table of options: what is refused on a command line is refused in a program, with the same words."""
+"""Tests that the library and the command line share one table of options, and report the same errors."""
 
 from __future__ import annotations
 
@@ -11,22 +11,24 @@ from mockcontroller import ClusterOptions, MockOptions, running, running_cluster
 from mockcontroller.command.main import main
 from mockcontroller.options.table import OPTIONS, OptionError, Scope, check, flag
 
-SEVERAL = {"nodes": "3000=4.4,3001=4.4"}
+TWO_NODES = {"nodes": "3000=4.4,3001=4.4"}
 
 
-def in_a_program(options: dict[str, Any]) -> str:
-    """What is said of options that make no mock."""
+def get_library_error(options: dict[str, Any]) -> str:
     start: Any = running_cluster if "nodes" in options else running
-    with pytest.raises(OptionError) as caught, start(**options):
-        pytest.fail("it started")
-    return str(caught.value)
+    with pytest.raises(OptionError) as raised, start(**options):
+        pytest.fail("the mock started")
+    return str(raised.value)
 
 
-def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str]) -> str:
-    """The same of the command, without what it puts around it."""
-    with pytest.raises(SystemExit) as caught:
-        main([word for name, value in options.items() for word in (flag(name), str(value))])
-    assert caught.value.code == 2
+def get_command_error(options: dict[str, Any], capsys: pytest.CaptureFixture[str]) -> str:
+    """Return the command's error message, without its fixed prefix and suffix."""
+    arguments = []
+    for name, value in options.items():
+        arguments += [flag(name), str(value)]
+    with pytest.raises(SystemExit) as raised:
+        main(arguments)
+    assert raised.value.code == 2
     head = "mock-controller: "
     tail = " (see mock-controller --help)\n"
     line = capsys.readouterr().err
@@ -35,82 +37,110 @@ def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str
     return line[len(head) : -len(tail)]
 
 
+def convert_flags_to_keywords(message: str) -> str:
+    message = re.sub(r"unrecognized arguments: --(\w+)", r"unknown option '\1'", message)
+    message = message.replace("--from", "from_")
+    return re.sub(r"--([\w-]+)", lambda match: match[1].replace("-", "_"), message)
+
+
 @pytest.mark.parametrize(
-    ("options", "says"),
+    ("options", "message"),
     [
         ({"behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
         ({"metadataversion": 15}, "unrecognized arguments: --metadataversion (did you mean --metadata-version?)"),
         ({"xyzzy": 1}, "unrecognized arguments: --xyzzy"),
-        ({**SEVERAL, "behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
-        ({**SEVERAL, "behaviour": "vanilla"},
-         "--behaviour: with --nodes, set it for each node, as in 3000=4.2/patched"),
-        ({**SEVERAL, "release": "4.4"}, "--release: with --nodes, set it for each node, as in 3000=4.2/patched"),
-        ({**SEVERAL, "node_id": 3000}, "--node-id: with --nodes, set it for each node, as in 3000=4.2/patched"),
+        ({**TWO_NODES, "behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
         (
-            {**SEVERAL, "data_dir": "/nowhere"},
+            {**TWO_NODES, "behaviour": "vanilla"},
+            "--behaviour: with --nodes, set it for each node, as in 3000=4.2/patched",
+        ),
+        ({**TWO_NODES, "release": "4.4"}, "--release: with --nodes, set it for each node, as in 3000=4.2/patched"),
+        ({**TWO_NODES, "node_id": 3000}, "--node-id: with --nodes, set it for each node, as in 3000=4.2/patched"),
+        (
+            {**TWO_NODES, "data_dir": "/nowhere"},
             "--data-dir cannot be used with --nodes; use --from to start from existing metadata",
         ),
         (
-            {**SEVERAL, "advertise": "h.example:9093"},
+            {**TWO_NODES, "advertise": "h.example:9093"},
             "--advertise: each of --nodes advertises its own port; give only the host, as in h.example:0",
         ),
-        ({"metadata_log_segment_bytes": 2000},
-         "--metadata-log-segment-bytes requires --data-dir"),
-        ({"from_": "/nowhere", "metadata_max_retention_bytes": 2000},
-         "--metadata-max-retention-bytes requires --data-dir"),
-        ({"data_dir": "/nowhere", "metadata_log_segment_bytes": 5},
-         "--metadata-log-segment-bytes: expected at least 1024, got 5"),
+        ({"metadata_log_segment_bytes": 2000}, "--metadata-log-segment-bytes requires --data-dir"),
+        (
+            {"from_": "/nowhere", "metadata_max_retention_bytes": 2000},
+            "--metadata-max-retention-bytes requires --data-dir",
+        ),
+        (
+            {"data_dir": "/nowhere", "metadata_log_segment_bytes": 5},
+            "--metadata-log-segment-bytes: expected at least 1024, got 5",
+        ),
         ({"listen": "9093"}, "--listen: '9093' has no port (expected HOST:PORT, as 127.0.0.1:9093 or [::1]:9093)"),
     ],
-    ids=lambda one: "+".join(one) if isinstance(one, dict) else "",
-)  # fmt: skip
-def test_the_same_refusal_in_a_program_and_on_a_command_line(
-    options: dict[str, Any], says: str, capsys: pytest.CaptureFixture[str]
+    ids=lambda value: "+".join(value) if isinstance(value, dict) else "",
+)
+def test_library_and_command_report_the_same_error(
+    options: dict[str, Any], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    keywords = re.sub(r"unrecognized arguments: --(\w+)", r"unknown option '\1'", says).replace("--from", "from_")
-    assert in_a_program(options) == re.sub(r"--([\w-]+)", lambda match: match[1].replace("-", "_"), keywords)
-    assert on_a_command_line(options, capsys) == says
+    assert get_library_error(options) == convert_flags_to_keywords(message)
+    assert get_command_error(options, capsys) == message
 
 
-def test_what_only_one_of_them_has() -> None:
-    with pytest.raises(OptionError, match="starts one node"), running(**SEVERAL):  # type: ignore[arg-type]
-        pytest.fail("it started")
+def test_nodes_option_belongs_to_running_cluster() -> None:
+    with pytest.raises(OptionError, match="starts one node"), running(**TWO_NODES):  # type: ignore[arg-type]
+        pytest.fail("the mock started")
     with pytest.raises(OptionError, match="nodes is required"), running_cluster():
-        pytest.fail("it started")
-    for name in (name for name, one in OPTIONS.items() if one.scope is Scope.PROCESS):
-        assert in_a_program({name: "x"}) == f"{name}: available only on the command line"
+        pytest.fail("the mock started")
 
 
-def test_an_option_that_is_none_is_as_if_it_were_not_there() -> None:
-    options: dict[str, Any] = dict.fromkeys(name for name, one in OPTIONS.items() if one.scope is not Scope.PROCESS)
+def test_library_rejects_process_options() -> None:
+    process_options = [name for name, option in OPTIONS.items() if option.scope is Scope.PROCESS]
+    for name in process_options:
+        assert get_library_error({name: "x"}) == f"{name}: available only on the command line"
+
+
+def test_option_set_to_none_takes_its_default() -> None:
+    options: dict[str, Any] = dict.fromkeys(
+        name for name, option in OPTIONS.items() if option.scope is not Scope.PROCESS
+    )
     with running(**options) as mock:
         assert mock.node_id == 3000
 
 
 def test_several_nodes_advertise_a_host() -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4", advertise="localhost:0") as cluster:
-        told = {one.end_points[0].host for one in cluster.registrations.values()}
-    assert told == {"localhost"}
+        hosts = {registration.end_points[0].host for registration in cluster.registrations.values()}
+    assert hosts == {"localhost"}
 
 
-def test_an_editor_shows_the_options_of_the_functions() -> None:
-    """Which it takes from the docstring: of ``**options`` it knows no more than the name."""
+def test_docstrings_list_every_option() -> None:
+    """An editor shows the docstring, since ``**options`` gives it no names."""
     for function, options in ((running, MockOptions), (running_cluster, ClusterOptions)):
-        shown = re.findall(r"^ *\* ``(\w+)``", function.__doc__ or "", re.MULTILINE)
-        assert sorted(shown) == sorted(options.__annotations__)
+        documented = re.findall(r"^ *\* ``(\w+)``", function.__doc__ or "", re.MULTILINE)
+        assert sorted(documented) == sorted(options.__annotations__)
 
 
 @pytest.mark.parametrize(
-    "wrong",
+    "options",
     [
-        {"release": 4}, {"broker_listen": True}, {"seed": "x"}, {"seed": True}, {"escalate": "yes"}, {"register": 5},
-        {"register": [9990]}, {"topic": [None]}, {"fault": [4]}, {"fault": 4}, {"super_users": 4}, {"voters": [None]},
-        {"sasl_user": 987654}, {"sasl_user": [987654]}, {"control_token": 987654},
+        {"release": 4},
+        {"broker_listen": True},
+        {"seed": "x"},
+        {"seed": True},
+        {"escalate": "yes"},
+        {"register": 5},
+        {"register": [9990]},
+        {"topic": [None]},
+        {"fault": [4]},
+        {"fault": 4},
+        {"super_users": 4},
+        {"voters": [None]},
+        {"sasl_user": 987654},
+        {"sasl_user": [987654]},
+        {"control_token": 987654},
     ],
     ids=str,
-)  # fmt: skip
-def test_a_value_of_a_wrong_type_is_told_in_one_line(wrong: dict[str, object]) -> None:
-    (name,) = wrong
-    with pytest.raises(OptionError, match=OPTIONS[name].flag) as caught:
-        check(wrong)
-    assert "987654" not in str(caught.value), "it may be a secret"
+)
+def test_value_of_an_invalid_type_is_rejected_without_being_quoted(options: dict[str, object]) -> None:
+    (name,) = options
+    with pytest.raises(OptionError, match=OPTIONS[name].flag) as raised:
+        check(options)
+    assert "987654" not in str(raised.value), "it may be a secret"
