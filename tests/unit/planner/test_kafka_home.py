@@ -1,4 +1,4 @@
-"""The errors of ``--kafka-home`` that need no Java."""
+"""Tests the errors of ``--kafka-home`` that need no Java."""
 
 import os
 
@@ -18,6 +18,7 @@ exit 1
 
 @pytest.fixture
 def java_home(tmp_path, monkeypatch):
+    """Set JAVA_HOME to a stub of a JRE, which has no compiler."""
     java = tmp_path / "jre" / "bin" / "java"
     java.parent.mkdir(parents=True)
     java.write_text(JAVA)
@@ -46,7 +47,7 @@ def read_error(options):
         (("4.4.0",), "--kafka-home . --release-version 4.4", "set JAVA_HOME to a JDK"),
     ],
 )
-def test_an_unusable_home_is_an_error(tmp_path, jars, options, expected):
+def test_unusable_home_is_an_error(tmp_path, jars, options, expected):
     (tmp_path / "libs").mkdir()
     for version in jars:
         (tmp_path / "libs" / f"kafka-clients-{version}.jar").touch()

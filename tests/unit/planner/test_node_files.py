@@ -1,4 +1,4 @@
-"""The files of ``--server-properties``: what is read, what is unknown, and what is rejected."""
+"""Tests reading the files of ``--server-properties``: known values, unknown values and rejected files."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ def in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str = "utf-8") -> NodeFile:
+    """Write a file and read it as the argument ``ID=FILE``. An empty ``prefix`` omits the id."""
     Path(name).write_bytes(text.encode(encoding))
     (file,) = read_node_files([prefix + name])
     return file
@@ -40,7 +41,7 @@ def list_reasons(file: NodeFile) -> list[str]:
     return [value.reason for value in (*values, *file.not_understood) if isinstance(value, Unknown)]
 
 
-def test_a_properties_file_gives_its_id_and_stripped_values() -> None:
+def test_properties_file_gives_its_id_and_stripped_values() -> None:
     file = read(f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix="")
     assert file.path == Path("node.conf")
     assert file.node_id == 3
@@ -53,13 +54,13 @@ def test_a_properties_file_gives_its_id_and_stripped_values() -> None:
 
 
 @pytest.mark.parametrize("text", ["node.id=3", "KAFKA_NODE_ID=3", "KAFKA_CFG_BROKER_ID=3"])
-def test_the_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
+def test_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
     file = read(text)
     assert file.node_id == 0
     assert file.declared_node_id == 3
 
 
-def test_an_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NODE", "4")
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     file = read(f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix="")
@@ -89,7 +90,7 @@ def test_an_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) 
         ("log.dirs", "/mnt/kafka.data 1,/mnt/b"),
     ],
 )
-def test_a_value_of_the_right_type_is_kept(name: str, value: str) -> None:
+def test_value_of_the_right_type_is_kept(name: str, value: str) -> None:
     assert read_configs(f"{name}={value}") == {name: value}
 
 
@@ -120,7 +121,7 @@ def test_a_value_of_the_right_type_is_kept(name: str, value: str) -> None:
         ("acme.tier", "<%= @tier %>", "is a template"),
     ],
 )
-def test_a_value_that_is_not_understood_is_unknown(name: str, value: str, reason: str) -> None:
+def test_value_that_is_not_understood_is_unknown(name: str, value: str, reason: str) -> None:
     unknown = read_configs(f"node.id=0\n{name}={value}")[name]
     assert isinstance(unknown, Unknown)
     assert not unknown.inherent
@@ -139,7 +140,7 @@ def test_a_value_that_is_not_understood_is_unknown(name: str, value: str, reason
         "KAFKA_CONTROLLER_QUORUM_VOTERS",
     ],
 )
-def test_a_value_that_only_the_node_can_resolve_is_inherently_unknown(text: str) -> None:
+def test_value_that_only_the_node_can_resolve_is_inherently_unknown(text: str) -> None:
     unknown = read_configs(text)["controller.quorum.voters"]
     assert isinstance(unknown, Unknown)
     assert unknown.inherent
@@ -178,7 +179,7 @@ def test_client_configs_in_a_nodes_file_are_tolerated() -> None:
     "line",
     ["{% if big %}", "{{ extra }}", "${EXTRA}", "export num.replica.fetchers=0", "KAFKA_NUM_REPLICA_FETCHERS=0"],
 )
-def test_a_line_that_may_set_a_config_is_reported(line: str) -> None:
+def test_line_that_may_set_a_config_is_reported(line: str) -> None:
     file = read(f"node.id=0\n[kafka]\n{line}\nport=9092\n")
     assert file.properties == {"node.id": "0"}
     (skipped,) = file.not_understood
@@ -187,7 +188,7 @@ def test_a_line_that_may_set_a_config_is_reported(line: str) -> None:
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
-def test_an_environment_file_gives_configs_and_the_cluster_id(encoding: str, newline: str) -> None:
+def test_environment_file_gives_configs_and_the_cluster_id(encoding: str, newline: str) -> None:
     lines = [
         "KAFKA_NODE_ID=7",
         "# KAFKA_NODE_ID=8",
@@ -217,7 +218,7 @@ def test_an_environment_file_gives_configs_and_the_cluster_id(encoding: str, new
     }
 
 
-def test_bitnamis_own_variables_are_no_configs() -> None:
+def test_bitnamis_own_variables_are_not_configs() -> None:
     file = read(
         "KAFKA_CFG_NODE_ID=0\nKAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=none\nKAFKA_NODE_ID=0\n"
         "KAFKA_KRAFT_CLUSTER_ID=abc\nKAFKA_CLIENT_USERS=a\nKAFKA_LOG_DIR=/opt/bitnami/kafka/logs\n"
@@ -228,14 +229,14 @@ def test_bitnamis_own_variables_are_no_configs() -> None:
 
 
 @pytest.mark.parametrize(("usual", "stray"), [("KAFKA_", "KAFKA_CFG_"), ("KAFKA_CFG_", "KAFKA_")])
-def test_a_config_in_the_other_convention_is_unknown(usual: str, stray: str) -> None:
+def test_config_in_the_other_convention_is_unknown(usual: str, stray: str) -> None:
     configs = read_configs(f"{usual}NODE_ID=0\n{usual}PROCESS_ROLES=broker\n{stray}NUM_REPLICA_FETCHERS=0")
     assert configs["process.roles"] == "broker"
     assert "depends on the image" in configs[FETCHERS].reason
 
 
 @pytest.mark.parametrize("value", ['"0', "'0'1", "0 \\", "{{ n }}"])
-def test_a_variable_that_is_not_understood_is_unknown(value: str) -> None:
+def test_variable_that_is_not_understood_is_unknown(value: str) -> None:
     configs = read_configs(f"KAFKA_NUM_REPLICA_FETCHERS={value}\nKAFKA_NODE_ID=0")
     assert configs["node.id"] == "0"
     assert not configs[FETCHERS].inherent
@@ -259,7 +260,7 @@ def test_other_parts_of_an_environment_file_are_reported(line: str, reason: str)
 
 
 @pytest.mark.parametrize("cluster_id", ["abc", ""])
-def test_a_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: str) -> None:
+def test_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: str) -> None:
     Path("meta").write_text(META.replace("abc", cluster_id))
     Path("a=b").write_text("node.id=0")
     meta, configuration = read_node_files(["meta", "a=b"])
@@ -291,12 +292,12 @@ def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
         ("node.id=1\n\0", "contains NUL bytes"),
     ],
 )
-def test_an_invalid_file_is_rejected(text: str, message: str) -> None:
+def test_invalid_file_is_rejected(text: str, message: str) -> None:
     with pytest.raises(ToolError, match=f"^--server-properties node.conf: {message}"):
         read(text, prefix="")
 
 
-def test_a_missing_file_is_rejected() -> None:
+def test_missing_file_is_rejected() -> None:
     with pytest.raises(ToolError, match=r"^--server-properties nosuch: No such file or directory$"):
         read_node_files(["0=nosuch"])
 
@@ -304,10 +305,16 @@ def test_a_missing_file_is_rejected() -> None:
 def test_no_reason_quotes_a_value() -> None:
     names = ["ssl.key.password", FETCHERS, "KAFKA_SSL_KEY_PASSWORD", "KAFKA_CFG_LISTENERS", "export KAFKA_OPTS", "a b"]
     parts = [SECRET, SECRET, '"', "'", "\\", " ", "#", "$", "${", "{{", ",", ":", "\n", "--override"]
-    source = random.Random(1)
+    rng = random.Random(1)
     reasons = []
     for _ in range(300):
-        lines = [f"{source.choice(names)}={''.join(source.choices(parts, k=4))}" for _ in range(3)]
+        lines = []
+        for _ in range(3):
+            name = rng.choice(names)
+            value = "".join(rng.choices(parts, k=4))
+            lines.append(f"{name}={value}")
         reasons += list_reasons(read("\n".join(lines)))
     assert len(reasons) > 300
-    assert [reason for reason in reasons if SECRET in reason or "node.conf" not in reason] == []
+    for reason in reasons:
+        assert SECRET not in reason
+        assert "node.conf" in reason
