@@ -1,4 +1,4 @@
-"""What a broker must respond before it counts as ready."""
+"""Tests the probe that decides whether a real broker is ready."""
 
 import uuid
 from types import SimpleNamespace
@@ -6,28 +6,28 @@ from types import SimpleNamespace
 import pytest
 
 from kafkaproto.messages import ApiVersionsResponse, PartitionRecord, TopicRecord
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.topics import Topics
 from mockcontroller.node import broker_probe
 from mockcontroller.node.real_broker_config import INTER_BROKER
 
 BROKER = SimpleNamespace(broker_id=1, endpoints=[SimpleNamespace(name=INTER_BROKER, host="127.0.0.1", port=1)])
 OFFSET = 20
-NOT_LEADER_OR_FOLLOWER = 6
 
 
 @pytest.mark.parametrize(
     ("epoch", "leader", "error_code", "applied"),
     [
-        (OFFSET, 1, 0, True),
-        (OFFSET - 1, 1, 0, False),
-        (None, 1, 0, False),
-        (OFFSET, 1, NOT_LEADER_OR_FOLLOWER, False),
+        (OFFSET, 1, ErrorCode.NONE, True),
+        (OFFSET - 1, 1, ErrorCode.NONE, False),
+        (None, 1, ErrorCode.NONE, False),
+        (OFFSET, 1, ErrorCode.NOT_LEADER_OR_FOLLOWER, False),
         (OFFSET, 1, None, False),
-        (OFFSET, 2, NOT_LEADER_OR_FOLLOWER, True),
+        (OFFSET, 2, ErrorCode.NOT_LEADER_OR_FOLLOWER, True),
     ],
 )
-async def test_a_broker_must_have_the_offset_and_serve_its_partitions(monkeypatch, epoch, leader, error_code, applied):
-    """``None`` is no response."""
+async def test_broker_must_have_the_offset_and_serve_its_partitions(monkeypatch, epoch, leader, error_code, applied):
+    """An ``epoch`` or ``error_code`` of None means that the broker does not respond to that request."""
 
     async def respond_to_api_versions(*_):
         return None if epoch is None else ApiVersionsResponse(finalized_features_epoch=epoch)

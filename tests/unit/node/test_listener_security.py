@@ -1,4 +1,4 @@
-"""L2, L4: how clients get in at a mock by its options, and who they are then."""
+"""Tests how clients authenticate under a mock's security options, and which principals they get (L2, L4)."""
 
 from __future__ import annotations
 
@@ -31,18 +31,19 @@ from tests.certificates import Certificates
 
 SECRET = "secret-of-alice-0d51"
 USER = f"alice={SECRET}"
+PROBE_TIMEOUT_S = 5
+SCRAM_SHA_256 = 1
 
 
-def mode_of(path: str | Path) -> int:
-    """Who may read and write the file."""
+def get_file_mode(path: str | Path) -> int:
     return stat.S_IMODE(Path(path).stat().st_mode)
 
 
 @asynccontextmanager
-async def client_of(
+async def open_client(
     mock: AsyncMockController, settings: Mapping[str, str], host: str = "127.0.0.1"
 ) -> AsyncIterator[AdminClient]:
-    """A client that knows the mock by the name of that host."""
+    """Open a client that connects to the mock, but verifies its certificate against ``host``."""
 
     async def connect(_: Address) -> trio.SocketStream:
         return await trio.open_tcp_stream("127.0.0.1", mock.port)
@@ -53,53 +54,51 @@ async def client_of(
         yield client
 
 
-async def principal_of(mock: AsyncMockController, settings: Mapping[str, str], host: str = "127.0.0.1") -> str:
-    """Who such a client is for the mock."""
+async def authenticate(mock: AsyncMockController, settings: Mapping[str, str], host: str = "127.0.0.1") -> str:
+    """Send a request with these client settings, and return the principal that the mock saw."""
     mock.clear()
-    async with client_of(mock, settings, host) as client:
+    async with open_client(mock, settings, host) as client:
         await client.describe_cluster()
-    (found,) = {one.principal for one in mock.received}
-    return found
+    (principal,) = {request.principal for request in mock.received}
+    return principal
 
 
-def password(mechanism: str, text: str = SECRET) -> dict[str, str]:
-    """The settings by which alice logs in."""
-    return build_sasl_properties("alice", text, [mechanism])
+def build_credentials(mechanism: str, password: str = SECRET) -> dict[str, str]:
+    """Build alice's SASL settings."""
+    return build_sasl_properties("alice", password, [mechanism])
 
 
-async def test_a_certificate_made_on_the_spot() -> None:
+async def test_generated_certificate_covers_loopback_and_the_advertised_host() -> None:
     async with arunning(tls="auto", broker_listen="127.0.0.1:0", advertise="kafka.example:0") as mock:
         ca = {"ssl.truststore.location": mock.ca_file}
         for host in ("127.0.0.1", "localhost", "::1", "kafka.example"):
-            assert await principal_of(mock, ca, host) == "User:ANONYMOUS"
-        assert await principal_of(mock, read_properties(Path(mock.client_properties))) == "User:ANONYMOUS"
+            assert await authenticate(mock, ca, host) == "User:ANONYMOUS"
+        assert await authenticate(mock, read_properties(Path(mock.client_properties))) == "User:ANONYMOUS"
         with pytest.raises(AuthenticationError, match="Hostname mismatch"):
-            await principal_of(mock, ca, "other.example")
-        assert mode_of(mock.client_properties) == 0o600
-        folder = Path(mock.ca_file).parent
-    assert folder not in folder.parent.iterdir()
+            await authenticate(mock, ca, "other.example")
+        assert get_file_mode(mock.client_properties) == 0o600
+        directory = Path(mock.ca_file).parent
+    assert directory not in directory.parent.iterdir()
 
 
-async def test_client_certificates_made_on_the_spot() -> None:
+async def test_client_certificate_is_generated_if_required() -> None:
     async with arunning(tls="auto", override="ssl.client.auth=required") as mock:
         settings = read_properties(Path(mock.client_properties))
-        assert await principal_of(mock, settings) == "User:CN=client,OU=mock-controller,O=mock-controller"
+        assert await authenticate(mock, settings) == "User:CN=client,OU=mock-controller,O=mock-controller"
 
 
-async def test_files_that_are_kept(tmp_path: Path) -> None:
-    """Clients trust later mocks with the same folder as well."""
-    folder = tmp_path / "new" / "folder"
-    async with arunning(tls="auto", tls_dir=folder, sasl_user=USER) as mock:
-        assert Path(mock.ca_file) == folder / "ca.pem"
-        before = read_properties(Path(mock.client_properties))
-    async with arunning(tls="auto", tls_dir=folder, sasl_user=USER, advertise="later.example:0") as mock:
-        assert await principal_of(mock, before, "later.example") == "User:alice"
-    modes = {one.name: mode_of(one) for one in folder.iterdir()}
+async def test_tls_dir_keeps_the_authority_for_later_mocks(tmp_path: Path) -> None:
+    directory = tmp_path / "new" / "folder"
+    async with arunning(tls="auto", tls_dir=directory, sasl_user=USER) as mock:
+        assert Path(mock.ca_file) == directory / "ca.pem"
+        earlier_settings = read_properties(Path(mock.client_properties))
+    async with arunning(tls="auto", tls_dir=directory, sasl_user=USER, advertise="later.example:0") as mock:
+        assert await authenticate(mock, earlier_settings, "later.example") == "User:alice"
+    modes = {file.name: get_file_mode(file) for file in directory.iterdir()}
     assert modes == {"authority.pem": 0o600, "ca.pem": 0o644, "client.properties": 0o600}
 
 
-async def test_certificates_of_a_company(tmp_path: Path) -> None:
-    """PKCS12, client certificates, and rules for the names in them."""
+async def test_own_pkcs12_stores_work_with_principal_mapping(tmp_path: Path) -> None:
     certificates = Certificates(tmp_path, trustme.CA())
     settings = {
         **certificates.key("127.0.0.1"),
@@ -109,23 +108,23 @@ async def test_certificates_of_a_company(tmp_path: Path) -> None:
         "ssl.principal.mapping.rules": "RULE:^.*OU=Testing cert .*$/operator/",
     }
     async with arunning(override=[f"{name}={value}" for name, value in settings.items()]) as mock:
-        assert await principal_of(mock, certificates.trust() | certificates.key("client")) == "User:operator"
-        assert await principal_of(mock, certificates.trust()) == "User:ANONYMOUS"
+        assert await authenticate(mock, certificates.trust() | certificates.key("client")) == "User:operator"
+        assert await authenticate(mock, certificates.trust()) == "User:ANONYMOUS"
 
 
-async def test_each_node_of_a_cluster_wants_a_login() -> None:
+async def test_every_node_of_a_cluster_requires_authentication() -> None:
     async with arunning_cluster(nodes="3000=4.4,3001=4.4", tls="auto", sasl_user=[USER]) as cluster:
         settings = read_properties(Path(cluster.client_properties))
         for node in cluster.nodes.values():
-            assert await principal_of(node, settings) == "User:alice"
+            assert await authenticate(node, settings) == "User:alice"
             with pytest.raises(AuthenticationError):
-                await principal_of(node, settings | password("PLAIN", "wrong"))
+                await authenticate(node, settings | build_credentials("PLAIN", "wrong"))
         await cluster.reset()
-        assert await principal_of(cluster.active, settings) == "User:alice"
+        assert await authenticate(cluster.active, settings) == "User:alice"
 
 
-async def test_nodes_get_in_at_one_another(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """A controller that is to become a voter is asked first, and it has the same security as the one that asks."""
+async def test_nodes_authenticate_to_each_other(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    """The leader probes a new voter, which has the same security settings."""
     module = "org.apache.kafka.common.security.plain.PlainLoginModule"
     settings = {
         "listener.security.protocol.map": "CONTROLLER:SASL_PLAINTEXT",
@@ -138,49 +137,52 @@ async def test_nodes_get_in_at_one_another(tmp_path: Path, caplog: pytest.LogCap
         {"tls": "auto", "tls_dir": tmp_path, "sasl_user": USER},
     ]
     for options in cases:
-        other = Plan.of(options).security.to_others
+        peer_settings = Plan.of(options).security.to_others
         async with arunning(**options) as mock:
-            answer = await probe_api_versions(other, "127.0.0.1", mock.port, 5)
-            assert answer is not None
-            assert answer.api_keys
-            assert await probe_api_versions({**other, **password("PLAIN", "wrong")}, "127.0.0.1", mock.port, 5) is None
+            response = await probe_api_versions(peer_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S)
+            assert response is not None
+            assert response.api_keys
+
+            invalid_settings = {**peer_settings, **build_credentials("PLAIN", "wrong")}
+            assert await probe_api_versions(invalid_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S) is None
             assert "a request to a quorum member failed: " in caplog.text
 
 
-async def test_passwords_in_the_log_count_from_their_commit_on() -> None:
-    """As at a real controller. They go before those of options, since clients can change them."""
+async def test_committed_scram_credential_overrides_the_option() -> None:
     protocol = {"security.protocol": "SASL_PLAINTEXT"}
     async with arunning(sasl_user=USER, authorizer="standard", super_users="User:alice") as mock:
-        old, new = (protocol | password("SCRAM-SHA-256", text) for text in (SECRET, "changed"))
-        async with client_of(mock, old) as client:
-            salt, salted = b"salt" * 4, hashlib.pbkdf2_hmac("sha256", b"changed", b"salt" * 4, 4096)
+        old = protocol | build_credentials("SCRAM-SHA-256")
+        new = protocol | build_credentials("SCRAM-SHA-256", "changed")
+        async with open_client(mock, old) as client:
+            salt = b"salt" * 4
+            salted = hashlib.pbkdf2_hmac("sha256", b"changed", salt, iterations=4096)
             entry = ScramCredentialUpsertion(
-                name="alice", mechanism=1, iterations=4096, salt=salt, salted_password=salted
+                name="alice", mechanism=SCRAM_SHA_256, iterations=4096, salt=salt, salted_password=salted
             )
             request = AlterUserScramCredentialsRequest(upsertions=[entry])
-            answer = await client.request(request, AlterUserScramCredentialsResponse)
-            assert [one.error_code for one in answer.results] == [ErrorCode.NONE]
-        assert await principal_of(mock, new) == "User:alice"
+            response = await client.request(request, AlterUserScramCredentialsResponse)
+            assert [result.error_code for result in response.results] == [ErrorCode.NONE]
+        assert await authenticate(mock, new) == "User:alice"
         with pytest.raises(AuthenticationError):
-            await principal_of(mock, old)
+            await authenticate(mock, old)
 
 
-async def test_super_users_and_acls_see_who_logged_in() -> None:
+async def test_authorizer_sees_the_authenticated_principal() -> None:
     protocol = {"security.protocol": "SASL_PLAINTEXT"}
     async with arunning(sasl_user=[USER, "bob=b"], authorizer="standard", super_users="User:alice") as mock:
-        assert await principal_of(mock, protocol | password("PLAIN")) == "User:alice"
+        assert await authenticate(mock, protocol | build_credentials("PLAIN")) == "User:alice"
         with pytest.raises(AdminError, match="CLUSTER_AUTHORIZATION_FAILED"):
-            await principal_of(mock, protocol | build_sasl_properties("bob", "b", ["PLAIN"]))
+            await authenticate(mock, protocol | build_sasl_properties("bob", "b", ["PLAIN"]))
 
 
-async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+async def test_rejected_connection_is_logged_promptly(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     company = Certificates(tmp_path, trustme.CA())
     expired = company.key("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
     server = {**company.key("127.0.0.1"), **company.trust(), "ssl.client.auth": "required"}
     tls = ["listener.security.protocol.map=CONTROLLER:SSL", *(f"{name}={value}" for name, value in server.items())]
-    wrong = {"security.protocol": "SASL_PLAINTEXT", **password("PLAIN", "wrong")}
+    invalid_login = {"security.protocol": "SASL_PLAINTEXT", **build_credentials("PLAIN", "wrong")}
     cases: list[tuple[dict[str, Any], Mapping[str, str], str]] = [
-        ({"sasl_user": USER}, wrong, "its PLAIN authentication failed: 'alice' sent an invalid password"),
+        ({"sasl_user": USER}, invalid_login, "its PLAIN authentication failed: 'alice' sent an invalid password"),
         ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
         ({"override": tls}, {**company.trust(), **expired}, "its certificate is rejected: certificate has expired"),
         ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
@@ -189,18 +191,18 @@ async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: py
     for options, settings, line in cases:
         caplog.clear()
         async with arunning(**options) as mock:
-            began = time.time()
+            start = time.time()
             with pytest.raises(ClientError):
-                await principal_of(mock, settings)
+                await authenticate(mock, settings)
             await trio.testing.wait_all_tasks_blocked(0.01)
-        found = [one for one in caplog.records if one.name == "mockcontroller.server"]
-        assert found[0].created - began < 2
-        # This client looks once more what the other side expects, after some of the refusals.
-        assert {one.getMessage().endswith(line) for one in found} == {True}, caplog.text
+        records = [record for record in caplog.records if record.name == "mockcontroller.server"]
+        assert records[0].created - start < 2
+        # After some rejections the client connects again, to detect the listener's protocol.
+        assert all(record.getMessage().endswith(line) for record in records), caplog.text
 
 
 @pytest.mark.parametrize(
-    ("options", "text"),
+    ("options", "message"),
     [
         ({"tls": "yes"}, "--tls: must be auto"),
         ({"tls_dir": "x"}, "--tls-dir requires --tls auto"),
@@ -225,13 +227,13 @@ async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: py
         ),
     ],
 )
-def test_what_is_wrong(options: dict[str, Any], text: str) -> None:
-    with pytest.raises(ValueError, match=f"^{re.escape(text)}") as told:
+def test_invalid_security_options_are_reported_without_secrets(options: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=f"^{re.escape(message)}") as raised:
         Plan.of(options)
-    assert SECRET not in str(told.value)
+    assert SECRET not in str(raised.value)
 
 
-def test_a_damaged_authority(tmp_path: Path) -> None:
+def test_unusable_tls_dir_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "authority.pem").write_text("nothing")
     with pytest.raises(ValueError, match=r"^--tls-dir: .*authority\.pem is damaged"):
         Plan.of({"tls": "auto", "tls_dir": tmp_path})
@@ -239,8 +241,7 @@ def test_a_damaged_authority(tmp_path: Path) -> None:
         Plan.of({"tls": "auto", "tls_dir": "/dev/null/x"})
 
 
-def test_other_settings_with_kafkas_default_are_no_error() -> None:
+def test_unsupported_settings_are_accepted_at_kafkas_default() -> None:
     default = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
-    assert (
-        Plan.of({"override": [f"principal.builder.class={default}", "ssl.engine.factory.class="]}).security.access == {}
-    )
+    plan = Plan.of({"override": [f"principal.builder.class={default}", "ssl.engine.factory.class="]})
+    assert plan.security.access == {}

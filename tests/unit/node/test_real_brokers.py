@@ -1,4 +1,7 @@
-"""The errors and process lifecycle of --real-brokers. A script stands in for Java; tests/interop has real Kafka."""
+"""Tests the errors and process lifecycle of --real-brokers.
+
+A script stands in for Java; tests/interop has real Kafka.
+"""
 
 import os
 import select
@@ -6,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+from http import HTTPStatus
 
 import pytest
 
@@ -22,6 +26,7 @@ COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--re
 
 @pytest.fixture
 def install_java(tmp_path, monkeypatch):
+    """Set up a stub Kafka distribution, and return a function that installs a shell script as its Java."""
     for directory in ("bin", "tmp", "kafka-4.4.0/lib"):
         (tmp_path / directory).mkdir(parents=True)
     for name in ("kafka_2.13", "kafka-tools", "kafka-clients"):
@@ -65,29 +70,32 @@ def install_java(tmp_path, monkeypatch):
         ({"sasl_user": "alice=x", "metadata_version": "3.3"}, "SCRAM requires metadata.version 11"),
     ],
 )
-def test_invalid_options(options, message):
+def test_invalid_options_are_rejected(options, message):
     with pytest.raises(OptionError, match=message):
         Plan.of({"real_brokers": 1, **options})
 
 
-def test_every_fault_rejects_them():
+def test_every_fault_rejects_real_brokers():
     with pytest.raises(OptionError, match="every-fault forks"):
         every_fault(lambda _: None, real_brokers=1)
 
 
-def test_brokers_fit_the_cluster():
+def test_brokers_get_free_ids_and_the_oldest_release():
     options = {"real_brokers": 4, "nodes": "1=4.4,3=4.0", "register": "4=4.0", "sasl_user": "alice=wonderland"}
     config = Plan.of(options).real_brokers
-    assert config.version[:4] == "4.0."
+    assert config.version.startswith("4.0.")
     assert config.node_ids == (2, 5, 6, 7)
     assert config.properties["offsets.topic.replication.factor"] == "3"
     assert "wonderland" not in repr(config)
+
+
+def test_broker_properties_set_the_first_id_and_other_configs():
     config = Plan.of({"real_brokers": 2, "real_broker_property": ["node.id=0", "num.partitions=7"]}).real_brokers
     assert config.node_ids == (0, 1)
     assert config.properties["num.partitions"] == "7"
 
 
-def test_a_taken_proxy_port_is_reported_before_java_is_needed(install_java):
+def test_taken_proxy_port_is_reported_before_java_is_needed(install_java):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         address = f"127.0.0.1:{taken.getsockname()[1]}"
         with (
@@ -106,17 +114,17 @@ def test_proxy_ports_are_closed_after_a_failed_start(install_java):
         socket.create_connection(("127.0.0.1", port))
 
 
-def test_missing_java(install_java):
+def test_missing_java_fails_the_start(install_java):
     result = subprocess.run(COMMAND, capture_output=True, text=True, timeout=60, check=False)
     assert result.returncode == 1
     assert result.stdout == ""
     assert result.stderr.splitlines()[-1].startswith("mock-controller: cannot start real brokers: java: JAVA_HOME")
     with control_port() as port:
-        assert port.ask("POST", "/clusters", {"real_brokers": 1}).status == 409
+        assert port.ask("POST", "/clusters", {"real_brokers": 1}).status == HTTPStatus.CONFLICT
         assert port.ask("GET", "/clusters").body == []
 
 
-def test_no_leader(install_java):
+def test_quorum_without_a_leader_fails_the_start(install_java):
     install_java("exit 1")
     with (
         pytest.raises(RealBrokerError, match="no leader"),
@@ -133,19 +141,21 @@ def test_failed_start_stops_the_other_brokers(install_java, tmp_path):
     assert list((tmp_path / "tmp").iterdir()) == []
 
 
-@pytest.mark.parametrize(("number", "exit_code"), [(signal.SIGKILL, -9), (signal.SIGTERM, 0)])
-def test_broker_ends_with_the_mock(install_java, tmp_path, number, exit_code):
-    os.mkfifo(fifo := tmp_path / "alive")
+@pytest.mark.parametrize(("signal_number", "exit_code"), [(signal.SIGKILL, -signal.SIGKILL), (signal.SIGTERM, 0)])
+def test_broker_ends_with_the_mock(install_java, tmp_path, signal_number, exit_code):
+    fifo = tmp_path / "alive"
+    os.mkfifo(fifo)
     install_java(f"exec sleep 100 >{fifo}")
     with subprocess.Popen(COMMAND) as mock, fifo.open("rb") as alive:
-        mock.send_signal(number)
+        mock.send_signal(signal_number)
         assert mock.wait(30) == exit_code
-        assert select.select([alive], [], [], 30)[0], "the broker still holds the FIFO open"
+        readable, _, _ = select.select([alive], [], [], 30)
+        assert readable, "the broker still holds the FIFO open"
 
 
 @pytest.mark.parametrize(
     ("options", "is_ignored"), [({}, True), ({"override": "min.insync.replicas=2"}, False), ({"release": "4.0"}, False)]
 )
-def test_a_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(options, is_ignored, caplog):
+def test_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(options, is_ignored, caplog):
     Plan.of({"real_brokers": 2, "real_broker_property": "min.insync.replicas=2", **options})
     assert ("min.insync.replicas has no effect" in caplog.text) == is_ignored
