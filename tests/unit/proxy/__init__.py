@@ -1,1 +1,1 @@
-"""The proxy of --proxy-brokers."""
+"""Tests the proxy of --proxy-brokers."""

@@ -1,4 +1,4 @@
-"""A proxy between two sockets of a test, which plays both the client and the broker."""
+"""Runs a proxy between two sockets, so that a test acts as both the client and the broker."""
 
 from contextlib import asynccontextmanager
 from typing import NamedTuple
@@ -29,10 +29,12 @@ class Peer:
     def __init__(self, stream):
         self.stream = stream
         self.send = stream.send_all
-        self.read = FrameReader(stream.socket.recv_into, 2**30).read
+        self.read = FrameReader(stream.socket.recv_into, max_frame_bytes=2**30).read
 
 
 class Link(NamedTuple):
+    """The two ends of one proxied connection."""
+
     client: Peer
     broker: Peer
 
@@ -45,6 +47,8 @@ class Link(NamedTuple):
 
 
 class ProxyHarness:
+    """A running proxy, with the mock that holds its faults and the requests that it has recorded."""
+
     def __init__(self, mock, received, address, broker_listener):
         self.mock = mock
         self.received = received
@@ -59,7 +63,7 @@ class ProxyHarness:
 
 @asynccontextmanager
 async def run_proxy(protocol="PLAINTEXT", **limits):
-    """The faults are those of an ordinary mock."""
+    """Run a proxy that injects the faults of an ordinary mock, and yield its harness."""
     received = ReceivedRequests()
     received.with_completions = True
     (broker_listener,), broker_port = await open_listeners(ANY_PORT)

@@ -1,13 +1,14 @@
-"""The principal of a client that authenticates through the proxy."""
+"""Tests how the proxy learns the principal of a client that authenticates through it."""
 
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from tests.unit.proxy.harness import CODEC, run_proxy
 
-LOGINS = [
+AUTHENTICATIONS = [
     ("PLAIN", [b"\0alice\0secret"], "User:alice"),
     ("PLAIN", ["zoë\0zoë\0secret".encode()], "User:zoë"),
     ("SCRAM-SHA-256", [b"n,,n=alice,r=nonce", b"c=biws,r=nonce,p=proof"], "User:alice"),
@@ -25,62 +26,60 @@ async def send_handshake(link, mechanism, version):
     await exchange(link, messages.SaslHandshakeRequest(mechanism=mechanism), messages.SaslHandshakeResponse(), version)
 
 
-async def send_token(link, token, error_code=0):
+async def send_token(link, token, error_code=ErrorCode.NONE):
     response = messages.SaslAuthenticateResponse(error_code=error_code)
-    await exchange(link, messages.SaslAuthenticateRequest(auth_bytes=token), response, 2)
+    await exchange(link, messages.SaslAuthenticateRequest(auth_bytes=token), response, version=2)
 
 
 async def find_principal(proxy, link):
-    await exchange(link, messages.HeartbeatRequest(), messages.HeartbeatResponse(), 4)
+    await exchange(link, messages.HeartbeatRequest(), messages.HeartbeatResponse(), version=4)
     return proxy.received[-1].principal
 
 
-@pytest.mark.parametrize(("mechanism", "tokens", "principal"), LOGINS)
-async def test_the_principal_is_read_from_sasl_authenticate(mechanism, tokens, principal):
+@pytest.mark.parametrize(("mechanism", "tokens", "principal"), AUTHENTICATIONS)
+async def test_principal_is_read_from_sasl_authenticate(mechanism, tokens, principal):
     async with run_proxy() as proxy, proxy.connect() as link:
-        await send_handshake(link, mechanism, 1)
+        await send_handshake(link, mechanism, version=1)
         for token in tokens:
             await send_token(link, token)
         assert {request.principal for request in proxy.received} == {"User:ANONYMOUS"}
         assert await find_principal(proxy, link) == principal
 
 
-@pytest.mark.parametrize(("mechanism", "tokens", "principal"), LOGINS)
-async def test_the_principal_is_read_from_raw_tokens(mechanism, tokens, principal, caplog):
+@pytest.mark.parametrize(("mechanism", "tokens", "principal"), AUTHENTICATIONS)
+async def test_principal_is_read_from_raw_tokens(mechanism, tokens, principal, caplog):
     async with run_proxy() as proxy, proxy.connect() as link:
-        await send_handshake(link, mechanism, 0)
+        await send_handshake(link, mechanism, version=0)
         for token in tokens:
             await link.exchange(with_length(token), with_length(b""))
         assert await find_principal(proxy, link) == principal
     assert caplog.text == ""
 
 
-async def test_a_rejected_proof_gives_no_principal():
+async def test_rejected_proof_gives_no_principal():
     async with run_proxy() as proxy, proxy.connect() as link:
-        await send_handshake(link, "SCRAM-SHA-256", 1)
+        await send_handshake(link, "SCRAM-SHA-256", version=1)
         await send_token(link, b"n,,n=alice,r=nonce")
-        await send_token(link, b"c=biws,r=nonce,p=wrong", error_code=58)
+        await send_token(link, b"c=biws,r=nonce,p=wrong", error_code=ErrorCode.SASL_AUTHENTICATION_FAILED)
         assert await find_principal(proxy, link) == "User:ANONYMOUS"
 
 
-async def test_a_client_that_has_not_authenticated_triggers_no_fault():
+async def test_client_that_has_not_authenticated_triggers_no_fault():
     async with run_proxy("SASL_PLAINTEXT") as proxy, proxy.connect() as link:
         fault = proxy.mock.fault("Heartbeat error=NOT_COORDINATOR")
         await find_principal(proxy, link)
         assert fault.hits == 0
-        await send_handshake(link, "PLAIN", 1)
+        await send_handshake(link, "PLAIN", version=1)
         await send_token(link, b"\0alice\0secret")
-        await link.client.send(CODEC.encode_request(messages.HeartbeatRequest(), 4))
+        await link.client.send(CODEC.encode_request(messages.HeartbeatRequest(), version=4))
         await fault.wait()
 
 
-async def test_an_injected_authentication_failure_closes_the_connection():
+async def test_injected_authentication_failure_closes_the_connection():
     async with run_proxy("SASL_PLAINTEXT") as proxy, proxy.connect() as link:
         proxy.mock.fault("SaslAuthenticate error=SASL_AUTHENTICATION_FAILED")
-        await send_handshake(link, "PLAIN", 1)
-        await link.client.send(CODEC.encode_request(messages.SaslAuthenticateRequest(), 2))
-        assert (
-            CODEC.decode_response(await link.client.read(), 36, 2).body.error_code
-            == ErrorCode.SASL_AUTHENTICATION_FAILED
-        )
+        await send_handshake(link, "PLAIN", version=1)
+        await link.client.send(CODEC.encode_request(messages.SaslAuthenticateRequest(), version=2))
+        response = CODEC.decode_response(await link.client.read(), ApiKey.SASL_AUTHENTICATE, 2)
+        assert response.body.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
         assert await link.client.read() is None

@@ -1,4 +1,4 @@
-"""What a client and a broker see of each other through the proxy."""
+"""Tests how the proxy forwards frames and injects faults between a client and a broker."""
 
 import pytest
 import trio
@@ -17,6 +17,7 @@ from tests.unit.broker_role.requests import build_request
 from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
 
 PRODUCE_VERSION = 9
+HEARTBEAT_VERSION = 4
 
 
 @pytest.fixture
@@ -32,11 +33,15 @@ async def link(proxy):
 
 
 def build_heartbeat(correlation_id=1):
-    return CODEC.encode_request(messages.HeartbeatRequest(group_id="g"), 4, correlation_id=correlation_id)
+    return CODEC.encode_request(
+        messages.HeartbeatRequest(group_id="g"), HEARTBEAT_VERSION, correlation_id=correlation_id
+    )
 
 
-def build_heartbeat_response(correlation_id=1, error_code=0):
-    return CODEC.encode_response(messages.HeartbeatResponse(error_code=error_code), 4, correlation_id=correlation_id)
+def build_heartbeat_response(correlation_id=1, error_code=ErrorCode.NONE):
+    return CODEC.encode_response(
+        messages.HeartbeatResponse(error_code=error_code), HEARTBEAT_VERSION, correlation_id=correlation_id
+    )
 
 
 def build_produce(*topics, acks):
@@ -49,8 +54,16 @@ def append_bytes(frame):
     return with_length(frame[LENGTH_BYTES:] + b"ignored by the codec")
 
 
+async def read_response(link, api_key, version, codec=CODEC):
+    frame = await link.client.read()
+    return codec.decode_response(frame, api_key, version).body
+
+
 async def test_frames_pass_with_their_original_bytes(proxy, link):
-    await link.exchange(append_bytes(build_heartbeat()), append_bytes(build_heartbeat_response(error_code=27)))
+    await link.exchange(
+        append_bytes(build_heartbeat()),
+        append_bytes(build_heartbeat_response(error_code=ErrorCode.REBALANCE_IN_PROGRESS)),
+    )
     (request,) = proxy.received
     assert request.api == "Heartbeat"
     assert request.node_id == BROKER_ID
@@ -58,24 +71,28 @@ async def test_frames_pass_with_their_original_bytes(proxy, link):
     assert request.completion.outcome == "REBALANCE_IN_PROGRESS"
 
 
-async def test_an_injected_response_keeps_its_place_among_pipelined_requests(proxy, link):
+async def test_injected_response_keeps_its_place_among_pipelined_requests(proxy, link):
     proxy.mock.fault("Heartbeat skip=1 error=NOT_COORDINATOR")
     await link.client.send(b"".join(map(build_heartbeat, (1, 2, 3))))
     for correlation_id in (1, 3):
         assert await link.broker.read() == build_heartbeat(correlation_id)
         await link.broker.send(build_heartbeat_response(correlation_id))
     responses = [await link.client.read() for _ in range(3)]
-    assert responses == [build_heartbeat_response(1), build_heartbeat_response(2, 16), build_heartbeat_response(3)]
+    assert responses == [
+        build_heartbeat_response(1),
+        build_heartbeat_response(2, ErrorCode.NOT_COORDINATOR),
+        build_heartbeat_response(3),
+    ]
 
 
-async def test_a_pending_response_does_not_stall_another_client(proxy, link):
+async def test_pending_response_does_not_stall_another_client(proxy, link):
     await link.client.send(build_heartbeat())
     assert await link.broker.read() == build_heartbeat()
     async with proxy.connect() as other:
         await other.exchange(build_heartbeat(), build_heartbeat_response())
 
 
-async def test_a_held_request_reaches_the_broker_after_its_client_has_gone(proxy, link):
+async def test_held_request_reaches_the_broker_after_its_client_has_gone(proxy, link):
     fault = proxy.mock.fault("Heartbeat hold")
     await link.client.send(build_heartbeat())
     await fault.wait()
@@ -93,17 +110,19 @@ async def test_acks_0_gets_no_response_and_does_not_block_the_next_request(link)
 async def test_acks_0_requests_are_forwarded_although_the_client_closes_at_once(link):
     await link.client.send(build_produce("orders", acks=0) * 3)
     await link.client.stream.aclose()
-    assert [await link.broker.read() for _ in range(4)] == [*[build_produce("orders", acks=0)] * 3, None]
+    for _ in range(3):
+        assert await link.broker.read() == build_produce("orders", acks=0)
+    assert await link.broker.read() is None
 
 
-async def test_an_error_with_acks_0_closes_the_connection(proxy, link):
+async def test_error_with_acks_0_closes_the_connection(proxy, link):
     proxy.mock.fault("Produce error=NOT_LEADER_OR_FOLLOWER")
     await link.client.send(build_produce("orders", acks=0))
     assert await link.client.read() is None
     assert await link.broker.read() is None
 
 
-async def test_an_item_error_with_acks_0_forwards_the_other_items_and_closes(proxy, link):
+async def test_item_error_with_acks_0_forwards_the_other_items_and_closes(proxy, link):
     proxy.mock.fault("Produce item=a error=NOT_LEADER_OR_FOLLOWER")
     await link.client.send(build_produce("a", "b", acks=0))
     assert await link.broker.read() == build_produce("b", acks=0)
@@ -129,7 +148,7 @@ async def test_drop_before_keeps_the_request_from_the_broker(proxy, link):
 
 
 @pytest.mark.parametrize(("drop", "delivered_share"), [("after", 0), ("within", 0.5)])
-async def test_a_dropped_response_was_handled_by_the_broker(proxy, link, drop, delivered_share):
+async def test_dropped_response_was_handled_by_the_broker(proxy, link, drop, delivered_share):
     proxy.mock.fault("Heartbeat", drop=drop)
     await link.client.send(build_heartbeat())
     assert await link.broker.read() == build_heartbeat()
@@ -139,41 +158,44 @@ async def test_a_dropped_response_was_handled_by_the_broker(proxy, link, drop, d
     assert delivered == response[: int(len(response) * delivered_share)]
 
 
-async def test_a_throttled_connection_is_muted_for_the_reported_time(proxy, link, autojump_clock):
+async def test_throttled_connection_is_muted_for_the_reported_time(proxy, link, autojump_clock):
     autojump_clock.autojump_threshold = float("inf")
     proxy.mock.fault("Heartbeat throttle_time_ms=5000")
     await link.client.send(build_heartbeat(1) + build_heartbeat(2))
     await link.broker.read()
     await link.broker.send(build_heartbeat_response(1))
-    assert CODEC.decode_response(await link.client.read(), ApiKey.HEARTBEAT, 4).body.throttle_time_ms == 5000
+    response = await read_response(link, ApiKey.HEARTBEAT, HEARTBEAT_VERSION)
+    assert response.throttle_time_ms == 5000
+
     await trio.testing.wait_all_tasks_blocked()
     assert len(proxy.received) == 1
     autojump_clock.jump(5)
     assert await link.broker.read() == build_heartbeat(2)
 
 
-async def test_the_client_is_disconnected_when_the_broker_closes_between_requests(link):
+async def test_client_is_disconnected_when_the_broker_closes_between_requests(link):
     await link.exchange(build_heartbeat(), build_heartbeat_response())
     await link.broker.stream.aclose()
     assert await link.client.read() is None
 
 
-async def test_the_last_response_of_a_closing_broker_reaches_the_client(link):
+async def test_last_response_of_a_closing_broker_reaches_the_client(link):
     await link.client.send(build_heartbeat(1) + build_heartbeat(2))
     await link.broker.read()
     await link.broker.send(build_heartbeat_response(1))
     await link.broker.stream.send_eof()
-    assert [await link.client.read(), await link.client.read()] == [build_heartbeat_response(1), None]
+    assert await link.client.read() == build_heartbeat_response(1)
+    assert await link.client.read() is None
 
 
-async def test_a_client_is_disconnected_if_the_broker_accepts_no_connection(proxy):
+async def test_client_is_disconnected_if_the_broker_accepts_no_connection(proxy):
     await proxy.broker_listener.aclose()
     async with await trio.open_tcp_stream(*proxy.address) as stream:
         assert await Peer(stream).read() is None
 
 
 @pytest.mark.parametrize("payload", [b"", b"\x00", b"\x7f\x00\x00\x00", build_heartbeat()[LENGTH_BYTES:-3]])
-async def test_the_broker_decides_about_an_unreadable_request(proxy, link, payload, caplog):
+async def test_broker_decides_about_an_unreadable_request(proxy, link, payload, caplog):
     await link.exchange(with_length(payload), with_length(b"the broker's response"))
     assert proxy.received == []
     assert "an unreadable request is forwarded" in caplog.text
@@ -186,7 +208,7 @@ async def test_tls_is_named_and_never_reaches_the_broker(link, caplog):
     assert "it looks like TLS" in caplog.text
 
 
-async def test_a_failing_predicate_closes_only_its_connection(proxy, link):
+async def test_failing_predicate_closes_only_its_connection(proxy, link):
     fault = proxy.mock.fault("Heartbeat hold optional", where=lambda request: 1 / 0)
     await link.client.send(build_heartbeat())
     assert await link.client.read() is None
@@ -195,21 +217,29 @@ async def test_a_failing_predicate_closes_only_its_connection(proxy, link):
         await other.exchange(build_heartbeat(), build_heartbeat_response())
 
 
-async def test_an_unknown_api_versions_version_is_recorded_and_rejected_by_the_broker(proxy, link):
-    frame = CODEC.encode_request(messages.ApiVersionsRequest(), 3)
-    rejection = CODEC.encode_response(messages.ApiVersionsResponse(error_code=35), 0, correlation_id=0)
-    await link.exchange(frame[:6] + b"\x00\x63" + frame[8:], rejection)
-    assert [(request.api_version, request.completion.outcome) for request in proxy.received] == [
-        (99, "UNSUPPORTED_VERSION")
-    ]
+async def test_unknown_api_versions_version_is_recorded_and_rejected_by_the_broker(proxy, link):
+    frame = CODEC.encode_request(messages.ApiVersionsRequest(), version=3)
+    rejection = CODEC.encode_response(
+        messages.ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), version=0, correlation_id=0
+    )
+    version_offset = LENGTH_BYTES + 2
+    version_99 = frame[:version_offset] + (99).to_bytes(2, "big") + frame[version_offset + 2 :]
+    await link.exchange(version_99, rejection)
+
+    (request,) = proxy.received
+    assert request.api_version == 99
+    assert request.completion.outcome == "UNSUPPORTED_VERSION"
 
 
-async def test_a_version_that_kafka_4_removed_triggers_faults(proxy, link):
+async def test_version_that_kafka_4_removed_triggers_faults(proxy, link):
     codec = removed_schemas()
     fields = {"acks": 1, "timeoutMs": 1, "topicData": [{"name": "a", "partitionData": [{"index": 0, "records": ""}]}]}
     proxy.mock.fault("Produce error=NOT_LEADER_OR_FOLLOWER", where={"acks": 1})
-    await link.client.send(codec.encode_request(codec.from_json("ProduceRequest", 2, fields), 2))
-    assert errors_of(codec.decode_response(await link.client.read(), ApiKey.PRODUCE, 2).body) == [6]
+    version = 2
+    request = codec.from_json("ProduceRequest", version, fields)
+    await link.client.send(codec.encode_request(request, version))
+    response = await read_response(link, ApiKey.PRODUCE, version, codec)
+    assert errors_of(response) == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
 
 
 async def test_only_a_client_that_awaits_no_response_is_idle(autojump_clock):
@@ -224,7 +254,7 @@ async def test_only_a_client_that_awaits_no_response_is_idle(autojump_clock):
         assert await polling.client.read() == build_heartbeat_response()
 
 
-async def test_a_silent_connection_makes_room_at_the_connection_limit():
+async def test_silent_connection_is_evicted_at_the_connection_limit():
     async with run_proxy(max_connections=1) as proxy, proxy.connect() as silent, proxy.connect() as active:
         await active.exchange(build_heartbeat(), build_heartbeat_response())
         assert await silent.client.read() is None
@@ -244,22 +274,22 @@ async def test_a_silent_connection_makes_room_at_the_connection_limit():
         ),
     ],
 )
-async def test_an_error_waits_for_a_request_that_can_carry_it(
-    proxy, link, api, version, error, without_items, with_items
-):
+async def test_error_waits_for_a_request_that_can_carry_it(proxy, link, api, version, error, without_items, with_items):
     key = api_keys()[api]
     fault = proxy.mock.fault(api, error=error)
     response = CODEC.encode_response(CODEC.response(key)(), version, correlation_id=0)
     await link.exchange(CODEC.encode_request(build_request(api, **without_items), version), response)
     assert fault.hits == 0
+
     await link.client.send(CODEC.encode_request(build_request(api, **with_items), version))
-    assert errors_of(CODEC.decode_response(await link.client.read(), key, version).body) == [ErrorCode[error]]
+    injected = await read_response(link, key, version)
+    assert errors_of(injected) == [ErrorCode[error]]
 
 
-async def test_a_failed_partition_ends_the_long_poll(proxy, link):
+async def test_failed_partition_ends_the_long_poll(proxy, link):
     proxy.mock.fault("Fetch item=a error=NOT_LEADER_OR_FOLLOWER")
     topics = [{"topic": name, "partitions": [{}]} for name in "ab"]
-    await link.client.send(CODEC.encode_request(build_request("Fetch", topics=topics, max_wait_ms=30_000), 12))
+    await link.client.send(CODEC.encode_request(build_request("Fetch", topics=topics, max_wait_ms=30_000), version=12))
     remainder = CODEC.decode_request(await link.broker.read()).body
     assert [topic.topic for topic in remainder.topics] == ["b"]
     assert remainder.max_wait_ms == 0
