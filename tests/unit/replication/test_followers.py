@@ -1,4 +1,4 @@
-"""What a leader remembers of those that fetch its log (N3)."""
+"""Tests how a leader tracks the replicas that fetch its log (N3)."""
 
 from __future__ import annotations
 
@@ -7,26 +7,31 @@ import pytest
 from mockcontroller.replication import followers
 from tests.unit.controller.fetching import FOLLOWER_DIRECTORY
 
+REPLICA_ID = 1
+NEVER = -1
 
-def test_when_a_follower_had_caught_up() -> None:
-    """When it has what the leader had at the fetch before, it had caught up then."""
-    known = followers.Followers()
+
+def test_follower_was_caught_up_at_its_previous_fetch_once_it_has_that_end_offset() -> None:
+    tracker = followers.Followers()
     directory = FOLLOWER_DIRECTORY
-    for end_offset, leader_end, now_ms, caught_up in [
-        (0, 10, 100, -1), (5, 10, 200, -1), (10, 12, 300, 200), (11, 20, 400, 200), (20, 20, 500, 500),
+    for end_offset, leader_end, now_ms, caught_up_ms in [
+        (0, 10, 100, NEVER),
+        (5, 10, 200, NEVER),
+        (10, 12, 300, 200),
+        (11, 20, 400, 200),
+        (20, 20, 500, 500),
         (20, 21, 600, 500),
-    ]:  # fmt: skip
-        known.fetched(1, directory, end_offset, leader_end, now_ms)
-        follower = known.find(1, directory)
+    ]:
+        tracker.fetched(REPLICA_ID, directory, end_offset, leader_end, now_ms)
+        follower = tracker.find(REPLICA_ID, directory)
         assert follower is not None
-        assert follower.caught_up_ms == caught_up, end_offset
+        assert follower.caught_up_ms == caught_up_ms, end_offset
 
 
-def test_followers_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    """After five minutes of silence, and beyond a number that no cluster has."""
+def test_silent_and_excess_followers_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(followers, "MOST_FOLLOWERS", 3)
-    known = followers.Followers()
+    tracker = followers.Followers()
     for replica_id in range(5):
-        known.fetched(replica_id, FOLLOWER_DIRECTORY, 0, 0, replica_id)
-    assert [one.replica_id for one in known.alive(4)] == [2, 3, 4]
-    assert [one.replica_id for one in known.alive(3 + followers.SESSION_MS)] == [4]
+        tracker.fetched(replica_id, FOLLOWER_DIRECTORY, end_offset=0, leader_end=0, now_ms=replica_id)
+    assert [follower.replica_id for follower in tracker.alive(now_ms=4)] == [2, 3, 4]
+    assert [follower.replica_id for follower in tracker.alive(now_ms=3 + followers.SESSION_MS)] == [4]
