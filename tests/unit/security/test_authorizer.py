@@ -1,4 +1,4 @@
-"""S4: Kafka's rules one by one; the property test has them together."""
+"""Tests Kafka's authorization rules one by one (S4). The property tests combine them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, P
 from mockcontroller.metadata.acls import CLUSTER_NAME, Acl, AclPattern, Acls
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import OptionError
-from mockcontroller.security import Requester, StandardAuthorizer, authorizer_of
+from mockcontroller.security import Decision, Requester, StandardAuthorizer, authorizer_of
 
 ALICE = Requester("User:alice", "10.0.0.1")
 CLUSTER = AclPattern(AclResourceType.CLUSTER, CLUSTER_NAME)
@@ -19,11 +19,11 @@ ALLOW = AclPermission.ALLOW
 DENY = AclPermission.DENY
 
 
-def acls(*given: Acl) -> Acls:
-    return Acls({uuid.UUID(int=number): acl for number, acl in enumerate(given)})
+def build_acls(*entries: Acl) -> Acls:
+    return Acls({uuid.UUID(int=number): acl for number, acl in enumerate(entries)})
 
 
-def acl(
+def build_acl(
     operation: AclOperation,
     permission: AclPermission = ALLOW,
     *,
@@ -34,91 +34,102 @@ def acl(
     return Acl(on, principal, host, operation, permission)
 
 
-def allowed(operation: AclOperation, *given: Acl, on: AclPattern = ORDERS, who: Requester = ALICE) -> bool:
-    return StandardAuthorizer()(acls(*given), who, operation, on).allowed
+def is_allowed(operation: AclOperation, *entries: Acl, on: AclPattern = ORDERS, requester: Requester = ALICE) -> bool:
+    return StandardAuthorizer()(build_acls(*entries), requester, operation, on).allowed
 
 
-def test_without_acls_only_super_users_may() -> None:
+def test_only_super_users_are_allowed_without_acls() -> None:
     authorizer = StandardAuthorizer(frozenset({"User:root"}))
-    assert not authorizer(acls(), ALICE, AclOperation.ALTER, CLUSTER).allowed
-    decision = authorizer(acls(), Requester("User:root", "1.2.3.4"), AclOperation.ALTER, CLUSTER)
-    assert decision == (True, "a super user")
+    assert not authorizer(build_acls(), ALICE, AclOperation.ALTER, CLUSTER).allowed
+    decision = authorizer(build_acls(), Requester("User:root", "1.2.3.4"), AclOperation.ALTER, CLUSTER)
+    assert decision == Decision(True, "a super user")
 
 
-def test_a_super_user_is_not_denied() -> None:
+def test_super_user_is_not_denied() -> None:
     authorizer = StandardAuthorizer(frozenset({"User:alice"}))
-    denied = acl(AclOperation.ALL, DENY, principal="User:*")
-    assert authorizer(acls(denied), ALICE, AclOperation.READ, ORDERS).allowed
+    denial = build_acl(AclOperation.ALL, DENY, principal="User:*")
+    assert authorizer(build_acls(denial), ALICE, AclOperation.READ, ORDERS).allowed
 
 
 def test_allow_everyone_ends_with_the_first_acl_about_the_resource() -> None:
-    """Whoever it names, and for whatever."""
+    """The ACL's principal and operation do not matter."""
     authorizer = StandardAuthorizer(allow_everyone_if_no_acl_found=True)
-    assert authorizer(acls(), ALICE, AclOperation.READ, ORDERS).allowed
-    of_another = acl(AclOperation.WRITE, principal="User:bob")
-    assert not authorizer(acls(of_another), ALICE, AclOperation.READ, ORDERS).allowed
-    elsewhere = acl(AclOperation.WRITE, on=AclPattern(AclResourceType.GROUP, "orders"))
-    assert authorizer(acls(elsewhere), ALICE, AclOperation.READ, ORDERS).allowed
+    assert authorizer(build_acls(), ALICE, AclOperation.READ, ORDERS).allowed
+    for_bob = build_acl(AclOperation.WRITE, principal="User:bob")
+    assert not authorizer(build_acls(for_bob), ALICE, AclOperation.READ, ORDERS).allowed
+    on_a_group = build_acl(AclOperation.WRITE, on=AclPattern(AclResourceType.GROUP, "orders"))
+    assert authorizer(build_acls(on_a_group), ALICE, AclOperation.READ, ORDERS).allowed
 
 
-@pytest.mark.parametrize("operation", list(AclOperation)[3:])
-def test_implied_operations(operation: AclOperation) -> None:
-    """DESCRIBE by four others, DESCRIBE_CONFIGS by one; only where they allow."""
+@pytest.mark.parametrize("operation", [operation for operation in AclOperation if operation > AclOperation.ALL])
+def test_allowed_operation_may_imply_describe_or_describe_configs(operation: AclOperation) -> None:
+    """A denial implies nothing."""
     describing = {AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER, AclOperation.DESCRIBE}
     configs = {AclOperation.ALTER_CONFIGS, AclOperation.DESCRIBE_CONFIGS}
-    assert allowed(AclOperation.DESCRIBE, acl(operation)) == (operation in describing)
-    assert allowed(AclOperation.DESCRIBE_CONFIGS, acl(operation)) == (operation in configs)
-    assert allowed(operation, acl(operation))
-    assert allowed(operation, acl(AclOperation.ALL))
-    every = acl(AclOperation.ALL)
-    assert allowed(AclOperation.DESCRIBE, every, acl(operation, DENY)) == (operation != AclOperation.DESCRIBE)
-    assert not allowed(operation, every, acl(AclOperation.ALL, DENY))
+    assert is_allowed(AclOperation.DESCRIBE, build_acl(operation)) == (operation in describing)
+    assert is_allowed(AclOperation.DESCRIBE_CONFIGS, build_acl(operation)) == (operation in configs)
+    assert is_allowed(operation, build_acl(operation))
+    assert is_allowed(operation, build_acl(AclOperation.ALL))
+    allow_all = build_acl(AclOperation.ALL)
+    assert is_allowed(AclOperation.DESCRIBE, allow_all, build_acl(operation, DENY)) == (
+        operation != AclOperation.DESCRIBE
+    )
+    assert not is_allowed(operation, allow_all, build_acl(AclOperation.ALL, DENY))
 
 
-def test_patterns() -> None:
+def test_patterns_match_literally_by_prefix_or_by_wildcard() -> None:
     prefix = AclPattern(AclResourceType.TOPIC, "ord", PatternType.PREFIXED)
     everything = AclPattern(AclResourceType.TOPIC, "*")
     longer = AclPattern(AclResourceType.TOPIC, "orders-eu")
     for on, names in ((ORDERS, {"orders"}), (prefix, {"orders", "orders-eu"}), (everything, {"orders", "orders-eu"})):
-        for asked in (ORDERS, longer):
-            assert allowed(AclOperation.READ, acl(AclOperation.READ, on=on), on=asked) == (asked.name in names)
+        for resource in (ORDERS, longer):
+            assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=on), on=resource) == (
+                resource.name in names
+            )
     literal = AclPattern(AclResourceType.TOPIC, "ord")
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ, on=literal))
-    a_starred_prefix = AclPattern(AclResourceType.TOPIC, "*", PatternType.PREFIXED)
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ, on=a_starred_prefix))
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=literal))
+    star_prefix = AclPattern(AclResourceType.TOPIC, "*", PatternType.PREFIXED)
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=star_prefix))
 
 
-def test_a_star_for_everything_skips_names_that_begin_with_a_star() -> None:
+def test_wildcard_skips_names_that_begin_with_a_star() -> None:
     """As Kafka 4.0 to 4.4: a denial for every group does not reach the group ``*x``."""
     group = AclPattern(AclResourceType.GROUP, "*x")
-    mine = acl(AclOperation.READ, on=group)
-    denied = acl(AclOperation.READ, DENY, on=AclPattern(AclResourceType.GROUP, "*"))
-    assert allowed(AclOperation.READ, mine, denied, on=group)
-    assert not allowed(AclOperation.READ, denied, on=AclPattern(AclResourceType.GROUP, "*"))
+    grant = build_acl(AclOperation.READ, on=group)
+    denial = build_acl(AclOperation.READ, DENY, on=AclPattern(AclResourceType.GROUP, "*"))
+    assert is_allowed(AclOperation.READ, grant, denial, on=group)
+    assert not is_allowed(AclOperation.READ, denial, on=AclPattern(AclResourceType.GROUP, "*"))
 
 
-def test_principals_and_hosts() -> None:
-    assert allowed(AclOperation.READ, acl(AclOperation.READ, principal="User:*"))
-    assert allowed(AclOperation.READ, acl(AclOperation.READ, principal="User:*"), who=Requester("Group:x", "1.1.1.1"))
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ, principal="User:Alice"))
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ, principal="Group:*"))
-    assert allowed(AclOperation.READ, acl(AclOperation.READ, host="10.0.0.1"))
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ, host="10.0.0.2"))
-    assert not allowed(AclOperation.READ, acl(AclOperation.READ), acl(AclOperation.READ, DENY, host="10.0.0.1"))
+def test_acl_applies_only_to_its_principal() -> None:
+    assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"))
+    assert is_allowed(
+        AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"), requester=Requester("Group:x", "1.1.1.1")
+    )
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:Alice"))
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="Group:*"))
 
 
-def test_ranges_of_hosts_count_from_4_4_on() -> None:
-    ranged = acls(acl(AclOperation.READ, host="10.0.0.0/8"))
+def test_acl_applies_only_to_its_host() -> None:
+    assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, host="10.0.0.1"))
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, host="10.0.0.2"))
+    assert not is_allowed(
+        AclOperation.READ, build_acl(AclOperation.READ), build_acl(AclOperation.READ, DENY, host="10.0.0.1")
+    )
+
+
+def test_host_ranges_apply_from_4_4() -> None:
+    ranged = build_acls(build_acl(AclOperation.READ, host="10.0.0.0/8"))
     for release, expected in (("4.3", False), ("4.4", True)):
         authorizer = authorizer_of(NodeConfig.of(release=release, authorizer="standard"))
         assert authorizer is not None
         assert authorizer(ranged, ALICE, AclOperation.READ, ORDERS).allowed is expected
 
 
-def test_a_decision_says_why() -> None:
-    denied = acl(AclOperation.ALL, DENY, on=AclPattern(AclResourceType.TOPIC, "or", PatternType.PREFIXED))
-    decision = StandardAuthorizer()(acls(denied), ALICE, AclOperation.READ, ORDERS)
-    assert decision == (False, "DENY ALL on TOPIC PREFIXED or for User:alice from *")
+def test_decision_names_the_deciding_acl() -> None:
+    denial = build_acl(AclOperation.ALL, DENY, on=AclPattern(AclResourceType.TOPIC, "or", PatternType.PREFIXED))
+    decision = StandardAuthorizer()(build_acls(denial), ALICE, AclOperation.READ, ORDERS)
+    assert decision == Decision(False, "DENY ALL on TOPIC PREFIXED or for User:alice from *")
 
 
 @pytest.mark.parametrize(
@@ -130,14 +141,14 @@ def test_a_decision_says_why() -> None:
         ({}, set()),
     ],
 )
-def test_super_users_in_the_form_of_kafkas_setting(options: dict[str, object], principals: set[str]) -> None:
+def test_super_users_are_parsed_like_kafkas_setting(options: dict[str, object], principals: set[str]) -> None:
     config = NodeConfig.of(authorizer="standard", **options)  # type: ignore[arg-type]
     assert config.authorizer is not None
     assert config.authorizer.super_users == principals
 
 
 @pytest.mark.parametrize(
-    ("options", "named"),
+    ("options", "message"),
     [
         ({"authorizer": "opa"}, "--authorizer opa"),
         ({"authorizer": "standard", "super_users": "alice"}, "--super-users alice"),
@@ -145,10 +156,10 @@ def test_super_users_in_the_form_of_kafkas_setting(options: dict[str, object], p
         ({"allow_everyone_if_no_acl_found": True}, "--authorizer standard"),
     ],
 )
-def test_options_that_make_no_authorizer(options: dict[str, object], named: str) -> None:
-    with pytest.raises(OptionError, match=named) as caught:
+def test_invalid_authorizer_options_are_rejected(options: dict[str, object], message: str) -> None:
+    with pytest.raises(OptionError, match=message) as raised:
         NodeConfig.of(**options)  # type: ignore[arg-type]
-    assert "\n" not in str(caught.value)
+    assert "\n" not in str(raised.value)
 
 
 def test_no_authorizer_by_default() -> None:

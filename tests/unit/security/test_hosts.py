@@ -1,4 +1,4 @@
-"""S4: hosts as ACLs name them; each row of the ranges is what Kafka 4.4.0's own reading of it answered."""
+"""Tests the hosts and CIDR ranges of ACLs (S4). The expected results of ranges come from Kafka 4.4.0's own parser."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from mockcontroller.security.hosts import client_host, is_in_range, parse_range
         ("1::/-0", ["2:0:0:0:0:0:0:0"], []),
     ],
 )
-def test_ranges(text: str, inside: list[str], outside: list[str]) -> None:
+def test_range_contains_the_same_hosts_as_in_kafka(text: str, inside: list[str], outside: list[str]) -> None:
     parse_range(text)
     assert [host for host in inside if not is_in_range(host, text)] == []
     assert [host for host in outside if is_in_range(host, text)] == []
@@ -43,7 +43,7 @@ def test_ranges(text: str, inside: list[str], outside: list[str]) -> None:
         "fe80::1%lo/64", "1:2:3/64", ":/64", "localhost:/8", "\u0661\u0660.0.0.0/8", "::/" + "9" * 5000,
     ],
 )  # fmt: skip
-def test_no_ranges(text: str) -> None:
+def test_invalid_range_is_rejected_and_matches_nothing(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
         parse_range(text)
     assert not is_in_range("10.0.0.1", text)
@@ -61,5 +61,5 @@ def test_no_ranges(text: str) -> None:
         ("a name:1", "a name"),
     ],
 )
-def test_a_clients_host_is_written_as_java_writes_it(peer: str, host: str) -> None:
+def test_clients_host_is_written_as_java_writes_it(peer: str, host: str) -> None:
     assert client_host(peer) == host

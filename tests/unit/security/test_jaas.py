@@ -1,4 +1,4 @@
-"""L3: the line with a user's name and password is read as Java reads it."""
+"""Tests that sasl.jaas.config is parsed as Java parses it (L3)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
     ("text", "options"),
     [
         ('username="alice" password="a b;c=d"', {"username": "alice", "password": "a b;c=d"}),
-        ("username=alice password='it''s'", None),
         (r'password="a\"b\\c\x\n\101\0" ', {"password": 'a"b\\cx\nA\0'}),
         (r"password=a\nb", {"password": r"a\nb"}),
         ("password=1234", {"password": "1234"}),
@@ -26,15 +25,15 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
         ("", {}),
     ],
 )
-def test_options(text: str, options: dict[str, str] | None) -> None:
-    line = f"{PLAIN} Required {text}\n;"
-    if options is None:
-        with pytest.raises(ConfigError):
-            parse_jaas(line)
-        return
-    login = parse_jaas(line)
+def test_options_are_parsed(text: str, options: dict[str, str]) -> None:
+    login = parse_jaas(f"{PLAIN} Required {text}\n;")
     assert login.module == PLAIN
     assert login.options == options
+
+
+def test_doubled_quote_is_not_an_escape() -> None:
+    with pytest.raises(ConfigError):
+        parse_jaas(f"{PLAIN} Required username=alice password='it''s'\n;")
 
 
 @pytest.mark.parametrize(
@@ -52,14 +51,12 @@ def test_options(text: str, options: dict[str, str] | None) -> None:
         ("M required; M required;", "must have a single login module"),
     ],
 )
-def test_errors_have_no_part_of_the_text(text: str, rule: str) -> None:
-    """C8."""
+def test_c8_errors_do_not_quote_the_text(text: str, rule: str) -> None:
     with pytest.raises(ConfigError) as error:
         parse_jaas(text)
     assert str(error.value).startswith(f"sasl.jaas.config: {rule}")
     assert "canary" not in str(error.value)
 
 
-def test_the_repr_has_no_values() -> None:
-    """C8."""
+def test_c8_repr_has_no_values() -> None:
     assert repr(parse_jaas("M required user_a=canary;")) == "LoginModule(module='M', options=['user_a'])"

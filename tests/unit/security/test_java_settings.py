@@ -1,4 +1,4 @@
-"""TLS settings give the Java client's result, or a warning."""
+"""Tests that TLS settings have the same effect as in the Java client, or cause a warning."""
 
 import ssl
 
@@ -18,18 +18,24 @@ OPTION = "-Djavax.net.ssl.trustStore"
 
 
 def list_warned_settings(settings):
-    return [warning.split()[0].rstrip(":") for warning in ssl_context(settings, server_side=False).warnings]
+    """Return the name of the setting with which each warning starts."""
+    context = ssl_context(settings, server_side=False)
+    return [warning.split()[0].rstrip(":") for warning in context.warnings]
+
+
+def list_subjects(identity):
+    return [certificate.subject.rfc4514_string() for certificate in identity.chain]
 
 
 @pytest.mark.parametrize("store", ["three-keys.p12", "three-keys-legacy.p12", "three-keys.jks"])
 def test_every_key_is_loaded_with_its_chain(store):
     identities = load_identities(use_key_store(store))
-    chains = [[certificate.subject.rfc4514_string() for certificate in identity.chain] for identity in identities]
+    chains = [list_subjects(identity) for identity in identities]
     assert sorted(chains) == [["CN=alice", "CN=ca"], ["CN=bob", "CN=other-ca"], ["CN=carol", "CN=other-ca"]]
     assert chains[0][0] != "CN=alice", "the tests of key selection need an untrusted first key"
 
 
-def test_an_invalid_certificate_version_is_a_config_error(tmp_path):
+def test_invalid_certificate_version_is_a_config_error(tmp_path):
     [identity] = load_identities(use_key_store("alice.p12"))
     data = pkcs12.serialize_key_and_certificates(None, identity.key, identity.chain[0], None, NoEncryption())
     version_3 = bytes.fromhex("a003020102")
@@ -43,7 +49,7 @@ def test_an_invalid_certificate_version_is_a_config_error(tmp_path):
 
 
 @pytest.mark.filterwarnings("error")
-def test_a_ca_with_serial_number_zero_loads_silently():
+def test_ca_with_serial_number_zero_loads_silently():
     assert load_trusted(use_trust_store("trust.p12")).certificates == [CA]
 
 
@@ -75,7 +81,7 @@ def test_only_differences_from_java_get_a_warning(settings, warned):
 @pytest.mark.parametrize(
     "suite", ["TLS_EMPTY_RENEGOTIATION_INFO_SCSV", "TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256", "SSL_RSA_WITH_RC4_128_SHA"]
 )
-def test_a_java_only_suite_is_skipped_if_another_remains(suite):
+def test_java_only_suite_is_skipped_if_another_remains(suite):
     context = ssl_context({"ssl.cipher.suites": f"{suite},{SUITE}"}, server_side=False)
     enabled = [cipher["name"] for cipher in context.get_ciphers() if cipher["protocol"] != "TLSv1.3"]
     assert enabled == ["ECDHE-ECDSA-AES128-GCM-SHA256"]
@@ -86,7 +92,7 @@ def test_a_java_only_suite_is_skipped_if_another_remains(suite):
 
 
 @pytest.mark.parametrize(("suite", "shown"), [("TLS_TYPO", "TLS_TYPO"), ("ssl.key.password=secret", "entry 2")])
-def test_an_unknown_suite_is_an_error_that_identifies_it(suite, shown):
+def test_unknown_suite_is_an_error_that_identifies_it(suite, shown):
     with pytest.raises(ConfigError, match=f"doesn't have: {shown}$"):
         ssl_context({"ssl.cipher.suites": f"{SUITE},{suite}"}, server_side=False)
 
@@ -115,7 +121,7 @@ def test_system_properties_lose_only_enclosing_quotes(options, value, monkeypatc
         (f"{OPTION}=ca.pem", ["javax.net.ssl.trustStore"]),
     ],
 )
-def test_the_trust_store_in_kafka_opts_replaces_the_system_cas(options, warned, monkeypatch):
+def test_trust_store_in_kafka_opts_replaces_the_system_cas(options, warned, monkeypatch):
     monkeypatch.chdir(STORES)
     monkeypatch.setenv("KAFKA_OPTS", options)
     assert ssl_context({}, server_side=False).get_ca_certs(binary_form=True) == [CA]
@@ -129,13 +135,13 @@ def test_settings_override_kafka_opts_and_its_key_store_is_ignored(monkeypatch):
     assert load_identities({}) == []
 
 
-def test_a_missing_trust_store_in_kafka_opts_leaves_the_system_cas(monkeypatch):
+def test_missing_trust_store_in_kafka_opts_leaves_the_system_cas(monkeypatch):
     monkeypatch.setenv("KAFKA_OPTS", f"{OPTION}=missing.jks")
     assert load_trusted({}) is None
     assert list_warned_settings({}) == ["javax.net.ssl.trustStore"]
 
 
-def test_an_incorrect_password_in_kafka_opts_is_named_but_not_shown(monkeypatch):
+def test_incorrect_password_in_kafka_opts_is_named_but_not_shown(monkeypatch):
     monkeypatch.chdir(STORES)
     monkeypatch.setenv("KAFKA_OPTS", f"{OPTION}=trust.p12 {OPTION}Password=secret")
     with pytest.raises(ConfigError, match=r"KAFKA_OPTS: trust\.p12 .* javax\.net\.ssl\.trustStorePassword") as error:

@@ -1,4 +1,4 @@
-"""L2: which tokens of OAUTHBEARER are taken."""
+"""Tests which OAUTHBEARER tokens are accepted (L2)."""
 
 from __future__ import annotations
 
@@ -16,106 +16,133 @@ from kafkaproto.config import ConfigError
 from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED, TokenRules
 from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
-RSA = rsa.generate_private_key(65537, 2048)
-EC = ec.generate_private_key(ec.SECP256R1())
-SHARED = b"a secret that both sides know, 0c1f"
-URL = "sasl.oauthbearer.jwks.endpoint.url"
-ANYBODY = {"sasl.oauthbearer.allow.unverified.audience": "true", "sasl.oauthbearer.allow.unverified.issuer": "true"}
+RSA_KEY = rsa.generate_private_key(public_exponent=65537, key_size=2048)
+EC_KEY = ec.generate_private_key(ec.SECP256R1())
+SHARED_SECRET = b"a secret that both sides know, 0c1f"
+JWKS_URL = "sasl.oauthbearer.jwks.endpoint.url"
+ANY_AUDIENCE_AND_ISSUER = {
+    "sasl.oauthbearer.allow.unverified.audience": "true",
+    "sasl.oauthbearer.allow.unverified.issuer": "true",
+}
 EXPIRES = int(time.time()) + 24 * 3600
-"""Tests may run long after this module was read."""
+"""Far ahead, because the tests may run long after this module was imported."""
+AN_HOUR_AGO = int(time.time()) - 3600
 
 
-def claims(**changed: Any) -> dict[str, Any]:
-    found = {"sub": "alice", "iat": EXPIRES - 25 * 3600, "exp": EXPIRES, **changed}
-    return {name: value for name, value in found.items() if value is not None}
+def build_claims(**overrides: Any) -> dict[str, Any]:
+    """Build valid claims for alice. An override of None removes its claim."""
+    claims = {"sub": "alice", "iat": AN_HOUR_AGO, "exp": EXPIRES, **overrides}
+    return {name: value for name, value in claims.items() if value is not None}
 
 
 @pytest.fixture
-def keys(tmp_path: Path) -> str:
+def keys_url(tmp_path: Path) -> str:
     """The URL of a file with a key of each kind."""
     path = tmp_path / "the keys.json"
-    found = [
-        {**jwt.algorithms.RSAAlgorithm.to_jwk(RSA.public_key(), as_dict=True), "kid": "rsa"},
-        {**jwt.algorithms.ECAlgorithm.to_jwk(EC.public_key(), as_dict=True), "kid": "ec"},
-        jwt.algorithms.HMACAlgorithm.to_jwk(SHARED, as_dict=True),
+    keys = [
+        {**jwt.algorithms.RSAAlgorithm.to_jwk(RSA_KEY.public_key(), as_dict=True), "kid": "rsa"},
+        {**jwt.algorithms.ECAlgorithm.to_jwk(EC_KEY.public_key(), as_dict=True), "kid": "ec"},
+        jwt.algorithms.HMACAlgorithm.to_jwk(SHARED_SECRET, as_dict=True),
     ]
-    path.write_text(json.dumps({"keys": found}))
+    path.write_text(json.dumps({"keys": keys}))
     return path.as_uri()
 
 
-def refusal_of(rules: TokenRules, token: str) -> str:
-    with pytest.raises(InvalidCredentialsError) as refused:
+def get_rejection(rules: TokenRules, token: str) -> str:
+    """Return why a token is rejected, and check that the reason does not quote its payload."""
+    with pytest.raises(InvalidCredentialsError) as raised:
         rules.verify(token)
-    assert token.split(".")[1] not in str(refused.value)
-    return str(refused.value)
+    _header, payload, _signature = token.split(".")
+    assert payload not in str(raised.value)
+    return str(raised.value)
 
 
-def test_a_key_set_verifies(keys: str) -> None:
-    rules = TokenRules.of({URL: keys, **ANYBODY})
-    for key, algorithm, header in ((RSA, "RS256", {"kid": "rsa"}), (RSA, "PS512", None), (EC, "ES256", {"kid": "ec"})):
-        assert rules.verify(jwt.encode(claims(), key, algorithm, header)) == Authenticated("alice", EXPIRES)
-    assert rules.verify(jwt.encode(claims(), SHARED, "HS256")) == Authenticated("alice", EXPIRES)
-    stranger = ec.generate_private_key(ec.SECP256R1())
-    for token in (
-        jwt.encode(claims(), stranger, "ES256"),
-        jwt.encode(claims(), EC, "ES256", {"kid": "new"}),
-        jwt.encode(claims(), "", "none"),
+def test_token_signed_by_any_key_of_the_set_is_accepted(keys_url: str) -> None:
+    rules = TokenRules.of({JWKS_URL: keys_url, **ANY_AUDIENCE_AND_ISSUER})
+    for key, algorithm, header in (
+        (RSA_KEY, "RS256", {"kid": "rsa"}),
+        (RSA_KEY, "PS512", None),
+        (EC_KEY, "ES256", {"kid": "ec"}),
     ):
-        assert "none of the keys signed its token" in refusal_of(rules, token)
+        assert rules.verify(jwt.encode(build_claims(), key, algorithm, header)) == Authenticated("alice", EXPIRES)
+    assert rules.verify(jwt.encode(build_claims(), SHARED_SECRET, "HS256")) == Authenticated("alice", EXPIRES)
 
 
-def test_a_public_key_is_no_shared_secret(tmp_path: Path) -> None:
-    pem = RSA.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
+def test_token_not_signed_by_a_key_of_the_set_is_rejected(keys_url: str) -> None:
+    rules = TokenRules.of({JWKS_URL: keys_url, **ANY_AUDIENCE_AND_ISSUER})
+    unknown_key = ec.generate_private_key(ec.SECP256R1())
+    for token in (
+        jwt.encode(build_claims(), unknown_key, "ES256"),
+        jwt.encode(build_claims(), EC_KEY, "ES256", {"kid": "new"}),
+        jwt.encode(build_claims(), "", "none"),
+    ):
+        assert "none of the keys signed its token" in get_rejection(rules, token)
+
+
+def test_public_key_is_not_accepted_as_a_shared_secret(tmp_path: Path) -> None:
+    pem = RSA_KEY.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
     (tmp_path / "key.pem").write_bytes(pem)
-    rules = TokenRules.of({URL: (tmp_path / "key.pem").as_uri(), **ANYBODY})
-    assert rules.verify(jwt.encode(claims(), RSA, "RS512")).user == "alice"
-    body = jwt.encode(claims(), SHARED, "HS256").rpartition(".")[0]
+    rules = TokenRules.of({JWKS_URL: (tmp_path / "key.pem").as_uri(), **ANY_AUDIENCE_AND_ISSUER})
+    assert rules.verify(jwt.encode(build_claims(), RSA_KEY, "RS512")).user == "alice"
+    body = jwt.encode(build_claims(), SHARED_SECRET, "HS256").rpartition(".")[0]
     signature = jwt.utils.base64url_encode(jwt.get_algorithm_by_name("HS256").sign(body.encode(), pem)).decode()
-    assert "none of the keys signed its token (HS256)" in refusal_of(rules, f"{body}.{signature}")
+    assert "none of the keys signed its token (HS256)" in get_rejection(rules, f"{body}.{signature}")
 
 
-def test_claims(keys: str) -> None:
-    names = {"audience": "kafka, mock", "issuer": "https://issuer"}
-    rules = TokenRules.of({URL: keys, **{f"sasl.oauthbearer.expected.{one}": names[one] for one in names}})
-    good = claims(aud=["other", "mock"], iss="https://issuer")
-    assert rules.verify(jwt.encode(good, EC, "ES256")).user == "alice"
-    for changed, reason in (
+def test_claims_are_validated(keys_url: str) -> None:
+    rules = TokenRules.of(
+        {
+            JWKS_URL: keys_url,
+            "sasl.oauthbearer.expected.audience": "kafka, mock",
+            "sasl.oauthbearer.expected.issuer": "https://issuer",
+        }
+    )
+    valid_claims = build_claims(aud=["other", "mock"], iss="https://issuer")
+    assert rules.verify(jwt.encode(valid_claims, EC_KEY, "ES256")).user == "alice"
+    for overrides, reason in (
         ({"aud": "else"}, "InvalidAudienceError"),
         ({"aud": None}, "aud"),
         ({"iss": "else"}, "InvalidIssuerError"),
-        ({"exp": EXPIRES - 25 * 3600}, "expired"),
+        ({"exp": AN_HOUR_AGO}, "expired"),
         ({"exp": None}, '"exp"'),
         ({"nbf": EXPIRES}, "not yet valid"),
         ({"sub": None}, "no string claim sub"),
     ):
-        token = jwt.encode(
-            {name: value for name, value in {**good, **changed}.items() if value is not None}, EC, "ES256"
-        )
-        assert reason in refusal_of(rules, token)
-    assert TokenRules.of({URL: keys, **ANYBODY, "sasl.oauthbearer.sub.claim.name": "name"}).verify(
-        jwt.encode(claims(name="bob"), EC, "ES256")
-    ) == Authenticated("bob", EXPIRES)
+        token = jwt.encode(build_claims(**(valid_claims | overrides)), EC_KEY, "ES256")
+        assert reason in get_rejection(rules, token)
 
 
-def test_unsecured_tokens_are_taken_only_if_they_are_asked_for(keys: str) -> None:
-    rules = TokenRules.of({HANDLER: UNSECURED, URL: keys})
-    assert rules.verify(jwt.encode(claims(), "", "none")) == Authenticated("alice", EXPIRES)
-    assert "expired" in refusal_of(rules, jwt.encode(claims(exp=EXPIRES - 25 * 3600), "", "none"))
-    assert '"exp"' in refusal_of(rules, jwt.encode(claims(exp=None), "", "none"))
-    assert "its token is signed" in refusal_of(rules, jwt.encode(claims(), EC, "ES256"))
-    assert "DecodeError" in refusal_of(rules, "a.bcdef.c")
+def test_subject_claim_name_is_configurable(keys_url: str) -> None:
+    rules = TokenRules.of({JWKS_URL: keys_url, **ANY_AUDIENCE_AND_ISSUER, "sasl.oauthbearer.sub.claim.name": "name"})
+    token = jwt.encode(build_claims(name="bob"), EC_KEY, "ES256")
+    assert rules.verify(token) == Authenticated("bob", EXPIRES)
 
 
-def test_settings_that_make_no_rules(tmp_path: Path, keys: str) -> None:
+def test_unsecured_handler_accepts_only_valid_unsigned_tokens(keys_url: str) -> None:
+    rules = TokenRules.of({HANDLER: UNSECURED, JWKS_URL: keys_url})
+    assert rules.verify(jwt.encode(build_claims(), "", "none")) == Authenticated("alice", EXPIRES)
+    assert "expired" in get_rejection(rules, jwt.encode(build_claims(exp=AN_HOUR_AGO), "", "none"))
+    assert '"exp"' in get_rejection(rules, jwt.encode(build_claims(exp=None), "", "none"))
+    assert "its token is signed" in get_rejection(rules, jwt.encode(build_claims(), EC_KEY, "ES256"))
+    assert "DecodeError" in get_rejection(rules, "a.bcdef.c")
+
+
+def test_invalid_token_settings_are_rejected(tmp_path: Path, keys_url: str) -> None:
     (tmp_path / "bad").write_text("{}")
     for settings, reason in (
-        ({}, f"{URL}: is missing"),
-        ({URL: "https://example.com/keys", **ANYBODY}, f"{URL}: must be a file: URL"),
-        ({URL: (tmp_path / "none").as_uri(), **ANYBODY}, "No such file"),
-        ({URL: (tmp_path / "bad").as_uri(), **ANYBODY}, "neither a JSON web key set nor a public key"),
-        ({URL: keys}, "sasl.oauthbearer.expected.audience: is missing; for tokens with any audience, set"),
-        ({URL: keys, **ANYBODY, "sasl.oauthbearer.clock.skew.seconds": "x"}, "must be an integer"),
+        ({}, f"{JWKS_URL}: is missing"),
+        ({JWKS_URL: "https://example.com/keys", **ANY_AUDIENCE_AND_ISSUER}, f"{JWKS_URL}: must be a file: URL"),
+        ({JWKS_URL: (tmp_path / "none").as_uri(), **ANY_AUDIENCE_AND_ISSUER}, "No such file"),
+        (
+            {JWKS_URL: (tmp_path / "bad").as_uri(), **ANY_AUDIENCE_AND_ISSUER},
+            "neither a JSON web key set nor a public key",
+        ),
+        ({JWKS_URL: keys_url}, "sasl.oauthbearer.expected.audience: is missing; for tokens with any audience, set"),
+        (
+            {JWKS_URL: keys_url, **ANY_AUDIENCE_AND_ISSUER, "sasl.oauthbearer.clock.skew.seconds": "x"},
+            "must be an integer",
+        ),
     ):
-        with pytest.raises(ConfigError) as refused:
+        with pytest.raises(ConfigError) as raised:
             TokenRules.of(settings)
-        assert reason in str(refused.value)
+        assert reason in str(raised.value)

@@ -1,4 +1,4 @@
-"""L2: principals of certificates. What is right was asked of Java and of Kafka 4.4.0's own classes."""
+"""Tests mapping certificates to principals (L2). The expected values come from Java and Kafka 4.4.0's classes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from cryptography.x509.oid import NameOID
 from kafkaproto.config import ConfigError
 from mockcontroller.security.principal_mapping import NoRuleError, PrincipalRules, name_text
 
-CN, O, OU = NameOID.COMMON_NAME, NameOID.ORGANIZATION_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME  # noqa: E741
+CN = NameOID.COMMON_NAME
+ORG = NameOID.ORGANIZATION_NAME
+OU = NameOID.ORGANIZATIONAL_UNIT_NAME
 SIX_PARTS = "^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$"
 
 
@@ -23,14 +25,14 @@ SIX_PARTS = "^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$"
                 (NameOID.COUNTRY_NAME, "DE"),
                 (NameOID.STATE_OR_PROVINCE_NAME, "Bayern"),
                 (NameOID.LOCALITY_NAME, "München"),
-                (O, "Example, Inc."),
+                (ORG, "Example, Inc."),
                 (OU, "R+D"),
                 (CN, "kafka-admin"),
             ],
             r"CN=kafka-admin,OU=R\+D,O=Example\, Inc.,L=München,ST=Bayern,C=DE",
         ),
-        ([(CN, " lead"), (O, "trail ")], r"O=trail\ ,CN=\ lead"),
-        ([(CN, "#hash"), (O, 'a"b\\c<d>e;f=g')], r"O=a\"b\\c\<d\>e\;f\=g,CN=\#hash"),
+        ([(CN, " lead"), (ORG, "trail ")], r"O=trail\ ,CN=\ lead"),
+        ([(CN, "#hash"), (ORG, 'a"b\\c<d>e;f=g')], r"O=a\"b\\c\<d\>e\;f\=g,CN=\#hash"),
         ([(CN, "a#b?c/d*e:f\0g")], r"CN=a\#b?c/d*e:f\00g"),
         ([(NameOID.EMAIL_ADDRESS, "a@b.c"), (CN, "mail")], "CN=mail,1.2.840.113549.1.9.1=#16056140622e63"),
         ([(NameOID.SERIAL_NUMBER, "42")], "2.5.4.5=#13023432"),
@@ -40,13 +42,14 @@ SIX_PARTS = "^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$"
         ([], ""),
     ],
 )  # fmt: skip
-def test_a_name_is_written_as_java_does(parts: list[tuple[ObjectIdentifier, str]], text: str) -> None:
-    assert name_text(x509.Name([NameAttribute(*one) for one in parts])) == text
+def test_name_is_written_as_java_does(parts: list[tuple[ObjectIdentifier, str]], text: str) -> None:
+    assert name_text(x509.Name([NameAttribute(*part) for part in parts])) == text
 
 
-def test_parts_with_several_attributes() -> None:
-    both = RelativeDistinguishedName([NameAttribute(CN, "multi"), NameAttribute(NameOID.USER_ID, "u")])
-    assert name_text(x509.Name([both, RelativeDistinguishedName([NameAttribute(O, "O")])])) == "O=O,CN=multi+UID=u"
+def test_attributes_of_one_part_are_joined_by_a_plus() -> None:
+    multi_valued = RelativeDistinguishedName([NameAttribute(CN, "multi"), NameAttribute(NameOID.USER_ID, "u")])
+    organization = RelativeDistinguishedName([NameAttribute(ORG, "O")])
+    assert name_text(x509.Name([multi_valued, organization])) == "O=O,CN=multi+UID=u"
 
 
 @pytest.mark.parametrize(
@@ -75,12 +78,12 @@ def test_parts_with_several_attributes() -> None:
         ("RULE:CN=(.*)/$1/L,,DEFAULT", "CN=A", "a"),
     ],
 )
-def test_rules(rules: str, subject: str, name: str) -> None:
+def test_rules_map_a_subject_as_in_kafka(rules: str, subject: str, name: str) -> None:
     assert PrincipalRules(rules).apply(subject) == name
 
 
 @pytest.mark.parametrize("rules", ["", "RULE:^CN=([^,]*)/$1/", "RULE://"])
-def test_whoever_no_rule_is_for_is_nobody(rules: str) -> None:
+def test_subject_without_a_matching_rule_is_rejected(rules: str) -> None:
     with pytest.raises(NoRuleError, match=r"^no rule of ssl.principal.mapping.rules applies to CN=alice,OU=x$"):
         PrincipalRules(rules).apply("CN=alice,OU=x")
 
@@ -93,6 +96,6 @@ def test_whoever_no_rule_is_for_is_nobody(rules: str) -> None:
         "RULE:^CN=(.*)$/$1$/", "RULE:(.*)/x$y/", "RULE:^CN=([a/$1/",
     ],
 )  # fmt: skip
-def test_rules_that_kafka_refuses(rules: str) -> None:
+def test_rules_that_kafka_rejects_are_rejected(rules: str) -> None:
     with pytest.raises(ConfigError, match=r"^ssl\.principal\.mapping\.rules: "):
         PrincipalRules(rules)

@@ -1,11 +1,12 @@
-"""L2: the login of one connection, request by request.
+"""Tests the SASL authentication of one connection, request by request (L2).
 
-``tests/interop/test_logins.py`` sends the same to a real controller.
+``tests/interop/test_logins.py`` sends the same requests to a real controller.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import NamedTuple
 
 import pytest
 import scramp
@@ -21,6 +22,7 @@ from kafkaproto.messages import (
     SaslHandshakeResponse,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
@@ -46,7 +48,14 @@ BOB = b"\0bob\0b"
 NOW = 1_700_000_000.0
 
 
-def scram(mechanism: str) -> Callable[[], ScramExchange]:
+class Rejection(NamedTuple):
+    """The reason that is logged, and the response that the client gets."""
+
+    reason: str
+    response: SaslAuthenticateResponse
+
+
+def build_scram_factory(mechanism: str) -> Callable[[], ScramExchange]:
     keys = ScramKeys.of_password(PASSWORD, MECHANISMS[mechanism])
     return lambda: ScramExchange(mechanism, {"alice": keys}.get)
 
@@ -57,87 +66,90 @@ def verify(token: str) -> Authenticated:
     return Authenticated("alice", NOW + 100)
 
 
-def login(*, session_ms: int = 0, before: Session | None = None) -> SaslServer:
-    starts: dict[str, Callable[[], object]] = {
+def build_server(*, session_ms: int = 0, before: Session | None = None) -> SaslServer:
+    """Build a server with all mechanisms. ``before`` is the current session of a client that re-authenticates."""
+    factories: dict[str, Callable[[], object]] = {
         "PLAIN": lambda: PlainExchange({"alice": PASSWORD, "bob": "b"}),
-        "SCRAM-SHA-256": scram("SCRAM-SHA-256"),
-        "SCRAM-SHA-512": scram("SCRAM-SHA-512"),
+        "SCRAM-SHA-256": build_scram_factory("SCRAM-SHA-256"),
+        "SCRAM-SHA-512": build_scram_factory("SCRAM-SHA-512"),
         "OAUTHBEARER": lambda: BearerExchange(verify),
     }
-    mechanisms = {name: Mechanism(start, session_ms) for name, start in starts.items()}  # type: ignore[arg-type]
+    mechanisms = {name: Mechanism(factory, session_ms) for name, factory in factories.items()}  # type: ignore[arg-type]
     return SaslServer(mechanisms, SCHEMA_SET, lambda: NOW, before=before)
 
 
-def request(body: Message, version: int) -> Request:
+def build_request(body: Message, version: int) -> Request:
     key = body.schema().api_key
     assert key is not None
-    return Request(RequestHeader(request_api_key=key, request_api_version=version, correlation_id=7), 1, body)
+    header = RequestHeader(request_api_key=key, request_api_version=version, correlation_id=7)
+    return Request(header, header_version=1, body=body)
 
 
-def handshake(mechanism: str = "PLAIN", version: int = 1) -> Request:
-    return request(SaslHandshakeRequest(mechanism=mechanism), version)
+def build_handshake(mechanism: str = "PLAIN", version: int = 1) -> Request:
+    return build_request(SaslHandshakeRequest(mechanism=mechanism), version)
 
 
-def authenticate(data: bytes) -> Request:
-    return request(SaslAuthenticateRequest(auth_bytes=data), 2)
+def build_authenticate(data: bytes) -> Request:
+    return build_request(SaslAuthenticateRequest(auth_bytes=data), version=2)
 
 
-def begun(
+def begin_authentication(
     mechanism: str = "PLAIN", version: int = 1, *, session_ms: int = 0, before: Session | None = None
 ) -> SaslServer:
-    made = login(session_ms=session_ms, before=before)
-    answer = made.answer(handshake(mechanism, version))
-    assert answer == SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
-    return made
+    """Return a server that has accepted the handshake for a mechanism."""
+    server = build_server(session_ms=session_ms, before=before)
+    response = server.answer(build_handshake(mechanism, version))
+    assert response == SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
+    return server
 
 
-def refusal_of(made: SaslServer, data: bytes) -> tuple[str, SaslAuthenticateResponse]:
-    """What the log says about these bytes, and what the client hears."""
-    with pytest.raises(AuthenticationFailedError) as refused:
-        made.answer(authenticate(data))
-    assert made.session is None
-    assert PASSWORD not in str(refused.value)
-    answer = refused.value.answer
-    assert isinstance(answer, SaslAuthenticateResponse)
-    assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-    assert "alice" not in str(answer.error_message)
-    return str(refused.value), answer
+def expect_rejection(server: SaslServer, data: bytes) -> Rejection:
+    """Send authentication bytes that must be rejected, and check that no credential leaks."""
+    with pytest.raises(AuthenticationFailedError) as raised:
+        server.answer(build_authenticate(data))
+    assert server.session is None
+    assert PASSWORD not in str(raised.value)
+    response = raised.value.answer
+    assert isinstance(response, SaslAuthenticateResponse)
+    assert response.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+    assert "alice" not in str(response.error_message)
+    return Rejection(str(raised.value), response)
 
 
-def test_nothing_but_three_apis_comes_before_a_login() -> None:
-    made = login()
-    made.check(18)
-    made.versions_told()
-    made.check(17)
-    for key in (*range(-1, 17), 18, *range(19, 100)):
+def test_only_one_api_versions_may_precede_the_handshake() -> None:
+    server = build_server()
+    server.check(ApiKey.API_VERSIONS)
+    server.versions_told()
+    server.check(ApiKey.SASL_HANDSHAKE)
+    for key in sorted(set(range(-1, 100)) - {ApiKey.SASL_HANDSHAKE}):
         with pytest.raises(NotAuthenticatedError, match="before authenticating"):
-            made.check(key)
+            server.check(key)
 
 
 @pytest.mark.parametrize("body", [SaslHandshakeRequest(mechanism="PLAIN"), DescribeClusterRequest()])
-def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
-    made = begun()
-    with pytest.raises(AuthenticationFailedError, match="during authentication") as refused:
-        made.answer(request(body, 1))
-    answer = refused.value.answer
-    assert isinstance(answer, SaslHandshakeResponse | DescribeClusterResponse)
-    assert answer.error_code == ErrorCode.ILLEGAL_SASL_STATE
+def test_other_request_during_authentication_is_rejected(body: Message) -> None:
+    server = begin_authentication()
+    with pytest.raises(AuthenticationFailedError, match="during authentication") as raised:
+        server.answer(build_request(body, version=1))
+    response = raised.value.answer
+    assert isinstance(response, SaslHandshakeResponse | DescribeClusterResponse)
+    assert response.error_code == ErrorCode.ILLEGAL_SASL_STATE
 
 
-def test_an_unknown_mechanism_is_answered_with_those_there_are() -> None:
-    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'; enabled: PLAIN, SCRAM-SHA-256,") as refused:
-        login().answer(handshake("GSSAPI"))
-    answer = refused.value.answer
-    assert isinstance(answer, SaslHandshakeResponse)
-    assert answer.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
-    assert len(answer.mechanisms) == 4
+def test_unknown_mechanism_gets_the_list_of_enabled_ones() -> None:
+    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'; enabled: PLAIN, SCRAM-SHA-256,") as raised:
+        build_server().answer(build_handshake("GSSAPI"))
+    response = raised.value.answer
+    assert isinstance(response, SaslHandshakeResponse)
+    assert response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
+    assert len(response.mechanisms) == 4
 
 
 @pytest.mark.parametrize("data", [ALICE, b"alice" + ALICE])
-def test_plain(data: bytes) -> None:
-    made = begun()
-    assert made.answer(authenticate(data)) == SaslAuthenticateResponse()
-    assert made.session == Session("User:alice", "PLAIN")
+def test_plain_accepts_a_valid_password(data: bytes) -> None:
+    server = begin_authentication()
+    assert server.answer(build_authenticate(data)) == SaslAuthenticateResponse()
+    assert server.session == Session("User:alice", "PLAIN")
 
 
 @pytest.mark.parametrize(
@@ -155,45 +167,50 @@ def test_plain(data: bytes) -> None:
         (b"", "malformed"),
     ],
 )
-def test_plain_refused(data: bytes, reason: str) -> None:
-    assert reason in refusal_of(begun(), data)[0]
+def test_plain_rejects_invalid_messages(data: bytes, reason: str) -> None:
+    assert reason in expect_rejection(begin_authentication(), data).reason
 
 
-def test_the_client_does_not_hear_whether_there_is_such_a_user() -> None:
-    assert refusal_of(begun(), b"\0alice\0x")[1] == refusal_of(begun(), b"\0nobody\0x")[1]
+def test_response_does_not_reveal_whether_a_user_exists() -> None:
+    invalid_password = expect_rejection(begin_authentication(), b"\0alice\0x")
+    unknown_user = expect_rejection(begin_authentication(), b"\0nobody\0x")
+    assert invalid_password.response == unknown_user.response
 
 
-def test_version_0_has_the_mechanisms_bytes_alone() -> None:
-    made = begun(version=0)
-    assert made.takes_token
-    assert made.answer_token(ALICE) == b""
-    assert made.session == Session("User:alice", "PLAIN")
-    with pytest.raises(AuthenticationFailedError, match="invalid password") as refused:
-        begun(version=0).answer_token(b"\0alice\0x")
-    assert refused.value.answer is None
+def test_version_0_exchanges_raw_tokens() -> None:
+    server = begin_authentication(version=0)
+    assert server.takes_token
+    assert server.answer_token(ALICE) == b""
+    assert server.session == Session("User:alice", "PLAIN")
+    with pytest.raises(AuthenticationFailedError, match="invalid password") as raised:
+        begin_authentication(version=0).answer_token(b"\0alice\0x")
+    assert raised.value.answer is None
 
 
-def say(made: SaslServer, text: str) -> str:
-    answer = made.answer(authenticate(text.encode()))
-    assert isinstance(answer, SaslAuthenticateResponse)
-    return bytes(answer.auth_bytes).decode()
+def exchange_text(server: SaslServer, text: str) -> str:
+    response = server.answer(build_authenticate(text.encode()))
+    assert isinstance(response, SaslAuthenticateResponse)
+    return bytes(response.auth_bytes).decode()
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512"])
-def test_scram(mechanism: str) -> None:
-    made = begun(mechanism)
+def test_scram_accepts_a_valid_password(mechanism: str) -> None:
+    server = begin_authentication(mechanism)
     client = scramp.ScramClient([mechanism], "alice", PASSWORD)
-    client.set_server_first(say(made, client.get_client_first()))
-    assert made.session is None
-    client.set_server_final(say(made, client.get_client_final()))
-    assert made.session == Session("User:alice", mechanism)
+    client.set_server_first(exchange_text(server, client.get_client_first()))
+    assert server.session is None
+    client.set_server_final(exchange_text(server, client.get_client_final()))
+    assert server.session == Session("User:alice", mechanism)
 
 
-def test_scram_refused() -> None:
-    made = begun("SCRAM-SHA-512")
+def test_scram_rejects_an_invalid_password() -> None:
+    server = begin_authentication("SCRAM-SHA-512")
     client = scramp.ScramClient(["SCRAM-SHA-512"], "alice", "wrong")
-    client.set_server_first(say(made, client.get_client_first()))
-    assert "'alice' sent an invalid password" in refusal_of(made, client.get_client_final().encode())[0]
+    client.set_server_first(exchange_text(server, client.get_client_first()))
+    assert "'alice' sent an invalid password" in expect_rejection(server, client.get_client_final().encode()).reason
+
+
+def test_scram_rejects_an_invalid_first_message() -> None:
     for data, reason in {
         b"n,,n=nobody,r=abc": "there is no user 'nobody' with a password for this mechanism",
         b"hello": "its SCRAM message is rejected",
@@ -201,51 +218,63 @@ def test_scram_refused() -> None:
         b"\xff": "malformed",
         b"p=tls-unique,,n=alice,r=abc": "its SCRAM message is rejected",
     }.items():
-        assert reason in refusal_of(begun("SCRAM-SHA-512"), data)[0]
+        assert reason in expect_rejection(begin_authentication("SCRAM-SHA-512"), data).reason
 
 
-def test_a_second_scram_message_alone_proves_nothing() -> None:
-    """After an error the library goes on as if it had been asked; that must not be a login."""
-    made = begun("SCRAM-SHA-512")
+def test_second_scram_message_alone_proves_nothing() -> None:
+    """The SCRAM library advances its state even after an error, which must not authenticate the client."""
+    server = begin_authentication("SCRAM-SHA-512")
     for data in (b"c=biws,r=abc,p=AAAA", b"n,,n=nobody,r=abc", b"c=biws,r=abc,p=AAAA"):
-        refusal_of(made, data)
+        expect_rejection(server, data)
 
 
 @pytest.mark.parametrize("data", [b"n,,\1auth=Bearer good\1\1", b"n,a=alice,\1x=y\1auth=bearer good\1z=\1\1"])
-def test_a_token_limits_the_session(data: bytes) -> None:
-    made = begun("OAUTHBEARER")
-    assert made.answer(authenticate(data)) == SaslAuthenticateResponse(session_lifetime_ms=100_000)
-    assert made.session == Session("User:alice", "OAUTHBEARER", 100)
+def test_token_limits_the_session(data: bytes) -> None:
+    server = begin_authentication("OAUTHBEARER")
+    assert server.answer(build_authenticate(data)) == SaslAuthenticateResponse(session_lifetime_ms=100_000)
+    assert server.session == Session("User:alice", "OAUTHBEARER", seconds=100)
 
 
-def test_a_client_acknowledges_that_its_token_is_refused() -> None:
-    made = begun("OAUTHBEARER")
-    assert say(made, "n,,\1auth=Bearer bad\1\1") == '{"status":"invalid_token"}'
-    reason, answer = refusal_of(made, b"\1")
+def test_invalid_token_is_rejected_after_the_clients_acknowledgement() -> None:
+    server = begin_authentication("OAUTHBEARER")
+    assert exchange_text(server, "n,,\1auth=Bearer bad\1\1") == '{"status":"invalid_token"}'
+    reason, response = expect_rejection(server, b"\1")
     assert "it is bad" in reason
-    assert answer.error_message == '{"status":"invalid_token"}'
-    assert "another user" in refusal_of(begun("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1")[0]
-    assert "malformed" in refusal_of(begun("OAUTHBEARER"), b"hello")[0]
+    assert response.error_message == '{"status":"invalid_token"}'
 
 
-def test_a_session_is_limited_by_the_listener() -> None:
-    made = begun(session_ms=3000)
-    assert made.answer(authenticate(ALICE)) == SaslAuthenticateResponse(session_lifetime_ms=3000)
-    made = begun("OAUTHBEARER", session_ms=3000)
-    made.answer(authenticate(b"n,,\1auth=Bearer good\1\1"))
-    assert made.session is not None
-    assert made.session.seconds == 3
+def test_bearer_rejects_impersonation_and_malformed_messages() -> None:
+    assert (
+        "another user"
+        in expect_rejection(begin_authentication("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1").reason
+    )
+    assert "malformed" in expect_rejection(begin_authentication("OAUTHBEARER"), b"hello").reason
 
 
-def test_who_logs_in_again_stays_who_it_is() -> None:
-    before = Session("User:alice", "PLAIN", 3)
-    made = begun(session_ms=3000, before=before)
-    made.answer(authenticate(ALICE))
-    assert made.session == before
-    assert "cannot change the principal: it was User:alice" in refusal_of(begun(before=before), BOB)[0]
-    with pytest.raises(AuthenticationFailedError, match="with another mechanism") as refused:
-        begun("SCRAM-SHA-512", before=before).answer(authenticate(b"n,,n=alice,r=abc"))
-    assert refused.value.answer is None
-    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as refused:
-        login(before=before).answer(handshake("GSSAPI"))
-    assert refused.value.answer is None
+def test_session_is_limited_by_the_listener() -> None:
+    server = begin_authentication(session_ms=3000)
+    assert server.answer(build_authenticate(ALICE)) == SaslAuthenticateResponse(session_lifetime_ms=3000)
+    server = begin_authentication("OAUTHBEARER", session_ms=3000)
+    server.answer(build_authenticate(b"n,,\1auth=Bearer good\1\1"))
+    assert server.session is not None
+    assert server.session.seconds == 3
+
+
+def test_reauthentication_must_keep_the_principal_and_mechanism() -> None:
+    before = Session("User:alice", "PLAIN", seconds=3)
+    server = begin_authentication(session_ms=3000, before=before)
+    server.answer(build_authenticate(ALICE))
+    assert server.session == before
+
+    assert (
+        "cannot change the principal: it was User:alice"
+        in expect_rejection(begin_authentication(before=before), BOB).reason
+    )
+
+    with pytest.raises(AuthenticationFailedError, match="with another mechanism") as raised:
+        begin_authentication("SCRAM-SHA-512", before=before).answer(build_authenticate(b"n,,n=alice,r=abc"))
+    assert raised.value.answer is None
+
+    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as raised:
+        build_server(before=before).answer(build_handshake("GSSAPI"))
+    assert raised.value.answer is None

@@ -1,10 +1,9 @@
-"""L2, L3: TLS from Kafka's settings. The two sides shake hands in memory."""
+"""Tests TLS contexts built from Kafka's settings, with handshakes in memory (L2, L3)."""
 
 from __future__ import annotations
 
 import ssl
 import tempfile
-from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import pytest
@@ -33,7 +32,7 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 
 
 def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> tuple[ssl.SSLObject, ssl.SSLObject]:
-    """Both sides after a handshake. Raises what the first side to refuse raises."""
+    """Complete a handshake, and return the client's and the server's side. Raise the first side's error."""
     to_server = ssl.MemoryBIO()
     to_client = ssl.MemoryBIO()
     sides = (
@@ -55,77 +54,81 @@ def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> 
     return sides
 
 
-def _pem(signed: trustme.LeafCert, password: str = "") -> tuple[str, str]:
-    """The key, in the form that Kafka reads, and the chain."""
+def _encode_pem(leaf: trustme.LeafCert, password: str = "") -> tuple[str, str]:
+    """Return the key, in the format that Kafka reads, and the certificate chain."""
     encryption = BestAvailableEncryption(password.encode()) if password else NoEncryption()
-    key = load_pem_private_key(signed.private_key_pem.bytes(), None)
+    key = load_pem_private_key(leaf.private_key_pem.bytes(), None)
     text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption).decode()
-    return text, "".join(one.bytes().decode() for one in signed.cert_chain_pems)
+    return text, "".join(pem.bytes().decode() for pem in leaf.cert_chain_pems)
 
 
-def _one_file(folder: Path, key: str, chain: str) -> Settings:
-    path = folder / "key-store.pem"
+def _write_pem_store(directory: Path, key: str, chain: str) -> Settings:
+    path = directory / "key-store.pem"
     path.write_text(f"a comment\n{key}{chain}")
     return {"ssl.keystore.location": str(path), "ssl.keystore.type": "PEM"}
 
 
-def _in_one_line(text: str) -> str:
-    """As it is after lines of a properties file were joined."""
-    return text.replace("\n", " ")
+def _use_pem_file(directory: Path, leaf: trustme.LeafCert) -> Settings:
+    return _write_pem_store(directory, *_encode_pem(leaf))
 
 
-KEY_STORES: Mapping[str, Callable[[Path, trustme.LeafCert], Settings]] = {
-    "one PEM file": lambda folder, signed: _one_file(folder, *_pem(signed)),
-    "encrypted PEM": lambda folder, signed: {
-        **_one_file(folder, *_pem(signed, PASSWORD)),
-        "ssl.key.password": PASSWORD,
-    },
-    "texts": lambda _, signed: dict(
-        zip(("ssl.keystore.key", "ssl.keystore.certificate.chain"), map(_in_one_line, _pem(signed)), strict=True)
-    ),
-}
+def _use_encrypted_pem_file(directory: Path, leaf: trustme.LeafCert) -> Settings:
+    return _write_pem_store(directory, *_encode_pem(leaf, PASSWORD)) | {"ssl.key.password": PASSWORD}
 
 
-@pytest.mark.parametrize("form", KEY_STORES)
-def test_keys_in_pem(form: str, certificates: Certificates, tmp_path: Path) -> None:
-    server = KEY_STORES[form](tmp_path, certificates.authority.issue_cert("localhost"))
+def _use_inline_pem(_directory: Path, leaf: trustme.LeafCert) -> Settings:
+    key, chain = _encode_pem(leaf)
+    # A properties file joins the lines of a value.
+    return {"ssl.keystore.key": key.replace("\n", " "), "ssl.keystore.certificate.chain": chain.replace("\n", " ")}
+
+
+@pytest.mark.parametrize("use_key_store", [_use_pem_file, _use_encrypted_pem_file, _use_inline_pem])
+def test_pem_key_store_is_loaded(use_key_store, certificates: Certificates, tmp_path: Path) -> None:
+    server = use_key_store(tmp_path, certificates.authority.issue_cert("localhost"))
     client, _ = shake_hands(certificates.trust(), server)
     assert client.version() == "TLSv1.3"
 
 
-def test_stores_in_pkcs12(certificates: Certificates, tmp_path: Path) -> None:
-    """Also without the setting for the type, which is JKS by default."""
+def test_pkcs12_store_is_detected_without_its_type_setting(certificates: Certificates, tmp_path: Path) -> None:
+    """The type is JKS by default."""
     authority = x509.load_pem_x509_certificate(certificates.authority.cert_pem.bytes())
     path = tmp_path / "trust.p12"
     path.write_bytes(
-        pkcs12.serialize_key_and_certificates(None, None, None, [authority], BestAvailableEncryption(PASSWORD.encode()))
+        pkcs12.serialize_key_and_certificates(
+            name=None,
+            key=None,
+            cert=None,
+            cas=[authority],
+            encryption_algorithm=BestAvailableEncryption(PASSWORD.encode()),
+        )
     )
-    trust = {"ssl.truststore.location": str(path), "ssl.truststore.password": PASSWORD}
-    shake_hands(trust, certificates.key("localhost"))
+    trust_store = {"ssl.truststore.location": str(path), "ssl.truststore.password": PASSWORD}
+    shake_hands(trust_store, certificates.key("localhost"))
 
 
-def test_a_chain_is_sent_in_its_order(certificates: Certificates, tmp_path: Path) -> None:
-    """Whatever order the store has: Java reads a chain only in this one."""
-    lower = certificates.authority.create_child_ca().create_child_ca()
-    key, chain = _pem(lower.issue_cert("localhost"))
-    first, *others = (f"{one}-----END CERTIFICATE-----\n" for one in chain.split("-----END CERTIFICATE-----\n")[:-1])
+def test_chain_is_sorted_from_leaf_to_root(certificates: Certificates, tmp_path: Path) -> None:
+    """Java accepts a chain only in this order."""
+    intermediate = certificates.authority.create_child_ca().create_child_ca()
+    key, chain = _encode_pem(intermediate.issue_cert("localhost"))
+    end_marker = "-----END CERTIFICATE-----\n"
+    first, *others = [block + end_marker for block in chain.split(end_marker) if block]
     assert len(others) == 2
-    settings = _one_file(tmp_path, key, "".join([first, *reversed(others)]))
-    found = load_identity(settings)
-    assert found is not None
-    assert "".join(one.public_bytes(Encoding.PEM).decode() for one in found.chain) == chain
+    settings = _write_pem_store(tmp_path, key, "".join([first, *reversed(others)]))
+    identity = load_identity(settings)
+    assert identity is not None
+    assert "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in identity.chain) == chain
     shake_hands(certificates.trust(), settings)
 
 
-def test_whatever_is_in_a_trust_store_is_trusted(certificates: Certificates) -> None:
+def test_leaf_certificate_in_a_trust_store_is_trusted(certificates: Certificates) -> None:
     """As in Java, where a trust store may have the server's own certificate instead of its authority's."""
-    signed = certificates.authority.issue_cert("localhost")
-    key, chain = _pem(signed)
+    leaf = certificates.authority.issue_cert("localhost")
+    key, chain = _encode_pem(leaf)
     server = {"ssl.keystore.key": key, "ssl.keystore.certificate.chain": chain}
-    shake_hands({"ssl.truststore.certificates": signed.cert_chain_pems[0].bytes().decode()}, server)
+    shake_hands({"ssl.truststore.certificates": leaf.cert_chain_pems[0].bytes().decode()}, server)
 
 
-def test_a_client_compares_the_name(certificates: Certificates) -> None:
+def test_client_verifies_the_host_name_unless_disabled(certificates: Certificates) -> None:
     server = certificates.key("elsewhere.example")
     client = certificates.trust()
     with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
@@ -133,17 +136,22 @@ def test_a_client_compares_the_name(certificates: Certificates) -> None:
     shake_hands(client | {"ssl.endpoint.identification.algorithm": ""}, server)
 
 
-def test_certificates_of_clients(certificates: Certificates) -> None:
+@pytest.mark.parametrize(("client_auth", "is_sent"), [("required", True), ("requested", True), ("none", False)])
+def test_client_certificate_is_sent_on_request(certificates: Certificates, client_auth: str, is_sent: bool) -> None:
     alice = certificates.trust() | certificates.key("alice")
     server = certificates.trust() | certificates.key("localhost")
-    for wanted, with_one, without in (("required", True, None), ("requested", True, False), ("none", False, False)):
-        setting = {"ssl.client.auth": wanted}
-        assert (shake_hands(alice, server | setting)[1].getpeercert() is not None) is with_one
-        if without is None:
-            with pytest.raises(ssl.SSLError, match="PEER_DID_NOT_RETURN_A_CERTIFICATE"):
-                shake_hands(certificates.trust(), server | setting)
-        else:
-            assert shake_hands(certificates.trust(), server | setting)[1].getpeercert() is None
+    _, server_side = shake_hands(alice, server | {"ssl.client.auth": client_auth})
+    assert (server_side.getpeercert() is not None) is is_sent
+
+
+def test_client_without_a_certificate_is_rejected_only_if_one_is_required(certificates: Certificates) -> None:
+    server = certificates.trust() | certificates.key("localhost")
+    with pytest.raises(ssl.SSLError, match="PEER_DID_NOT_RETURN_A_CERTIFICATE"):
+        shake_hands(certificates.trust(), server | {"ssl.client.auth": "required"})
+
+    for client_auth in ("requested", "none"):
+        _, server_side = shake_hands(certificates.trust(), server | {"ssl.client.auth": client_auth})
+        assert server_side.getpeercert() is None
 
 
 @pytest.mark.parametrize(
@@ -162,27 +170,29 @@ def test_certificates_of_clients(certificates: Certificates) -> None:
     ],
     ids=str,
 )
-def test_versions_and_ciphers(settings: Settings, version: str, cipher: str | None, certificates: Certificates) -> None:
+def test_settings_select_the_version_and_cipher(
+    settings: Settings, version: str, cipher: str | None, certificates: Certificates
+) -> None:
     client, _ = shake_hands(certificates.trust() | settings, certificates.key("localhost") | settings)
-    found = client.cipher()
+    negotiated_cipher, _, _ = client.cipher()
     assert client.version() == version
-    assert found is not None
-    assert cipher in (None, found[0])
+    if cipher is not None:
+        assert negotiated_cipher == cipher
 
 
 def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """C8: while it is there, its file is for its owner alone, and the key in it is encrypted."""
+    """C8: the temporary key file is encrypted, and only its owner can read it."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    seen: list[tuple[int, str]] = []
+    deleted_files: list[tuple[int, str]] = []
     unlink = Path.unlink
 
-    def look_first(path: Path) -> None:
-        seen.append((path.stat().st_mode & 0o777, path.read_text()))
+    def record_and_unlink(path: Path) -> None:
+        deleted_files.append((path.stat().st_mode & 0o777, path.read_text()))
         unlink(path)
 
-    monkeypatch.setattr(Path, "unlink", look_first)
+    monkeypatch.setattr(Path, "unlink", record_and_unlink)
     ssl_context(certificates.key("localhost"), server_side=True)
-    [(mode, text)] = seen
+    [(mode, text)] = deleted_files
     assert mode == 0o600
     assert "BEGIN ENCRYPTED PRIVATE KEY" in text
     assert "BEGIN PRIVATE KEY" not in text
@@ -191,7 +201,7 @@ def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, mo
 
 def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tmp_path: Path) -> None:
     """C8: neither a password nor a part of a key is in them."""
-    key, chain = _pem(certificates.authority.issue_cert("localhost"), PASSWORD)
+    key, chain = _encode_pem(certificates.authority.issue_cert("localhost"), PASSWORD)
     broken = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
     in_pkcs12 = Path(certificates.key("localhost")["ssl.keystore.location"]).read_bytes()
     files = {
@@ -208,30 +218,42 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
     for name, data in files.items():
         (tmp_path / name).write_bytes(data)
 
-    def trust(name: str, password: str = "") -> Settings:
+    def trust_store(name: str, password: str = "") -> Settings:
         return {"ssl.truststore.location": str(tmp_path / name), "ssl.truststore.password": password}
 
-    def own(name: str, password: str = "") -> Settings:
+    def key_store(name: str, password: str = "") -> Settings:
         return {"ssl.keystore.location": str(tmp_path / name), "ssl.key.password": password}
 
-    wrong = "wrong-password-77"
+    wrong_password = "wrong-password-77"
     cases: list[tuple[Settings, str]] = [
-        (trust("nowhere"), f"ssl.truststore.location: {tmp_path}/nowhere can't be read: No such file or directory"),
-        (trust("old store.jks"), f"{tmp_path}/old store.jks is a JCEKS key store, which only Java reads"),
-        (trust("old store.jks"), f"; convert it: keytool -importkeystore -srckeystore '{tmp_path}/old store.jks' "),
-        (trust("old store.jks"), f"-srcstoretype JCEKS -destkeystore '{tmp_path}/old store.p12' -deststoretype PKCS12"),
-        (trust("text"), "text is not PEM, PKCS12 or JKS"),
-        (trust("good.p12"), "good.p12 can't be opened: ssl.truststore.password is missing"),
-        (trust("good.p12", wrong), "good.p12 can't be opened: ssl.truststore.password is wrong"),
-        (trust("cut.p12", PASSWORD), "or the file is damaged"),
-        (trust("key.pem"), "key.pem has no certificate"),
-        (trust("no-base64.pem"), "no-base64.pem has PEM whose base64 is broken"),
-        (trust("no-certificate.pem"), "no-certificate.pem has a certificate that can't be read"),
-        (own("chain.pem"), f"ssl.keystore.location: {tmp_path}/chain.pem has no private key"),
-        (own("both.pem"), "both.pem has an encrypted private key, and ssl.key.password is missing"),
-        (own("both.pem", wrong), "both.pem has an encrypted private key, and ssl.key.password is wrong"),
+        (
+            trust_store("nowhere"),
+            f"ssl.truststore.location: {tmp_path}/nowhere can't be read: No such file or directory",
+        ),
+        (trust_store("old store.jks"), f"{tmp_path}/old store.jks is a JCEKS key store, which only Java reads"),
+        (
+            trust_store("old store.jks"),
+            f"; convert it: keytool -importkeystore -srckeystore '{tmp_path}/old store.jks' ",
+        ),
+        (
+            trust_store("old store.jks"),
+            f"-srcstoretype JCEKS -destkeystore '{tmp_path}/old store.p12' -deststoretype PKCS12",
+        ),
+        (trust_store("text"), "text is not PEM, PKCS12 or JKS"),
+        (trust_store("good.p12"), "good.p12 can't be opened: ssl.truststore.password is missing"),
+        (trust_store("good.p12", wrong_password), "good.p12 can't be opened: ssl.truststore.password is wrong"),
+        (trust_store("cut.p12", PASSWORD), "or the file is damaged"),
+        (trust_store("key.pem"), "key.pem has no certificate"),
+        (trust_store("no-base64.pem"), "no-base64.pem has PEM whose base64 is broken"),
+        (trust_store("no-certificate.pem"), "no-certificate.pem has a certificate that can't be read"),
+        (key_store("chain.pem"), f"ssl.keystore.location: {tmp_path}/chain.pem has no private key"),
+        (key_store("both.pem"), "both.pem has an encrypted private key, and ssl.key.password is missing"),
+        (key_store("both.pem", wrong_password), "both.pem has an encrypted private key, and ssl.key.password is wrong"),
         ({"ssl.keystore.key": key}, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is set"),
-        ({"ssl.keystore.key": wrong, "ssl.keystore.certificate.chain": chain}, "ssl.keystore.key: has no private key"),
+        (
+            {"ssl.keystore.key": wrong_password, "ssl.keystore.certificate.chain": chain},
+            "ssl.keystore.key: has no private key",
+        ),
         (
             {"ssl.keystore.key": key, "ssl.key.password": PASSWORD, "ssl.keystore.certificate.chain": "x"},
             "chain: has no certificate in the form PEM",
@@ -252,7 +274,10 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
         assert text in str(error.value)
         assert "\n" not in str(error.value)
         assert PASSWORD not in str(error.value)
-        assert wrong not in str(error.value)
+        assert wrong_password not in str(error.value)
+
+
+def test_invalid_server_settings_are_rejected() -> None:
     for settings, text in (
         ({}, "ssl.keystore.location: is missing"),
         ({"ssl.client.auth": "maybe"}, "ssl.client.auth: must be one of none, requested, required"),
