@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import struct
 import uuid
 from types import TracebackType
 from typing import Self
@@ -20,14 +19,15 @@ from kafkaproto.messages.decommission import DecommissionControllerRequest
 from kafkaproto.sets import SchemaSet
 
 TIMEOUT_S = 30.0
+_CONTROLLER_ENDPOINTS = 2
 _RANGES = {"metadata.version": (7, 33), "kraft.version": (0, 1), "group.version": (0, 1), "share.version": (0, 1)}
 
 
 class Client:
-    """One connection; a context manager.  ``OSError`` where it ends."""
+    """A context manager for one connection. Its calls raise ``OSError`` once the connection is closed."""
 
     def __init__(self, port: int) -> None:
-        self._set = SchemaSet.bundled("decommission")
+        self._codec = SchemaSet.bundled("decommission")
         self._socket = socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT_S)
 
     def __enter__(self) -> Self:
@@ -39,50 +39,47 @@ class Client:
         self._socket.close()
 
     def ask(self, request: Message, version: int) -> Message:
-        """The answer's body."""
+        """Send a request, and return the body of its response."""
         key = request.schema().api_key
         assert key is not None
-        return self._set.decode_response(self.frame(request, version), key, version).body
+        return self._codec.decode_response(self.frame(request, version), key, version).body
 
     def frame(self, request: Message, version: int) -> bytes:
-        """The whole answer, as it came."""
-        self._socket.sendall(self._set.encode_request(request, version, correlation_id=1, client_id="test"))
+        """Send a request, and return the raw frame of its response."""
+        self._socket.sendall(self._codec.encode_request(request, version, correlation_id=1, client_id="test"))
         size = self._receive(4)
-        return size + self._receive(struct.unpack(">i", size)[0])
+        return size + self._receive(int.from_bytes(size, "big"))
 
     def _receive(self, count: int) -> bytes:
-        found = bytearray()
-        while len(found) < count:
-            part = self._socket.recv(count - len(found))
+        data = bytearray()
+        while len(data) < count:
+            part = self._socket.recv(count - len(data))
             if not part:
                 raise ConnectionError("the server has closed")
-            found += part
-        return bytes(found)
+            data += part
+        return bytes(data)
 
     def register(self, node_id: int, port: int) -> int:
-        """Register that controller under that port; the error code."""
-        answer = self.ask(
-            ControllerRegistrationRequest(
-                controller_id=node_id,
-                incarnation_id=uuid.uuid4(),
-                listeners=[Listener(name="CONTROLLER", host="there.example", port=port)],
-                features=[
-                    Feature(name=name, min_supported_version=low, max_supported_version=high)
-                    for name, (low, high) in _RANGES.items()
-                ],
-            ),
-            0,
+        """Register a controller with this port, and return the error code."""
+        listener = Listener(name="CONTROLLER", host="there.example", port=port)
+        features = [
+            Feature(name=name, min_supported_version=low, max_supported_version=high)
+            for name, (low, high) in _RANGES.items()
+        ]
+        request = ControllerRegistrationRequest(
+            controller_id=node_id, incarnation_id=uuid.uuid4(), listeners=[listener], features=features
         )
-        assert isinstance(answer, ControllerRegistrationResponse)
-        return answer.error_code
+        response = self.ask(request, version=0)
+        assert isinstance(response, ControllerRegistrationResponse)
+        return response.error_code
 
     def retire(self, node_id: int) -> int:
-        """Key 94; the error code."""
-        answer = self.ask(DecommissionControllerRequest(controller_id=node_id), 0)
-        return int(answer.error_code)  # type: ignore[attr-defined]
+        """Unregister or decommission a controller with API key 94, and return the error code."""
+        response = self.ask(DecommissionControllerRequest(controller_id=node_id), version=0)
+        return int(response.error_code)  # type: ignore[attr-defined]
 
     def listed(self) -> dict[int, int]:
-        """The registered controllers: id → port."""
-        answer = self.ask(DescribeClusterRequest(endpoint_type=2), 1)
-        assert isinstance(answer, DescribeClusterResponse)
-        return {one.broker_id: one.port for one in answer.brokers}
+        """Return the port of each registered controller, by id."""
+        response = self.ask(DescribeClusterRequest(endpoint_type=_CONTROLLER_ENDPOINTS), version=1)
+        assert isinstance(response, DescribeClusterResponse)
+        return {node.broker_id: node.port for node in response.brokers}

@@ -1,4 +1,4 @@
-"""Metadata directories made by hand, as real nodes have them."""
+"""Writes sample metadata directories in the layout of real nodes."""
 
 from __future__ import annotations
 
@@ -29,6 +29,10 @@ from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 NOW_MS = 1_790_000_000_000
 PARTITION = "__cluster_metadata-0"
+LOG_EPOCH = 3
+QUORUM_STATE_EPOCH = 5
+END_OFFSET = 9
+"""The end offset of the default sample's log."""
 
 
 def directory_id(node_id: int) -> uuid.UUID:
@@ -38,6 +42,7 @@ def directory_id(node_id: int) -> uuid.UUID:
 def registered(
     node_id: int, *, marked: bool = False, host: str = "there.example", listener: str = "CONTROLLER", highest: int = 25
 ) -> RegisterControllerRecord:
+    """Build a registration that supports metadata.version up to ``highest``. ``marked`` decommissions it."""
     features = [ControllerFeature(name="metadata.version", min_supported_version=7, max_supported_version=highest)]
     if marked:
         features.append(ControllerFeature(name=DECOMMISSION_MARKER, min_supported_version=1, max_supported_version=1))
@@ -50,20 +55,20 @@ def registered(
 
 
 def leads(node_id: int, voters: Iterable[int]) -> LeaderChangeMessage:
-    named = [LeaderChangeVoter(voter_id=one) for one in voters]
-    return LeaderChangeMessage(leader_id=node_id, voters=named, granting_voters=named)
+    entries = [LeaderChangeVoter(voter_id=voter_id) for voter_id in voters]
+    return LeaderChangeMessage(leader_id=node_id, voters=entries, granting_voters=entries)
 
 
 def voter_set(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersRecord:
     return VotersRecord(
         voters=[
             RecordVoter(
-                voter_id=one,
-                voter_directory_id=directory_id(one),
-                endpoints=[Endpoint(name=listener, host="there.example", port=9000 + one)],
+                voter_id=voter_id,
+                voter_directory_id=directory_id(voter_id),
+                endpoints=[Endpoint(name=listener, host="there.example", port=9000 + voter_id)],
                 kraft_version_feature=KRaftVersionFeature(min_supported_version=0, max_supported_version=1),
             )
-            for one in ids
+            for voter_id in ids
         ]
     )
 
@@ -72,12 +77,12 @@ def feature(name: str = "metadata.version", level: int = 25) -> FeatureLevelReco
     return FeatureLevelRecord(name=name, feature_level=level)
 
 
-def write(log: LogWriter, *messages: Message, epoch: int = 3, control: bool = False, version: int = 0) -> int:
-    """One batch; its base offset."""
+def write(log: LogWriter, *messages: Message, epoch: int = LOG_EPOCH, control: bool = False, version: int = 0) -> int:
+    """Append one batch, and return its base offset."""
     if control:
         data = control_batch(messages, base_offset=0, leader_epoch=0, timestamp=NOW_MS)
     else:
-        pairs = [(one, version) for one in messages]
+        pairs = [(message, version) for message in messages]
         data = metadata_batch(pairs, base_offset=0, leader_epoch=0, timestamp=NOW_MS)
     return log.append(data, epoch)
 
@@ -95,30 +100,35 @@ def cluster_directory(
     meta: bool = True,
     state: bool = True,
 ) -> Path:
-    """A controller's log folder: three voters, 9990 left behind, 9991 marked."""
+    """Write a controller's log directory, and return ``root``.
+
+    The log registers the voters, the stale controller 9990 and the decommissioned 9991, and ends with the records in
+    ``more``. ``meta`` and ``state`` select whether meta.properties and quorum-state are written.
+    """
     partition = root / PARTITION
     with LogWriter(partition) as log:
-        head: list[Message] = [leads(leader_id, voters)]
+        control_records: list[Message] = [leads(leader_id, voters)]
         if dynamic:
-            head += [KRaftVersionRecord(kraft_version=1), voter_set(voters, listener)]
-        write(log, *head, control=True)
+            control_records += [KRaftVersionRecord(kraft_version=1), voter_set(voters, listener)]
+        write(log, *control_records, control=True)
         write(log, feature(level=level))
-        write(log, *[registered(one, listener=listener) for one in voters])
+        write(log, *[registered(voter_id, listener=listener) for voter_id in voters])
         write(log, registered(9990, listener=listener), registered(9991, marked=True, listener=listener))
         if more:
             write(log, *more)
     if meta:
         write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, node_id, directory_id(node_id)))
     if state:
-        found = QuorumStateData(leader_id=leader_id, leader_epoch=5, voted_id=-1)
+        quorum_state = QuorumStateData(leader_id=leader_id, leader_epoch=QUORUM_STATE_EPOCH, voted_id=-1)
         if not dynamic:
-            found.current_voters = [StateVoter(voter_id=one) for one in voters]
-        write_quorum_state(partition / "quorum-state", found, int(dynamic))
+            quorum_state.current_voters = [StateVoter(voter_id=voter_id) for voter_id in voters]
+        version = 1 if dynamic else 0
+        write_quorum_state(partition / "quorum-state", quorum_state, version)
     return root
 
 
 def fingerprints(root: Path) -> dict[str, tuple[str, int]]:
-    """Each file's content and time of change."""
+    """Return the hash and modification time of each file, by relative path."""
     return {
         str(path.relative_to(root)): (hashlib.sha256(path.read_bytes()).hexdigest(), path.stat().st_mtime_ns)
         for path in sorted(root.rglob("*"))

@@ -1,6 +1,4 @@
-"""Configs in a data directory: static ones lie in its log and its snapshots, which no other set of schemas reads (C2);
-a copy of it has them and those that were altered, to describe, alter and audit (C4, C5); and so have all nodes of one.
-"""
+"""Tests static and dynamic configs in a data directory, in a copy of it, and on several nodes (C2, C4, C5)."""
 
 from __future__ import annotations
 
@@ -12,12 +10,14 @@ from typing import Any
 
 import pytest
 
+from kafkaproto.constants import ConfigSource
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeConfigsRequest,
     UnregisterBrokerRequest,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController, running, running_cluster
@@ -48,16 +48,19 @@ from tests.unit.storage.config_logs import (
 )
 from tests.unit.storage.samples import fingerprints
 
-TOLD = (("num.io.threads", "8"), ("ssl.key.password", None))
+STATIC_CONFIGS = (("num.io.threads", "8"), ("ssl.key.password", None))
 SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
-BROKER_REGISTRATION = 62
+FROM_TOPIC = ConfigSource.DYNAMIC_TOPIC_CONFIG
+FROM_BROKER = ConfigSource.DYNAMIC_BROKER_CONFIG
+FROM_CLUSTER = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
 
 
-def value_of(mock: MockController, kind: int, name: str, config: str) -> tuple[str | None, int]:
-    """What DescribeConfigs says of one config: value and source."""
-    asked = DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=[config])
-    ((found,),) = [one.configs for one in answer_to(mock, DescribeConfigsRequest(resources=[asked]), 4).results]
-    return found.value, found.config_source
+def describe_config(mock: MockController, resource_type: int, name: str, config: str) -> tuple[str | None, int]:
+    """Return the value and source of one config."""
+    resource = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=[config])
+    (result,) = answer_to(mock, DescribeConfigsRequest(resources=[resource]), version=4).results
+    (entry,) = result.configs
+    return entry.value, entry.config_source
 
 
 @pytest.fixture
@@ -68,83 +71,102 @@ def rules(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("snapshot", [False, True])
-def test_a_directory_keeps_them(tmp_path: Path, snapshot: bool) -> None:
-    """Read back by a restart and by `load` with the overlay; without it the log is an error, as on a real node, which
-    names the option that reads it.
-    """
-    folder = tmp_path / "data"
-    with running(data_dir=folder, static_configs=True, cluster_id=CLUSTER_ID) as mock:
-        assert answer_to(mock, telling(1, *TOLD), 6).error_code == ErrorCode.NONE
+def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Path, snapshot: bool) -> None:
+    """Without the overlay the log is an error, as on a real node, and the error names the option."""
+    data_dir = tmp_path / "data"
+    with running(data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID) as mock:
+        assert answer_to(mock, telling(1, *STATIC_CONFIGS), version=6).error_code == ErrorCode.NONE
         if snapshot:
             assert mock.snapshot() is not None
-    with running(data_dir=folder, static_configs=True):
+    with running(data_dir=data_dir, static_configs=True):
         pass
-    found = load(MetadataDirectory.find(folder), codec=WITH_CONFIGS)
-    assert found.image.brokers[1].static_configs == TOLD
+    loaded = load(MetadataDirectory.find(data_dir), codec=WITH_CONFIGS)
+    assert loaded.image.brokers[1].static_configs == STATIC_CONFIGS
+
     with pytest.raises(DirectoryError, match=r"RegisterBrokerRecord.* not 5: .*--static-configs"):
-        load(MetadataDirectory.find(folder))
-    before = fingerprints(folder)
-    for options in (("--data-dir", folder), ("--from", folder), ("--from", folder, "--nodes", "3000=4.4,3001=4.4")):
-        ended = run("--listen", "127.0.0.1:0", *map(str, options))
-        assert ended.returncode == 1
-        assert ended.stdout == ""
-        assert ended.stderr.count("\n") == 1
-        assert "--static-configs" in ended.stderr
-    assert fingerprints(folder) == before
+        load(MetadataDirectory.find(data_dir))
+    before = fingerprints(data_dir)
+    for options in (
+        ("--data-dir", data_dir),
+        ("--from", data_dir),
+        ("--from", data_dir, "--nodes", "3000=4.4,3001=4.4"),
+    ):
+        result = run("--listen", "127.0.0.1:0", *map(str, options))
+        assert result.returncode == 1
+        assert result.stdout == ""
+        assert result.stderr.count("\n") == 1
+        assert "--static-configs" in result.stderr
+    assert fingerprints(data_dir) == before
 
 
-def audit_and_mend(mock: MockController) -> None:
-    """All that is bad is named, by a dry run and by an upgrade; what a command can mend is mended, then one is left."""
+def audit_and_fix(mock: MockController) -> None:
+    """Check that the audit lists every violation, then fix them and upgrade."""
     for dry_run in (True, False):
         code, text = upgrade(mock, 31, dry_run=dry_run)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
-        assert [one for one in BAD if one not in text] == []
+        assert [violation for violation in BAD if violation not in text] == []
         assert CANARY not in text
-    assert alter(mock, TOPIC, "t", ("retention.ms", None, DELETE)) == 0
-    assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == 0
+
+    # Fix the dynamic configs. The static one blocks until its broker is unregistered.
+    assert alter(mock, TOPIC, "t", ("retention.ms", None, DELETE)) == ErrorCode.NONE
+    assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NONE
     code, text = upgrade(mock, 31)
     assert code == ErrorCode.INVALID_UPDATE_VERSION
-    assert [one in text for one in BAD] == [True, False, False]
-    assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), 0).error_code == ErrorCode.NONE
-    assert upgrade(mock, 31) == (0, "")
+    assert [violation in text for violation in BAD] == [True, False, False]
+    assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), version=0).error_code == ErrorCode.NONE
+    assert upgrade(mock, 31) == (ErrorCode.NONE, "")
 
 
 @pytest.mark.parametrize("snapshot", [False, True])
-@pytest.mark.parametrize("kept", [False, True])
-def test_a_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool, kept: bool) -> None:
-    """S3: described, altered and audited there; what it was copied from stays as it is; a kept copy goes on with it."""
+@pytest.mark.parametrize("persistent", [False, True])
+def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool, persistent: bool) -> None:
+    """S3: they can be described, altered and audited without changing the source, and a persistent copy keeps them."""
     source = tmp_path / "source"
     with running(data_dir=source, static_configs=True, cluster_id=CLUSTER_ID, metadata_version=30, topic="t") as mock:
         fill(mock)
         if snapshot:
             assert mock.snapshot() is not None
+
     before = fingerprints(source)
     options: Any = {"static_configs": True, "config_constraints": rules}
-    if kept:
+    if persistent:
         options["data_dir"] = tmp_path / "copy"
     with running(from_=source, **options) as mock:
-        assert value_of(mock, TOPIC, "t", "retention.ms") == ("7", 1)
-        assert value_of(mock, TOPIC, "t", "cleanup.policy") == ("compact", 1)
-        assert value_of(mock, BROKER, "1", "num.io.threads") == ("9", 2)
-        assert value_of(mock, BROKER, "1", PASSWORD) == (None, 2)
-        assert value_of(mock, BROKER, "2", "num.io.threads") == ("4", 3)
-        # At this level nothing is against it yet; an entry goes behind those that the log has.
-        assert alter(mock, TOPIC, "t", ("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)) == 0
-        assert value_of(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", 1)
-        assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == 0
+        assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
+        assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", FROM_TOPIC)
+        assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
+        assert describe_config(mock, BROKER, "1", PASSWORD) == (None, FROM_BROKER)
+        assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", FROM_CLUSTER)
+
+        # No constraint applies at this level. APPEND adds to the value from the log.
+        assert (
+            alter(mock, TOPIC, "t", ("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)) == ErrorCode.NONE
+        )
+        assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", FROM_TOPIC)
+        assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
         assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        audit_and_mend(mock)
+        audit_and_fix(mock)
         assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
+
     assert fingerprints(source) == before
-    if kept:
+    if persistent:
         with running(**options) as mock:
-            assert value_of(mock, BROKER, "2", "num.io.threads") == ("8", 3)
+            assert describe_config(mock, BROKER, "2", "num.io.threads") == ("8", FROM_CLUSTER)
             assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
 
 
+def assert_only_leader_validates(leader: MockController, follower: MockController) -> None:
+    code, _ = upgrade(follower, 30)
+    assert code == ErrorCode.NOT_CONTROLLER
+    assert alter(follower, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NOT_CONTROLLER
+    assert alter(leader, BROKER, "", ("num.io.threads", "abc", SET)) == ErrorCode.INVALID_CONFIG
+    _, text = upgrade(leader, 31, dry_run=True)
+    assert all(violation in text for violation in BAD)
+
+
 @pytest.mark.parametrize("copied", [False, True])
-def test_each_node_of_several_has_the_settings(tmp_path: Path, rules: Path, copied: bool) -> None:
-    """C1, C4, C5: each offers registrations that tell configs and describes them; whoever leads checks and audits."""
+def test_every_node_has_the_config_settings(tmp_path: Path, rules: Path, copied: bool) -> None:
+    """C1, C4, C5: each node advertises registration v6 and describes configs. Any leader validates and audits."""
     options: Any = {"topic": "t", "metadata_version": 30}
     if copied:
         with running(data_dir=tmp_path / "source", static_configs=True, node_id=3000, cluster_id=CLUSTER_ID, **options):
@@ -157,43 +179,42 @@ def test_each_node_of_several_has_the_settings(tmp_path: Path, rules: Path, copi
     ) as cluster:
         fill(cluster.active)
         for node in cluster.nodes.values():
-            keys = answer_to(
-                node, ApiVersionsRequest(client_software_name="t", client_software_version="1"), 4
-            ).api_keys
-            assert [one.max_version for one in keys if one.api_key == BROKER_REGISTRATION] == [6]
-            assert value_of(node, TOPIC, "t", "retention.ms") == ("7", 1)
-            assert value_of(node, BROKER, "1", "num.io.threads") == ("9", 2)
-            assert value_of(node, BROKER, "1", "log.dirs") == (None, 5)
-        # Of a copy the log has one voter, who leads.
-        for leader in () if copied else (3001, 3000, 3001):
-            if cluster.active_id != leader:
-                cluster.elect(leader)
-            other = cluster.nodes[6001 - leader]
-            assert upgrade(other, 30)[0] == ErrorCode.NOT_CONTROLLER
-            assert alter(other, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NOT_CONTROLLER
-            assert alter(cluster.active, BROKER, "", ("num.io.threads", "abc", SET)) == ErrorCode.INVALID_CONFIG
-            assert all(one in upgrade(cluster.active, 31, dry_run=True)[1] for one in BAD)
-        audit_and_mend(cluster.active)
+            request = ApiVersionsRequest(client_software_name="t", client_software_version="1")
+            keys = answer_to(node, request, version=4).api_keys
+            assert [api.max_version for api in keys if api.api_key == ApiKey.BROKER_REGISTRATION] == [6]
+            assert describe_config(node, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
+            assert describe_config(node, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
+            assert describe_config(node, BROKER, "1", "log.dirs") == (None, ConfigSource.DEFAULT_CONFIG)
+
+        # The copied log has a single voter, so its leader cannot change.
+        if not copied:
+            for leader_id, follower_id in ((3001, 3000), (3000, 3001), (3001, 3000)):
+                if cluster.active_id != leader_id:
+                    cluster.elect(leader_id)
+                assert_only_leader_validates(cluster.active, cluster.nodes[follower_id])
+
+        audit_and_fix(cluster.active)
         assert alter(cluster.active, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
 
 
-def _registrations() -> list[bytes]:
+def _load_recorded_registrations() -> list[bytes]:
     with gzip.open(SESSIONS, "rt", encoding="utf-8") as file:
         rows = [json.loads(line) for line in file]
     return [
-        bytes.fromhex(row["hex"]) for row in rows
-        if row["scenario"] == "broker-join-44" and row["direction"] == "request"
-        and row["api_key"] == BROKER_REGISTRATION
-    ]  # fmt: skip
+        bytes.fromhex(row["hex"])
+        for row in rows
+        if row["scenario"] == "broker-join-44"
+        and row["direction"] == "request"
+        and row["api_key"] == ApiKey.BROKER_REGISTRATION
+    ]
 
 
 @pytest.mark.parametrize("static_configs", [False, True])
-def test_the_frame_of_a_real_broker_is_taken(static_configs: bool) -> None:
-    """C1: what a 4.4.0 broker sent, at version 4, with the setting and without."""
+def test_c1_recorded_registration_of_a_real_broker_is_accepted(static_configs: bool) -> None:
     decode: Callable[..., object] = SchemaSet.bundled().decode_response
-    frames = _registrations()
+    frames = _load_recorded_registrations()
     assert frames
     cluster_id = SchemaSet.bundled().decode_request(frames[0]).body.cluster_id  # type: ignore[attr-defined]
     with running(static_configs=static_configs, cluster_id=cluster_id) as mock:
-        answer = decode(exchange(mock, frames[0]), BROKER_REGISTRATION, 4)
-        assert answer.body.error_code == ErrorCode.NONE  # type: ignore[attr-defined]
+        response = decode(exchange(mock, frames[0]), ApiKey.BROKER_REGISTRATION, 4)
+        assert response.body.error_code == ErrorCode.NONE  # type: ignore[attr-defined]

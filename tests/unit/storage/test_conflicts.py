@@ -1,4 +1,4 @@
-"""The records on which Kafka's replay fails, and the highest metadata.version of a log.
+"""Tests finding the records on which Kafka's replay fails, and the highest metadata.version of a log.
 
 Controllers of Kafka 4.4.0 and 3.9.1 exit on the records of ``FATAL``, and run with those of ``TOLERATED``. ClearElr and
 UnregisterController records exist only in 4.4.0.
@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, ConfigResourceType, PatternType
 from kafkaproto.messages import AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.records.log import LogWriter
@@ -42,11 +43,11 @@ def change_broker(broker_id: int = 5, epoch: int = 7, **fields: int) -> Message:
     return messages.BrokerRegistrationChangeRecord(broker_id=broker_id, broker_epoch=epoch, **fields)
 
 
-def topic(name: str, topic_id: uuid.UUID) -> Message:
+def add_topic(name: str, topic_id: uuid.UUID) -> Message:
     return messages.TopicRecord(name=name, topic_id=topic_id)
 
 
-def partition(topic_id: uuid.UUID = ID, **fields: Any) -> Message:
+def add_partition(topic_id: uuid.UUID = ID, **fields: Any) -> Message:
     defaults = {"partition_id": 0, "replicas": [5], "isr": [5], "leader": 5, "directories": [DISK]}
     return messages.PartitionRecord(topic_id=topic_id, **(defaults | fields))
 
@@ -55,28 +56,34 @@ def change_partition(topic_id: uuid.UUID = ID, index: int = 0, **fields: Any) ->
     return messages.PartitionChangeRecord(topic_id=topic_id, partition_id=index, **fields)
 
 
-def acl(acl_id: uuid.UUID) -> Message:
+def add_acl(acl_id: uuid.UUID) -> Message:
     return messages.AccessControlEntryRecord(
-        id=acl_id, resource_type=2, resource_name="t", pattern_type=3, principal="User:a", host="*", operation=3,
-        permission_type=3,
-    )  # fmt: skip
+        id=acl_id,
+        resource_type=AclResourceType.TOPIC,
+        resource_name="t",
+        pattern_type=PatternType.LITERAL,
+        principal="User:a",
+        host="*",
+        operation=AclOperation.READ,
+        permission_type=AclPermission.ALLOW,
+    )
 
 
 def remove_acl(acl_id: uuid.UUID) -> Message:
     return messages.RemoveAccessControlEntryRecord(id=acl_id)
 
 
-def producer_ids(next_id: int, broker_id: int = 5) -> Message:
+def allocate_ids(next_id: int, broker_id: int = 5) -> Message:
     return messages.ProducerIdsRecord(broker_id=broker_id, broker_epoch=7, next_producer_id=next_id)
 
 
 START = [
     feature(level=LEVEL),
     messages.RegisterBrokerRecord(broker_id=5, broker_epoch=7),
-    topic("t", ID),
-    partition(),
-    acl(ID),
-    producer_ids(1000),
+    add_topic("t", ID),
+    add_partition(),
+    add_acl(ID),
+    allocate_ids(1000),
 ]
 
 FATAL = [
@@ -89,46 +96,46 @@ FATAL = [
     ([messages.UnregisterBrokerRecord(broker_id=5, broker_epoch=8)], "it unregisters broker 5 with epoch 8"),
     ([messages.UnregisterBrokerRecord(broker_id=6, broker_epoch=7)], "it unregisters broker 6, which"),
     ([messages.UnregisterControllerRecord(controller_id=9)], "it unregisters controller 9, which"),
-    ([topic("t", ID)], "it creates topic 't', which already exists"),
-    ([topic("t", OTHER_ID)], "it creates topic 't', which already exists"),
+    ([add_topic("t", ID)], "it creates topic 't', which already exists"),
+    ([add_topic("t", OTHER_ID)], "it creates topic 't', which already exists"),
     ([messages.RemoveTopicRecord(topic_id=OTHER_ID)], "it removes the topic with id"),
-    ([messages.RemoveTopicRecord(topic_id=ID), partition()], "it sets partition 0 of the topic with id"),
-    ([partition(replicas=[5, 6])], "invalid number of directories"),
-    ([partition(replicas=[5, 6], directories=[MIGRATING])], "invalid number of directories"),
-    ([partition(leader_recovery_state=7)], "invalid leader recovery state 7"),
+    ([messages.RemoveTopicRecord(topic_id=ID), add_partition()], "it sets partition 0 of the topic with id"),
+    ([add_partition(replicas=[5, 6])], "invalid number of directories"),
+    ([add_partition(replicas=[5, 6], directories=[MIGRATING])], "invalid number of directories"),
+    ([add_partition(leader_recovery_state=7)], "invalid leader recovery state 7"),
     ([change_partition(OTHER_ID, leader=-1)], "it sets partition 0 of the topic with id"),
     ([change_partition(index=3, leader=-1)], "it changes partition 3 of topic 't', which has no such partition"),
     ([change_partition(replicas=[5, 6])], "invalid number of directories"),
     ([change_partition(leader_recovery_state=7)], "invalid leader recovery state 7"),
     ([messages.ClearElrRecord(topic_name="u")], "replicas of topic 'u', which does not exist"),
     ([remove_acl(OTHER_ID)], "it removes the ACL with id"),
-    ([acl(OTHER_ID), remove_acl(ID), remove_acl(OTHER_ID)], "an equal one was removed before"),
-    ([producer_ids(1000)], "it sets the next producer id to 1000, which is not above 1000"),
+    ([add_acl(OTHER_ID), remove_acl(ID), remove_acl(OTHER_ID)], "an equal one was removed before"),
+    ([allocate_ids(1000)], "it sets the next producer id to 1000, which is not above 1000"),
     ([messages.RemoveUserScramCredentialRecord(name="v", mechanism=1)], "SCRAM credential of user 'v'"),
     ([BEGIN, BEGIN], "it begins a transaction inside another"),
     ([END], "it ends a transaction, but none is open"),
     ([ABORT], "it aborts a transaction, but none is open"),
-    ([BEGIN, topic("u", OTHER_ID), ABORT, partition(OTHER_ID)], "it sets partition 0 of the topic with id"),
+    ([BEGIN, add_topic("u", OTHER_ID), ABORT, add_partition(OTHER_ID)], "it sets partition 0 of the topic with id"),
 ]
 
 TOLERATED = [
     [change_broker(fenced=-1, in_controlled_shutdown=1)],
     [messages.RegisterBrokerRecord(broker_id=5, broker_epoch=3)],
-    [topic("u", ID)],
-    [messages.RemoveTopicRecord(topic_id=ID), topic("t", OTHER_ID), partition(OTHER_ID)],
-    [partition(), partition(partition_id=5, replicas=[9], isr=[9], leader=9)],
-    [partition(directories=[]), change_partition(replicas=[5, 6])],
-    [partition(directories=[MIGRATING]), change_partition(replicas=[5, 6])],
+    [add_topic("u", ID)],
+    [messages.RemoveTopicRecord(topic_id=ID), add_topic("t", OTHER_ID), add_partition(OTHER_ID)],
+    [add_partition(), add_partition(partition_id=5, replicas=[9], isr=[9], leader=9)],
+    [add_partition(directories=[]), change_partition(replicas=[5, 6])],
+    [add_partition(directories=[MIGRATING]), change_partition(replicas=[5, 6])],
     [change_partition(replicas=[5, 6], directories=[])],
     [change_partition(leader_recovery_state=1)],
     [messages.ClearElrRecord(topic_name="")],
-    [acl(ID)],
-    [acl(OTHER_ID), remove_acl(ID), acl(THIRD_ID), remove_acl(OTHER_ID)],
-    [producer_ids(2000, broker_id=9)],
+    [add_acl(ID)],
+    [add_acl(OTHER_ID), remove_acl(ID), add_acl(THIRD_ID), remove_acl(OTHER_ID)],
+    [allocate_ids(2000, broker_id=9)],
     [messages.RemoveDelegationTokenRecord(token_id="x")],
-    [messages.ConfigRecord(resource_type=2, resource_name="u", name="retention.ms", value="1")],
-    [BEGIN, producer_ids(2000), ABORT, producer_ids(2000)],
-    [BEGIN, END, BEGIN, topic("u", OTHER_ID)],
+    [messages.ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="u", name="retention.ms", value="1")],
+    [BEGIN, allocate_ids(2000), ABORT, allocate_ids(2000)],
+    [BEGIN, END, BEGIN, add_topic("u", OTHER_ID)],
 ]
 
 
@@ -148,7 +155,7 @@ def load_snapshot(root: Path, records: Sequence[Message]) -> LoadResult:
 
 
 @pytest.mark.parametrize(("records", "reason"), FATAL)
-def test_a_record_that_stops_kafka_is_a_conflict(tmp_path: Path, records: list[Message], reason: str) -> None:
+def test_record_that_stops_kafka_is_a_conflict(tmp_path: Path, records: list[Message], reason: str) -> None:
     loaded = load_log(tmp_path, START + records)
     (conflict,) = loaded.conflicts
     assert conflict.offset == len(START + records) - 1
@@ -157,11 +164,11 @@ def test_a_record_that_stops_kafka_is_a_conflict(tmp_path: Path, records: list[M
 
 
 @pytest.mark.parametrize("records", TOLERATED)
-def test_a_record_that_kafka_tolerates_is_no_conflict(tmp_path: Path, records: list[Message]) -> None:
+def test_record_that_kafka_tolerates_is_not_a_conflict(tmp_path: Path, records: list[Message]) -> None:
     assert load_log(tmp_path, START + records).conflicts == ()
 
 
-def test_an_abort_does_not_undo_a_conflict(tmp_path: Path) -> None:
+def test_abort_does_not_undo_a_conflict(tmp_path: Path) -> None:
     loaded = load_log(tmp_path, [*START, BEGIN, change_broker(epoch=8), ABORT])
     assert [conflict.offset for conflict in loaded.conflicts] == [len(START) + 1]
 
@@ -173,7 +180,7 @@ def test_only_the_first_ten_conflicts_are_kept(tmp_path: Path) -> None:
 
 
 def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
-    loaded = load_snapshot(tmp_path, [topic("t", ID), BEGIN, topic("t", OTHER_ID), END])
+    loaded = load_snapshot(tmp_path, [add_topic("t", ID), BEGIN, add_topic("t", OTHER_ID), END])
     marker = "it is a transaction marker, which a snapshot may not contain"
     assert loaded.conflicts == (
         Conflict(2, marker, in_snapshot=True),
@@ -190,13 +197,13 @@ def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
         ([feature(level=19), BEGIN, feature(level=20), ABORT], 20),
     ],
 )
-def test_the_highest_level_counts_every_replayed_record(tmp_path: Path, records: list[Message], level: int) -> None:
+def test_highest_level_counts_every_replayed_record(tmp_path: Path, records: list[Message], level: int) -> None:
     assert load_log(tmp_path, records).highest_level == level
 
 
-def test_a_snapshot_after_a_downgrade_lowers_the_highest_level(tmp_path: Path) -> None:
+def test_snapshot_after_a_downgrade_lowers_the_highest_level(tmp_path: Path) -> None:
     assert load_log(tmp_path, [feature(level=20), feature(level=19)]).highest_level == 20
-    assert load_snapshot(tmp_path, [feature(level=19), topic("t", ID)]).highest_level == 19
+    assert load_snapshot(tmp_path, [feature(level=19), add_topic("t", ID)]).highest_level == 19
 
 
 def test_only_the_damaged_real_directory_has_a_conflict(tmp_path: Path) -> None:
@@ -213,7 +220,7 @@ def test_only_the_damaged_real_directory_has_a_conflict(tmp_path: Path) -> None:
     assert loads["downgraded"].highest_level == 20
 
 
-def test_a_live_read_finds_no_conflict_in_a_mocks_log() -> None:
+def test_live_read_finds_no_conflict_in_a_mocks_log() -> None:
     with running(metadata_version=LEVEL, broker_listen="127.0.0.1:0", topic="t") as mock:
         loaded = read_cluster(mock.bootstrap).loaded
     assert loaded.image.topics.find("t") is not None

@@ -1,4 +1,4 @@
-"""S2, S3: a whole mock with a data directory: restarts, disks that fail, snapshots, copies."""
+"""Tests a whole mock with a data directory: restarts, disk failures, snapshots and copies (S2, S3)."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import (
     BeginTransactionRecord,
     LeaderChangeMessage,
@@ -23,6 +24,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.messages.voters_record import Voter
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.records.log import LogWriter, log_segments, read_log
 from kafkaproto.records.segment import segment_base_offset
@@ -39,60 +41,63 @@ SELF = 3000
 STALE = 9990
 
 
-def names(mock: MockController) -> list[str]:
-    return [one.NAME for one in mock.records]
+def list_record_names(mock: MockController) -> list[str]:
+    return [record.NAME for record in mock.records]
 
 
-def led(mock: MockController) -> LeaderChangeMessage:
-    """The latest election."""
-    return [one for one in mock.records if isinstance(one, LeaderChangeMessage)][-1]
+def get_last_election(mock: MockController) -> LeaderChangeMessage:
+    return [record for record in mock.records if isinstance(record, LeaderChangeMessage)][-1]
 
 
-def voters_of(mock: MockController) -> list[Voter]:
-    """The voters, as the latest record of them has them."""
-    return [one for one in mock.records if isinstance(one, VotersRecord)][-1].voters
+def get_voters(mock: MockController) -> list[Voter]:
+    """Return the voters of the latest VotersRecord."""
+    return [record for record in mock.records if isinstance(record, VotersRecord)][-1].voters
 
 
-def without_self(mock: MockController) -> dict[int, RegisterControllerRecord]:
-    return {key: one for key, one in mock.registrations.items() if key != SELF}
+def get_other_registrations(mock: MockController) -> dict[int, RegisterControllerRecord]:
+    return {node_id: record for node_id, record in mock.registrations.items() if node_id != SELF}
 
 
-def first_other_code(client: Client, controller_id: int) -> int:
-    """The first answer to a registration that isn't NOT_CONTROLLER."""
+def register_when_active(client: Client, controller_id: int) -> int:
+    """Retry a registration while it fails with NOT_CONTROLLER, and return its error code."""
     deadline = time.monotonic() + 30
-    while (code := client.register(controller_id, 7)) == 41:
+    while (code := client.register(controller_id, port=7)) == ErrorCode.NOT_CONTROLLER:
         assert time.monotonic() < deadline
     return code
 
 
-def test_a_second_start_goes_on(tmp_path: Path) -> None:
-    """Cluster id, registrations and log are there; a new epoch begins, the voters' record has the new port, and the
-    node registers itself anew.
-    """
+def test_restart_continues_the_log_in_a_new_epoch(tmp_path: Path) -> None:
+    """The node writes its new port into the voter set, and registers again."""
     with running(data_dir=tmp_path, register=["9990=4.0"], release="4.2") as mock, Client(mock.port) as client:
         cluster_id = mock.cluster_id
-        first = mock.registrations[SELF]
-        assert client.retire(STALE) == 0
+        first_registration = mock.registrations[SELF]
+        assert client.retire(STALE) == ErrorCode.NONE
         marked = mock.registrations[STALE]
         before = mock.records
-    with running(data_dir=str(tmp_path), register=["9990=4.0"], release="4.2") as again:
-        assert again.cluster_id == cluster_id
-        assert again.registrations[STALE] == marked
-        assert again.registrations[SELF].incarnation_id != first.incarnation_id
-        assert again.records[: len(before)] == before
-        assert names(again)[len(before) :] == ["LeaderChangeMessage", "VotersRecord", "RegisterControllerRecord"]
-        (voter,) = voters_of(again)
-        assert voter.endpoints[0].host == again.host
-        assert voter.endpoints[0].port == again.port
-        assert [one.leader_epoch for one in read_log(tmp_path / PARTITION)][-1] == 2
+
+    with running(data_dir=str(tmp_path), register=["9990=4.0"], release="4.2") as restarted:
+        assert restarted.cluster_id == cluster_id
+        assert restarted.registrations[STALE] == marked
+        assert restarted.registrations[SELF].incarnation_id != first_registration.incarnation_id
+        assert restarted.records[: len(before)] == before
+        assert list_record_names(restarted)[len(before) :] == [
+            "LeaderChangeMessage",
+            "VotersRecord",
+            "RegisterControllerRecord",
+        ]
+        (voter,) = get_voters(restarted)
+        assert voter.endpoints[0].host == restarted.host
+        assert voter.endpoints[0].port == restarted.port
+        assert [batch.leader_epoch for batch in read_log(tmp_path / PARTITION)][-1] == 2
 
 
-def test_d3_a_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) -> None:
+def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) -> None:
     """D3: the fresh registration of the new incarnation has no marker."""
     with running(data_dir=tmp_path, node_id=3001, release="4.2") as mock:
         assert mock.registrations[3001].features
     with running(from_=tmp_path, data_dir=tmp_path.parent / "copy", release="4.2") as copy:
         assert list(copy.registrations) == [3001]
+
     directory = MetadataDirectory.find(tmp_path)
     image = load(directory).image
     record = image.registrations[3001].record()
@@ -101,37 +106,41 @@ def test_d3_a_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path
     with LogWriter(directory.partition) as log:
         log.append(metadata_batch([(record, 0)], base_offset=0, leader_epoch=0, timestamp=1), 1)
     assert not load(directory).image.registrations.counts_for_upgrades(3001)
-    with running(data_dir=tmp_path, release="4.2") as again:
-        assert name not in [one.name for one in again.registrations[3001].features]
+
+    with running(data_dir=tmp_path, release="4.2") as restarted:
+        assert name not in [feature.name for feature in restarted.registrations[3001].features]
 
 
 @pytest.mark.parametrize("copied", [False, True])
-def test_d9_the_way_out_of_a_static_quorum(tmp_path: Path, copied: bool) -> None:
-    """D9: an id in the list is refused; the node restarted without it in the list takes it out, and so it stays."""
+def test_d9_static_voter_can_be_retired_after_a_restart_without_it_in_the_list(tmp_path: Path, copied: bool) -> None:
     root = cluster_directory(tmp_path / "d", voters=(1, STALE), dynamic=False, leader_id=1)
     options: MockOptions = {"release": "4.2"}
     if copied:
         options["from_"] = root
     else:
         options["data_dir"] = root
-    for listed, code in ((None, 42), (f"1,{STALE}", 42), ("1", 0)):
-        if listed is not None:
-            options["static_voters"] = listed
+    for static_voters, code in (
+        (None, ErrorCode.INVALID_REQUEST),
+        (f"1,{STALE}", ErrorCode.INVALID_REQUEST),
+        ("1", ErrorCode.NONE),
+    ):
+        if static_voters is not None:
+            options["static_voters"] = static_voters
         with running(**options) as mock, Client(mock.port) as client:
             before = mock.registrations[STALE]
             assert client.retire(STALE) == code
-            assert (mock.registrations[STALE] == before) == (code != 0)
+            assert (mock.registrations[STALE] == before) == (code != ErrorCode.NONE)
     if not copied:
-        with running(data_dir=root, release="4.2") as again, Client(again.port) as client:
-            # The last election named what the list was then.
-            assert client.retire(STALE) == 0
-            assert [one.voter_id for one in led(again).voters] == [1]
+        with running(data_dir=root, release="4.2") as restarted, Client(restarted.port) as client:
+            # The last election recorded the shortened list.
+            assert client.retire(STALE) == ErrorCode.NONE
+            assert [voter.voter_id for voter in get_last_election(restarted).voters] == [1]
 
 
-def test_d10_a_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> None:
-    """Live voter set: with the guard of the list off, that of the live voters goes by the list too."""
+def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> None:
+    """With the static-list guard off, the live-voter guard uses the list too."""
     root = cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)
-    for static_voters, code in ((f"1,{STALE}", 42), ("1", 0)):
+    for static_voters, code in ((f"1,{STALE}", ErrorCode.INVALID_REQUEST), ("1", ErrorCode.NONE)):
         with (
             running(from_=root, static_voters=static_voters, guards="live", release="4.2") as mock,
             Client(mock.port) as client,
@@ -139,136 +148,142 @@ def test_d10_a_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -
             assert client.retire(STALE) == code
 
 
-def test_d17_a_marked_id_that_comes_into_the_list(tmp_path: Path) -> None:
-    """D17: it blocks until it registers; the way to see it is a copy with the list as it is to be."""
+def test_d17_decommissioned_id_in_the_static_list_blocks_feature_updates(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path, dynamic=False)
-    for static_voters, code in (("1,2,3", 0), ("1,2,3,9991", 95)):
+    for static_voters, code in (("1,2,3", ErrorCode.NONE), ("1,2,3,9991", ErrorCode.INVALID_UPDATE_VERSION)):
         with running(from_=root, static_voters=static_voters, release="4.2") as mock, Client(mock.port) as client:
             request = UpdateFeaturesRequest(
                 timeout_ms=1000,
-                feature_updates=[FeatureUpdateKey(feature="metadata.version", max_version_level=24, upgrade_type=2)],
+                feature_updates=[
+                    FeatureUpdateKey(
+                        feature="metadata.version", max_version_level=24, upgrade_type=UpgradeType.SAFE_DOWNGRADE
+                    )
+                ],
                 validate_only=True,
             )
-            answer = client.ask(request, 1)
-            assert isinstance(answer, UpdateFeaturesResponse)
-            assert answer.error_code == code or {one.error_code for one in answer.results} == {code}
+            response = client.ask(request, version=1)
+            assert isinstance(response, UpdateFeaturesResponse)
+            assert response.error_code == code or {result.error_code for result in response.results} == {code}
             if code:
-                assert "9991" in str(answer)
+                assert "9991" in str(response)
 
 
-def test_a_seeded_node_is_a_new_incarnation_after_a_restart(tmp_path: Path) -> None:
-    """D3: else one that was marked would find itself registered, and stay marked."""
-    seen = set()
+def test_seeded_node_is_a_new_incarnation_after_a_restart(tmp_path: Path) -> None:
+    """D3: otherwise a decommissioned node would find itself registered, and stay decommissioned."""
+    incarnation_ids = set()
     for _ in range(3):
         with running(data_dir=tmp_path, seed=1) as mock:
-            seen.add(mock.registrations[SELF].incarnation_id)
-    assert len(seen) == 3
+            incarnation_ids.add(mock.registrations[SELF].incarnation_id)
+    assert len(incarnation_ids) == 3
 
 
 def test_seeded_voters_have_directories_of_their_own(tmp_path: Path) -> None:
-    """Of a new directory, and when it is gone on with."""
+    """This holds for a new directory, and after a restart."""
     for _ in range(2):
         with running(data_dir=tmp_path, seed=1, voters="3000,9991,9992") as mock:
-            voters = [one for one in mock.records if isinstance(one, VotersRecord)][-1].voters
-            assert len({one.voter_directory_id for one in voters}) == 3
+            voters = get_voters(mock)
+            assert len({voter.voter_directory_id for voter in voters}) == 3
 
 
-def test_u1_an_answer_leaves_after_its_sync(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """U1, S2: at each answer the registration is in the file, and the file was synced since it was written."""
+def test_u1_response_is_sent_only_after_its_record_is_synced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced: list[int] = []
-    real = os.fsync
+    real_fsync = os.fsync
 
     def sync(handle: int) -> None:
-        real(handle)
+        real_fsync(handle)
         synced.append(os.fstat(handle).st_size)
 
     monkeypatch.setattr(os, "fsync", sync)
     with running(data_dir=tmp_path) as mock, Client(mock.port) as client:
         for number in range(20):
-            assert client.register(100 + number, 1) == 0
+            assert client.register(100 + number, port=1) == ErrorCode.NONE
             assert (tmp_path / PARTITION / "00000000000000000000.log").stat().st_size in synced
             assert 100 + number in load(MetadataDirectory.of(tmp_path)).image.registrations
 
 
-def test_a_disk_that_fails_for_a_while(
+def test_node_recovers_from_a_temporary_disk_failure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """What can't be committed is answered with 41 and not there; one line says why, and none has a traceback; when the
-    disk can be written again, the node leads again, and everything that was acknowledged is there.
-    """
+    """Failed writes leave no trace, acknowledged ones survive, and the failure is logged once without a traceback."""
     full = False
-    real = os.write
+    real_write = os.write
 
     def write(handle: int, data: memoryview) -> int:
         if full:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        return real(handle, data)
+        return real_write(handle, data)
 
     monkeypatch.setattr(os, "write", write)
     with caplog.at_level(logging.INFO), running(data_dir=tmp_path) as mock, Client(mock.port) as client:
-        assert client.register(1, 7) == 0
+        assert client.register(1, port=7) == ErrorCode.NONE
+
         full = True
-        assert client.register(2, 7) == 41
-        assert client.register(3, 7) == 41
+        assert client.register(2, port=7) == ErrorCode.NOT_CONTROLLER
+        assert client.register(3, port=7) == ErrorCode.NOT_CONTROLLER
         assert 1 in client.listed()
+
         full = False
-        assert first_other_code(client, 4) == 0
+        assert register_when_active(client, 4) == ErrorCode.NONE
         assert set(client.listed()) == {SELF, 1, 4}
-    errors = [one for one in caplog.records if one.levelno >= logging.ERROR]
-    (said,) = [one.getMessage() for one in errors]
+
+    errors = [record for record in caplog.records if record.levelno >= logging.ERROR]
+    (message,) = [record.getMessage() for record in errors]
     reason = "so nothing is committed until it can: No space left on device"
-    assert said == f"the log in {tmp_path / PARTITION} can't be written, {reason}"
-    assert not any(one.exc_info for one in caplog.records)
+    assert message == f"the log in {tmp_path / PARTITION} can't be written, {reason}"
+    assert not any(record.exc_info for record in caplog.records)
     assert f"the log in {tmp_path / PARTITION} can be written again" in caplog.text
-    with running(data_dir=tmp_path) as again:
-        assert set(again.registrations) == {SELF, 1, 4}
+
+    with running(data_dir=tmp_path) as restarted:
+        assert set(restarted.registrations) == {SELF, 1, 4}
 
 
-def test_commits_that_a_test_holds_wait_behind_the_disk(tmp_path: Path) -> None:
-    """Held commits work as without a directory; what fails is not there after a restart."""
+def test_injected_commit_failure_leaves_nothing_on_the_disk(tmp_path: Path) -> None:
     with running(data_dir=tmp_path) as mock, Client(mock.port) as client:
         mock.fail_commits()
-        assert client.register(1, 7) == 41
-        # Until the new epoch is on the disk as well.
-        assert first_other_code(client, 2) == 0
-    with running(data_dir=tmp_path) as again:
-        assert set(again.registrations) == {SELF, 2}
+        assert client.register(1, port=7) == ErrorCode.NOT_CONTROLLER
+        # Writes fail until the new epoch is on the disk too.
+        assert register_when_active(client, 2) == ErrorCode.NONE
+    with running(data_dir=tmp_path) as restarted:
+        assert set(restarted.registrations) == {SELF, 2}
 
 
-def test_two_mocks_can_not_have_one_directory(tmp_path: Path) -> None:
+def test_two_mocks_cannot_share_a_directory(tmp_path: Path) -> None:
     with running(data_dir=tmp_path) as mock:
         with pytest.raises(DirectoryError, match="another process uses it"), running(data_dir=tmp_path):
             pass
         with Client(mock.port) as client:
-            assert client.register(1, 1) == 0
-    with running(data_dir=tmp_path) as again:
-        assert 1 in again.registrations
+            assert client.register(1, port=1) == ErrorCode.NONE
+    with running(data_dir=tmp_path) as restarted:
+        assert 1 in restarted.registrations
 
 
-def test_d13_a_snapshot_and_a_restart(tmp_path: Path) -> None:
-    """D13: what is marked is the same, byte for byte, whether it comes from the snapshot or from the log."""
+def test_d13_marker_survives_a_snapshot_and_a_restart(tmp_path: Path) -> None:
     with running(data_dir=tmp_path, register=["9990=4.0"], release="4.2") as mock, Client(mock.port) as client:
-        assert client.retire(STALE) == 0
+        assert client.retire(STALE) == ErrorCode.NONE
         path = mock.snapshot()
         assert path is not None
         assert mock.snapshot() is None
-        assert client.register(5, 5) == 0
-        registrations = without_self(mock)
+        assert client.register(5, port=5) == ErrorCode.NONE
+        registrations = get_other_registrations(mock)
+
     assert snapshots(tmp_path / PARTITION) == [path]
     for segment in log_segments(tmp_path / PARTITION)[:-1]:
-        # Without the log before it, the snapshot alone must say it.
+        # Without the log before it, the snapshot alone must hold the marker.
         segment.unlink()
-    with running(data_dir=tmp_path, release="4.2") as again:
-        assert without_self(again) == registrations
-        assert [type(one) for one in again.records] == [
-            RegisterControllerRecord, LeaderChangeMessage, VotersRecord, RegisterControllerRecord
-        ]  # fmt: skip
+    with running(data_dir=tmp_path, release="4.2") as restarted:
+        assert get_other_registrations(restarted) == registrations
+        assert [type(record) for record in restarted.records] == [
+            RegisterControllerRecord,
+            LeaderChangeMessage,
+            VotersRecord,
+            RegisterControllerRecord,
+        ]
 
 
 def test_d19_patched_and_unpatched_write_equal_snapshots(tmp_path: Path) -> None:
-    """D19: one log, gone on with by either; equal but for what each writes of itself."""
+    """Both continue the same log. The records that each writes about itself are not compared."""
     root = cluster_directory(tmp_path / "source")
-    found = []
+    contents = {}
     for behaviour in ("patched", "vanilla"):
         target = tmp_path / behaviour
         shutil.copytree(root, target)
@@ -276,20 +291,24 @@ def test_d19_patched_and_unpatched_write_equal_snapshots(tmp_path: Path) -> None
             path = mock.snapshot()
         assert path is not None
         with SnapshotReader(path) as reader:
-            found.append([one.message for one in reader if not _is_own(one.message)][1:])
-    assert found[0] == found[1]
-    assert any(isinstance(one, RegisterControllerRecord) and one.controller_id == 9991 for one in found[0])
+            _header, *messages = [record.message for record in reader]
+        contents[behaviour] = [message for message in messages if not _is_node_specific(message)]
+
+    assert contents["patched"] == contents["vanilla"]
+    assert any(_is_registration_of(message, 9991) for message in contents["patched"])
 
 
-def _is_own(message: Message | None) -> bool:
-    # The voters' record has the port on which each listens.
-    return (isinstance(message, RegisterControllerRecord) and message.controller_id == 1) or isinstance(
-        message, VotersRecord
-    )
+def _is_registration_of(message: Message | None, controller_id: int) -> bool:
+    return isinstance(message, RegisterControllerRecord) and message.controller_id == controller_id
+
+
+def _is_node_specific(message: Message | None) -> bool:
+    # The VotersRecord has the port on which the node listens.
+    return isinstance(message, VotersRecord) or _is_registration_of(message, 1)
 
 
 def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
-    """Old snapshots and the segments before them go, as far as the limit asks; the rest is a whole log still."""
+    """Old snapshots and segments are deleted down to the retention limit, and the rest is still a complete log."""
     options = {
         "metadata_log_segment_bytes": 4000,
         "metadata_log_max_record_bytes_between_snapshots": 3000,
@@ -298,26 +317,25 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     partition = tmp_path / PARTITION
     with running(data_dir=tmp_path, **options) as mock, Client(mock.port) as client:  # type: ignore[arg-type]
         for number in range(150):
-            assert client.register(100 + number % 10, 1 + number) == 0
+            assert client.register(100 + number % 10, port=1 + number) == ErrorCode.NONE
         listed = client.listed()
-    kept = snapshots(partition)
-    oldest = snapshot_id(kept[0])
+
+    snapshot_paths = snapshots(partition)
+    oldest = snapshot_id(snapshot_paths[0])
     assert oldest is not None
-    first = segment_base_offset(log_segments(partition)[0])
-    assert first is not None
-    assert 0 < first <= oldest.end_offset
-    assert sum(path.stat().st_size for path in [*kept, *log_segments(partition)]) < 20_000
+    log_start = segment_base_offset(log_segments(partition)[0])
+    assert log_start is not None
+    assert 0 < log_start <= oldest.end_offset
+    assert sum(path.stat().st_size for path in [*snapshot_paths, *log_segments(partition)]) < 20_000
     assert not list(partition.glob("*.part"))
-    with running(data_dir=tmp_path) as again, Client(again.port) as client:
-        found = client.listed()
-        del listed[SELF], found[SELF]
-        assert found == listed
+
+    with running(data_dir=tmp_path) as restarted, Client(restarted.port) as client:
+        listed_again = client.listed()
+        del listed[SELF], listed_again[SELF]
+        assert listed_again == listed
 
 
-def test_a_rehearsal(tmp_path: Path) -> None:
-    """S3: the mock leads the copied cluster, its own registration fresh, in a new epoch; marking works, voters are
-    refused, and the source is untouched.
-    """
+def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "source")
     before = fingerprints(root)
     with running(from_=root) as mock, Client(mock.port) as client:
@@ -325,61 +343,63 @@ def test_a_rehearsal(tmp_path: Path) -> None:
         assert mock.node_id == 1
         assert set(mock.registrations) == {1, 2, 3, 9990, 9991}
         assert mock.registrations[1].end_points[0].port == mock.port
-        assert names(mock) == ["LeaderChangeMessage", "VotersRecord", "RegisterControllerRecord"]
-        own, *others = voters_of(mock)
+        assert list_record_names(mock) == ["LeaderChangeMessage", "VotersRecord", "RegisterControllerRecord"]
+        own, *others = get_voters(mock)
         assert own.endpoints[0].host == mock.host
         assert own.endpoints[0].port == mock.port
-        assert {one.endpoints[0].host for one in others} == {LEFT_OUT_HOST}
-        assert client.retire(9990) == 0
-        assert client.retire(9991) == 0
-        assert client.retire(2) == 42
-        assert client.retire(7) == 136
-        assert names(mock)[3:] == ["RegisterControllerRecord"]
+        assert {voter.endpoints[0].host for voter in others} == {LEFT_OUT_HOST}
+
+        assert client.retire(9990) == ErrorCode.NONE
+        assert client.retire(9991) == ErrorCode.NONE
+        assert client.retire(2) == ErrorCode.INVALID_REQUEST
+        assert client.retire(7) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert list_record_names(mock)[3:] == ["RegisterControllerRecord"]
     assert fingerprints(root) == before
 
 
-def test_a_rehearsal_that_is_kept(tmp_path: Path) -> None:
+def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "source", dynamic=False)
     with running(from_=root, data_dir=tmp_path / "copy") as mock, Client(mock.port) as client:
-        assert client.retire(9990) == 0
+        assert client.retire(9990) == ErrorCode.NONE
         marked = mock.registrations[9990]
-    with running(data_dir=tmp_path / "copy") as again:
-        assert again.cluster_id == CLUSTER_ID
-        assert again.node_id == 1
-        assert again.registrations[9990] == marked
+    with running(data_dir=tmp_path / "copy") as restarted:
+        assert restarted.cluster_id == CLUSTER_ID
+        assert restarted.node_id == 1
+        assert restarted.registrations[9990] == marked
 
 
-def test_a_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
-    """By the next leader's first record, as real ones do; what it would have done is undone."""
+def test_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
+    """As in Kafka, the next leader's first record aborts it."""
     root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), registered(7)])
-    for start in range(2):
+    for preceding_record in ("AbortTransactionRecord", "VotersRecord"):
         with running(data_dir=root) as mock:
             assert 7 not in mock.registrations
-            assert names(mock).count("AbortTransactionRecord") == 1
-            own = names(mock)[-2:]
-            assert own == ["AbortTransactionRecord" if start == 0 else "VotersRecord", "RegisterControllerRecord"]
+            assert list_record_names(mock).count("AbortTransactionRecord") == 1
+            assert list_record_names(mock)[-2:] == [preceding_record, "RegisterControllerRecord"]
 
 
-def newer_snapshot(partition: Path, than: Path | None, client: Client) -> Path:
-    """The newest, once it is another; what the mock does meanwhile is answer."""
+def wait_for_new_snapshot(partition: Path, previous: Path | None, client: Client) -> Path:
+    """Send requests until the newest snapshot differs from ``previous``, and return it."""
     deadline = time.monotonic() + 30
-    while (found := next(reversed(snapshots(partition)), None)) is None or found == than:
+    while True:
+        paths = snapshots(partition)
+        if paths and paths[-1] != previous:
+            return paths[-1]
         assert time.monotonic() < deadline
         client.listed()
-    return found
 
 
-def test_a_snapshot_after_a_while(tmp_path: Path) -> None:
-    """What came before the start counts too; when nothing comes, there is none."""
+def test_snapshot_is_written_after_the_interval(tmp_path: Path) -> None:
+    """Records from before the start count too."""
     partition = cluster_directory(tmp_path) / PARTITION
     with running(data_dir=tmp_path, metadata_log_max_snapshot_interval_ms=20) as mock, Client(mock.port) as client:
-        first = newer_snapshot(partition, None, client)
-        assert client.register(5, 5) == 0
-        newer_snapshot(partition, first, client)
+        first = wait_for_new_snapshot(partition, None, client)
+        assert client.register(5, port=5) == ErrorCode.NONE
+        wait_for_new_snapshot(partition, first, client)
     assert 5 in load(MetadataDirectory.of(tmp_path)).image.registrations
 
 
-def test_no_file_without_a_directory(tmp_path: Path) -> None:
+def test_mock_without_a_directory_writes_no_snapshot(tmp_path: Path) -> None:
     with running() as mock:
         assert mock.snapshot() is None
     assert not list(tmp_path.iterdir())

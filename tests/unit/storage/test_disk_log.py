@@ -1,4 +1,4 @@
-"""The log on the disk: what was flushed is there after any crash, whatever the disk did meanwhile (S2)."""
+"""Tests that the disk log keeps every flushed batch through crashes and disk failures (S2)."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from mockcontroller.storage.recovery import align
 NOW_MS = 1_800_000_000_000
 
 
-def registration(number: int) -> PendingBatch:
+def build_batch(number: int) -> PendingBatch:
     return PendingBatch.data(RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number)))
 
 
-def opened(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) -> DiskLog:
-    """The log as a start finds it: loaded, aligned, opened."""
+def open_log(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) -> DiskLog:
+    """Load, align and open the log, as a start does."""
     directory = MetadataDirectory.of(root)
     directory.partition.mkdir(parents=True, exist_ok=True)
     if not directory.holds_records:
@@ -44,123 +44,137 @@ def opened(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) ->
         start = align(directory, loaded)
         end = loaded.end_offset
     return DiskLog(
-        directory.partition, start_offset=start, end_offset=end, kraft_version=kraft_version,
-        static_voters=[3000, 3001], epochs=directory.leader_epochs(), segment_bytes=segment_bytes,
-    )  # fmt: skip
+        directory.partition,
+        start_offset=start,
+        end_offset=end,
+        kraft_version=kraft_version,
+        static_voters=[3000, 3001],
+        epochs=directory.leader_epochs(),
+        segment_bytes=segment_bytes,
+    )
 
 
-def put(log: DiskLog, *drafts: PendingBatch, epoch: int = 1) -> list[Batch]:
-    return [log.append(one, epoch=epoch, timestamp=NOW_MS) for one in drafts]
+def append(log: DiskLog, *batches: PendingBatch, epoch: int = 1) -> list[Batch]:
+    return [log.append(batch, epoch=epoch, timestamp=NOW_MS) for batch in batches]
 
 
-def test_what_was_flushed_is_read_again(tmp_path: Path) -> None:
-    log = opened(tmp_path)
-    batches = put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(5)))
+def get_end_offset(batches: list[Batch]) -> int:
+    return batches[-1].end_offset if batches else 0
+
+
+def test_flushed_batches_are_read_after_reopening(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
+    batches = append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(build_batch, range(5)))
     assert log.end_offset == 6
     assert log.durable_end == 0
     log.flush()
     assert log.durable_end == 6
-    again = opened(tmp_path)
-    assert list(again) == batches
-    assert list(again.between(2, 5)) == batches[2:5]
-    assert again.start_offset == 0
-    assert again.end_offset == 6
-    assert len(again) == 0
+
+    reopened = open_log(tmp_path)
+    assert list(reopened) == batches
+    assert list(reopened.between(2, 5)) == batches[2:5]
+    assert reopened.start_offset == 0
+    assert reopened.end_offset == 6
+    assert len(reopened) == 0
 
 
-def test_what_was_not_flushed_is_not_there(tmp_path: Path) -> None:
-    log = opened(tmp_path)
-    put(log, registration(1))
+def test_unflushed_batches_are_only_in_memory(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
+    append(log, build_batch(1))
     log.flush()
-    put(log, registration(2))
-    assert opened(tmp_path).end_offset == 1
+    append(log, build_batch(2))
+    assert open_log(tmp_path).end_offset == 1
     assert len(list(log)) == 2
 
 
-def test_a_batch_without_records_and_one_without_bytes(tmp_path: Path) -> None:
-    log = opened(tmp_path)
+def test_empty_and_unencodable_batches_are_rejected(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
     with pytest.raises(ValueError, match="must hold a record"):
-        put(log, PendingBatch.data())
+        append(log, PendingBatch.data())
     with pytest.raises(EncodeError):
-        put(log, PendingBatch.data(RegisterControllerRecord(controller_id=2**40)))
+        append(log, PendingBatch.data(RegisterControllerRecord(controller_id=2**40)))
     assert log.end_offset == 0
     log.flush()
-    assert opened(tmp_path).end_offset == 0
+    assert open_log(tmp_path).end_offset == 0
 
 
-def test_raft_state_and_epochs(tmp_path: Path) -> None:
-    """Each epoch's state is there with its first record: version 1 where the voters are in the log, else 0."""
-    log = opened(tmp_path, kraft_version=0)
-    state = tmp_path / "__cluster_metadata-0" / "quorum-state"
-    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), registration(1), epoch=4)
-    assert not state.exists()
+def test_quorum_state_and_epochs_are_written_with_each_epochs_first_flush(tmp_path: Path) -> None:
+    """The state has version 1 if the voters are in the log, and version 0 otherwise."""
+    log = open_log(tmp_path, kraft_version=0)
+    state_file = tmp_path / "__cluster_metadata-0" / "quorum-state"
+    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), build_batch(1), epoch=4)
+    assert not state_file.exists()
     log.flush()
-    found, version = read_quorum_state(state)
-    assert found.leader_id == 3000
-    assert found.leader_epoch == 4
+    state, version = read_quorum_state(state_file)
+    assert state.leader_id == 3000
+    assert state.leader_epoch == 4
     assert version == 0
-    assert [one.voter_id for one in found.current_voters or ()] == [3000, 3001]
+    assert [voter.voter_id for voter in state.current_voters or ()] == [3000, 3001]
+
     upgrade = PendingBatch.control_batch(LeaderChangeMessage(leader_id=3001), KRaftVersionRecord(kraft_version=1))
-    put(log, upgrade, registration(2), epoch=7)
+    append(log, upgrade, build_batch(2), epoch=7)
     log.flush()
-    found, version = read_quorum_state(state)
-    assert found.leader_id == 3001
-    assert found.leader_epoch == 7
+    state, version = read_quorum_state(state_file)
+    assert state.leader_id == 3001
+    assert state.leader_epoch == 7
     assert version == 1
-    assert read_leader_epochs(state.with_name("leader-epoch-checkpoint")) == [EpochStart(4, 0), EpochStart(7, 2)]
+    assert read_leader_epochs(state_file.with_name("leader-epoch-checkpoint")) == [EpochStart(4, 0), EpochStart(7, 2)]
     assert [log.epoch_at(offset) for offset in range(4)] == [4, 4, 7, 7]
 
 
-def test_a_truncation_is_done_before_anything_else(tmp_path: Path) -> None:
-    log = opened(tmp_path, segment_bytes=200)
-    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(8)))
+def test_flush_truncates_before_it_appends(tmp_path: Path) -> None:
+    log = open_log(tmp_path, segment_bytes=200)
+    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(build_batch, range(8)))
     log.flush()
     assert len(log_segments(log.partition)) > 2
+
     log.truncate(3)
-    # Not cut yet: a crash now would find them, and nobody was told that they aren't there.
-    assert opened(tmp_path, segment_bytes=200).end_offset == 9
-    log = opened(tmp_path, segment_bytes=200)
+    # The files are not truncated until the next flush, so a crash now would keep the batches.
+    assert open_log(tmp_path, segment_bytes=200).end_offset == 9
+
+    log = open_log(tmp_path, segment_bytes=200)
     log.truncate(3)
-    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), registration(77), epoch=2)
-    assert [one.base_offset for one in log] == [0, 1, 2, 3, 4]
+    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), build_batch(77), epoch=2)
+    assert [batch.base_offset for batch in log] == [0, 1, 2, 3, 4]
     log.flush()
-    again = opened(tmp_path)
-    assert [one.epoch for one in again] == [1, 1, 1, 2, 2]
+    reopened = open_log(tmp_path)
+    assert [batch.epoch for batch in reopened] == [1, 1, 1, 2, 2]
     assert read_leader_epochs(log.partition / "leader-epoch-checkpoint") == [EpochStart(1, 0), EpochStart(2, 3)]
 
 
-def test_memory_holds_late_batches_only(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is older is read back from the disk, wherever one begins."""
+def test_memory_holds_only_recent_batches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Older ones are read back from the disk, from any offset."""
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 8)
-    log = opened(tmp_path, segment_bytes=1000)
+    log = open_log(tmp_path, segment_bytes=1000)
     batches = []
     for number in range(100):
-        batches += put(log, registration(number))
+        batches += append(log, build_batch(number))
         if number % 3 == 0:
             log.flush()
     assert len(log) < 20
     assert list(log) == batches
     for start, end in ((0, 100), (3, 50), (85, 99), (99, 100), (100, 100)):
         assert list(log.between(start, end)) == batches[start:end]
+
     log.truncate(40)
     assert log.end_offset == 40
     assert list(log) == batches[:40]
-    assert put(log, registration(7))[0].base_offset == 40
+    assert append(log, build_batch(7))[0].base_offset == 40
 
 
-def test_volatile_batches_are_never_forgotten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unflushed_batches_are_never_evicted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 4)
-    log = opened(tmp_path)
-    batches = put(log, *map(registration, range(50)))
+    log = open_log(tmp_path)
+    batches = append(log, *map(build_batch, range(50)))
     assert list(log.between(0, 50)) == batches
     log.flush()
-    put(log, registration(50))
+    append(log, build_batch(50))
     assert len(log) == 4
 
 
 @dataclass
-class BadDisk:
-    """Lets a number of bytes and of syncs pass, then fails each call until it is mended."""
+class FailingDisk:
+    """Allows a number of bytes and syncs, and then fails each call until it is repaired."""
 
     bytes: float = float("inf")
     syncs: float = float("inf")
@@ -168,7 +182,7 @@ class BadDisk:
     write: Callable[[int, memoryview], int] = field(default=os.write)
     sync: Callable[[int], None] = field(default=os.fsync)
 
-    def on(self, monkeypatch: pytest.MonkeyPatch) -> BadDisk:
+    def install(self, monkeypatch: pytest.MonkeyPatch) -> FailingDisk:
         monkeypatch.setattr(os, "write", self._write)
         monkeypatch.setattr(os, "fsync", self._sync)
         return self
@@ -186,226 +200,239 @@ class BadDisk:
         self.syncs -= 1
         self.sync(handle)
 
-    def mend(self) -> None:
-        self.bytes = self.syncs = float("inf")
+    def repair(self) -> None:
+        self.bytes = float("inf")
+        self.syncs = float("inf")
 
 
-@pytest.mark.parametrize("room", [0, 1, 40, 100, 150])
-def test_a_full_disk_and_then_room_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, room: int) -> None:
-    """Nothing half written stays in the way; nothing that was flushed is lost; the rest can still be."""
-    log = opened(tmp_path)
-    put(log, registration(1))
+@pytest.mark.parametrize("free_bytes", [0, 1, 40, 100, 150])
+def test_flush_succeeds_once_a_full_disk_has_space_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, free_bytes: int
+) -> None:
+    """No partial write remains, and no flushed batch is lost."""
+    log = open_log(tmp_path)
+    append(log, build_batch(1))
     log.flush()
-    disk = BadDisk(bytes=room).on(monkeypatch)
-    batches = put(log, registration(2), registration(3))
+
+    disk = FailingDisk(bytes=free_bytes).install(monkeypatch)
+    batches = append(log, build_batch(2), build_batch(3))
     for _ in range(3):
         with pytest.raises(OSError, match="No space left"):
             log.flush()
-        disk.bytes = min(room, 1)
+        disk.bytes = min(free_bytes, 1)
     assert log.durable_end == 1
-    disk.mend()
+
+    disk.repair()
     log.flush()
-    again = opened(tmp_path)
-    assert list(again)[1:] == batches
+    reopened = open_log(tmp_path)
+    assert list(reopened)[1:] == batches
     assert load(MetadataDirectory.of(tmp_path)).dropped is None
 
 
-def test_a_sync_that_fails_makes_nothing_durable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was written is written again: after a failed sync the system may have let it go."""
-    log = opened(tmp_path)
-    put(log, registration(1))
+def test_sync_that_fails_makes_nothing_durable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a failed sync the system may have discarded the data, so it must be written again."""
+    log = open_log(tmp_path)
+    append(log, build_batch(1))
     log.flush()
     size = log.path.stat().st_size
-    disk = BadDisk(syncs=0, code=errno.EIO).on(monkeypatch)
-    put(log, registration(2))
+
+    disk = FailingDisk(syncs=0, code=errno.EIO).install(monkeypatch)
+    append(log, build_batch(2))
     with pytest.raises(OSError, match=os.strerror(errno.EIO)):
         log.flush()
     assert log.durable_end == 1
     assert log.path.stat().st_size > size
+
     log.truncate(1)
-    disk.mend()
+    disk.repair()
     log.flush()
     assert log.path.stat().st_size == size
 
 
-def test_a_cut_behind_a_damaged_batch_took_what_was_acknowledged(tmp_path: Path) -> None:
-    """Where the end was looked for, the first broken batch passed for it."""
-    log = opened(tmp_path)
-    put(log, *map(registration, range(3)))
+def test_truncation_after_a_damaged_batch_fails_without_changing_the_file(tmp_path: Path) -> None:
+    """Taking the damaged batch for the end would discard acknowledged records."""
+    log = open_log(tmp_path)
+    append(log, *map(build_batch, range(3)))
     log.flush()
     data = bytearray(log.path.read_bytes())
-    data[70] ^= 1
+    inside_first_batch = 70
+    data[inside_first_batch] ^= 1
     log.path.write_bytes(data)
-    put(log, registration(3))
+    append(log, build_batch(3))
     log.flush()
-    whole = log.path.read_bytes()
+    content = log.path.read_bytes()
+
     log.truncate(3)
     with pytest.raises(OSError, match="the checksum is"):
         log.flush()
-    assert log.path.read_bytes() == whole
+    assert log.path.read_bytes() == content
 
 
-def test_a_cut_that_comes_while_another_flush_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Leadership is lost while the disk is at work: what came onto it meanwhile is cut by the next flush."""
-    log = opened(tmp_path)
-    put(log, registration(1))
+def test_truncation_during_a_flush_is_applied_by_the_next_flush(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """This happens when leadership is lost during a write."""
+    log = open_log(tmp_path)
+    append(log, build_batch(1))
     log.flush()
-    put(log, registration(2), registration(3))
-    real = os.fsync
+    append(log, build_batch(2), build_batch(3))
+    real_fsync = os.fsync
 
     def sync(handle: int) -> None:
-        monkeypatch.setattr(os, "fsync", real)
+        monkeypatch.setattr(os, "fsync", real_fsync)
         log.truncate(1)
-        put(log, registration(4), epoch=2)
-        real(handle)
+        append(log, build_batch(4), epoch=2)
+        real_fsync(handle)
 
     monkeypatch.setattr(os, "fsync", sync)
     log.flush()
     assert log.durable_end == 1
     log.flush()
     assert log.durable_end == 2
-    assert [one.records[0].message for one in opened(tmp_path)] == [
-        registration(1).records[0].message,
-        registration(4).records[0].message,
+    assert [batch.records[0].message for batch in open_log(tmp_path)] == [
+        build_batch(1).records[0].message,
+        build_batch(4).records[0].message,
     ]
 
 
-def test_any_order_of_events(
+def test_flushed_batches_survive_any_order_of_events(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
-    """Random appends, flushes, failures, losses of leadership and crashes: what was flushed and not taken back is there
-    after each crash, in its order, and nothing that was never appended.
-    """
-    source = random.Random(seed)
-    disk = BadDisk().on(monkeypatch)
+    """After each crash, the log has every flushed batch in order, and none that was never appended."""
+    rng = random.Random(seed)
+    disk = FailingDisk().install(monkeypatch)
     for _ in range(30):
         root = tmp_path_factory.mktemp("log")
-        log = opened(root, segment_bytes=source.choice([200, 1000, 2**20]))
+        log = open_log(root, segment_bytes=rng.choice([200, 1000, 2**20]))
         epoch = 1
         durable = list[Batch]()
         appended: list[Batch] = []
-        ever: set[tuple[int, int, uuid.UUID]] = set()
-        for number in range(source.randrange(10, 60)):
-            match source.choice(["append", "append", "append", "flush", "fail", "lose", "crash"]):
+        ever_appended: set[tuple[int, int, uuid.UUID]] = set()
+        for number in range(rng.randrange(10, 60)):
+            match rng.choice(["append", "append", "append", "flush", "fail", "lose leadership", "crash"]):
                 case "append":
                     record = RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number))
-                    drafts = [record] * source.randrange(1, 4)
-                    appended += put(log, PendingBatch.data(*drafts), epoch=epoch)
-                    ever.add((appended[-1].base_offset, epoch, record.incarnation_id))
+                    records = [record] * rng.randrange(1, 4)
+                    appended += append(log, PendingBatch.data(*records), epoch=epoch)
+                    ever_appended.add((appended[-1].base_offset, epoch, record.incarnation_id))
                 case "flush":
-                    disk.mend()
+                    disk.repair()
                     log.flush()
                     durable = list(appended)
                 case "fail":
-                    disk.bytes = source.randrange(300)
-                    disk.syncs = source.randrange(2)
+                    disk.bytes = rng.randrange(300)
+                    disk.syncs = rng.randrange(2)
                     try:
                         log.flush()
                     except OSError:
-                        assert log.durable_end == (durable[-1].end_offset if durable else 0)
+                        assert log.durable_end == get_end_offset(durable)
                     else:
                         durable = list(appended)
-                    disk.mend()
-                case "lose":
-                    kept = source.randrange(len(durable), len(appended) + 1)
+                    disk.repair()
+                case "lose leadership":
+                    kept = rng.randrange(len(durable), len(appended) + 1)
                     del appended[kept:]
-                    log.truncate(appended[-1].end_offset if appended else 0)
+                    log.truncate(get_end_offset(appended))
                     epoch += 1
                 case "crash":
                     log.close()
                     with log_segments(log.partition)[-1].open("ab") as file:
-                        file.write(source.randbytes(source.choice([0, 0, 5, 70])))
-                    log = opened(root, segment_bytes=log._segments.segment_bytes)
-                    found = list(log)
-                    assert found[: len(durable)] == durable
-                    for one in found:
-                        record_found = one.records[0].message
-                        assert isinstance(record_found, RegisterControllerRecord)
-                        assert (one.base_offset, one.epoch, record_found.incarnation_id) in ever
-                    appended = found
-                    durable = list(found)
-                    epoch = max([epoch, *(one.epoch for one in found)]) + 1
+                        file.write(rng.randbytes(rng.choice([0, 0, 5, 70])))
+                    log = open_log(root, segment_bytes=log._segments.segment_bytes)
+                    recovered = list(log)
+                    assert recovered[: len(durable)] == durable
+                    for batch in recovered:
+                        stored = batch.records[0].message
+                        assert isinstance(stored, RegisterControllerRecord)
+                        assert (batch.base_offset, batch.epoch, stored.incarnation_id) in ever_appended
+                    appended = recovered
+                    durable = list(recovered)
+                    epoch = max([epoch, *(batch.epoch for batch in recovered)]) + 1
             assert list(log) == appended
-            assert log.end_offset == (appended[-1].end_offset if appended else 0)
+            assert log.end_offset == get_end_offset(appended)
         log.close()
 
 
-def test_no_op_records_too(tmp_path: Path) -> None:
-    log = opened(tmp_path)
-    put(log, PendingBatch.data(NoOpRecord()))
+def test_no_op_records_are_persisted(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
+    append(log, PendingBatch.data(NoOpRecord()))
     log.flush()
-    assert opened(tmp_path).end_offset == 1
+    assert open_log(tmp_path).end_offset == 1
 
 
-def fetched(log: DiskLog, most_bytes: int, offset: int = 0) -> list[int]:
-    """The base offsets of all batches from ``offset`` on, as a node gets them that asks for so many bytes."""
-    found: list[int] = []
+def fetch_offsets(log: DiskLog, max_bytes: int, offset: int = 0) -> list[int]:
+    """Read the log from ``offset`` in fetches of ``max_bytes``, and return the base offsets of its batches."""
+    offsets: list[int] = []
     end = log.end_offset
     while offset < end:
-        data = log.read(offset, end, most_bytes, log.codec)
+        data = log.read(offset, end, max_bytes, log.codec)
         batches = list(iter_batches(data if isinstance(data, bytes) else data()))
         assert batches, offset
-        found += [one.base_offset for one in batches]
+        offsets += [batch.base_offset for batch in batches]
         offset = batches[-1].last_offset + 1
-    return found
+    return offsets
 
 
-@pytest.mark.parametrize("most_bytes", [1, 400, 1_000_000])
+@pytest.mark.parametrize("max_bytes", [1, 400, 1_000_000])
 def test_old_batches_are_fetched_from_the_files(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, most_bytes: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, max_bytes: int
 ) -> None:
-    """Over the borders of segments, and on into memory; also after the end was written anew."""
+    """Fetches cross segment boundaries and continue into memory, also after the end was rewritten."""
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 4)
-    log = opened(tmp_path, segment_bytes=500)
+    log = open_log(tmp_path, segment_bytes=500)
     for number in range(30):
-        put(log, registration(number))
+        append(log, build_batch(number))
         log.flush()
     assert len(log_segments(log.partition)) > 3
-    assert callable(log.read(0, 30, most_bytes, log.codec))
-    assert fetched(log, most_bytes) == list(range(30))
-    again = opened(tmp_path, segment_bytes=500)
-    assert fetched(again, most_bytes, 7) == list(range(7, 30))
-    again.truncate(25)
-    put(again, *map(registration, range(5)), epoch=2)
-    again.flush()
-    assert fetched(again, most_bytes) == list(range(30))
+    assert callable(log.read(0, 30, max_bytes, log.codec))
+    assert fetch_offsets(log, max_bytes) == list(range(30))
+
+    reopened = open_log(tmp_path, segment_bytes=500)
+    assert fetch_offsets(reopened, max_bytes, offset=7) == list(range(7, 30))
+    reopened.truncate(25)
+    append(reopened, *map(build_batch, range(5)), epoch=2)
+    reopened.flush()
+    assert fetch_offsets(reopened, max_bytes) == list(range(30))
 
 
-def test_a_node_reads_on_where_it_was(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What lies before isn't read again for each of its fetches, or a long log would take for ever."""
-    log = opened(tmp_path)
-    put(log, *map(registration, range(50)))
+def test_sequential_fetches_do_not_reread_earlier_batches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    log = open_log(tmp_path)
+    append(log, *map(build_batch, range(50)))
     log.flush()
-    again = opened(tmp_path)
+    reopened = open_log(tmp_path)
     reads: list[int] = []
 
-    class Counting(BatchFile):
+    class CountingBatchFile(BatchFile):
         def read(self) -> RecordBatch | None:
             reads.append(self.position)
             return super().read()
 
-    monkeypatch.setattr(disk_log, "BatchFile", Counting)
-    assert fetched(again, 1) == list(range(50))
+    monkeypatch.setattr(disk_log, "BatchFile", CountingBatchFile)
+    assert fetch_offsets(reopened, max_bytes=1) == list(range(50))
     assert len(reads) <= 2 * 50
 
 
-def test_a_segment_that_is_gone_has_nothing(tmp_path: Path) -> None:
-    log = opened(tmp_path)
-    put(log, *map(registration, range(3)))
+def test_deleted_segment_reads_as_empty(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
+    append(log, *map(build_batch, range(3)))
     log.flush()
-    again = opened(tmp_path)
+    reopened = open_log(tmp_path)
     for path in log_segments(log.partition):
         path.unlink()
-    read = again.read(0, 3, 1_000, again.codec)
+    read = reopened.read(0, 3, 1_000, reopened.codec)
     assert callable(read)
     assert read() == b""
 
 
-def test_where_epochs_end(tmp_path: Path) -> None:
-    """The same before a restart and after it."""
-    log = opened(tmp_path)
-    put(log, *map(registration, range(3)), epoch=2)
-    put(log, *map(registration, range(2)), epoch=5)
+def test_epoch_end_offsets_are_the_same_after_a_restart(tmp_path: Path) -> None:
+    log = open_log(tmp_path)
+    append(log, *map(build_batch, range(3)), epoch=2)
+    append(log, *map(build_batch, range(2)), epoch=5)
     log.flush()
-    for one_log in (log, opened(tmp_path)):
-        assert [one_log.end_of_epoch(one) for one in (1, 2, 4, 5)] == [(1, 0), (2, 3), (2, 3), (5, 5)]
+
+    for each_log in (log, open_log(tmp_path)):
+        # The result is the latest epoch up to the requested one, with its end offset.
+        assert each_log.end_of_epoch(1) == (1, 0)
+        assert each_log.end_of_epoch(2) == (2, 3)
+        assert each_log.end_of_epoch(4) == (2, 3)
+        assert each_log.end_of_epoch(5) == (5, 5)

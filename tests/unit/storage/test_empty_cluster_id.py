@@ -1,4 +1,4 @@
-"""A directory whose ``cluster.id`` is empty, as Kafka formats it if a start script's variable is unset."""
+"""Tests a directory whose ``cluster.id`` is empty, as Kafka formats it if a start script's variable is unset."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def source(tmp_path: Path) -> Path:
     return root
 
 
-def test_the_directory_is_read(source: Path) -> None:
+def test_empty_cluster_id_is_read(source: Path) -> None:
     assert MetadataDirectory.find(source).meta == META
 
 
@@ -39,19 +39,19 @@ def test_storage_info_finds_no_problem(source: Path, tmp_path: Path, capsys: pyt
     assert "Found metadata: {cluster.id=, directory.id=" in capsys.readouterr().out
 
 
-def test_a_copy_keeps_a_generated_id(source: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_copy_keeps_a_generated_id(source: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     with running(from_=source, data_dir=tmp_path / "copy") as mock:
         cluster_id = mock.cluster_id
     assert f"has an empty cluster id, so {cluster_id} was generated" in caplog.text
     assert read_meta_properties(tmp_path / "copy" / "meta.properties").cluster_id == cluster_id
 
 
-def test_a_copy_takes_the_given_id(source: Path) -> None:
+def test_copy_takes_the_given_id(source: Path) -> None:
     with running(from_=source, cluster_id="chosen") as mock:
         assert mock.cluster_id == "chosen"
 
 
-def test_a_mock_does_not_continue_the_directory_itself(source: Path) -> None:
+def test_mock_does_not_continue_the_directory_itself(source: Path) -> None:
     before = fingerprints(source)
     with pytest.raises(DirectoryError, match=r"cluster\.id is empty, and a mock needs one; start a copy with --from"):
         open_store({}, StorageOptions(source))

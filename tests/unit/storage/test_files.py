@@ -1,7 +1,8 @@
-"""S2: how the files of a directory are made: for their owner alone, and also where the system is no Linux."""
+"""Tests that a data directory's files are private to their owner, and can be written on Windows (S2)."""
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 from collections.abc import Callable, Iterator
@@ -32,8 +33,8 @@ def no_umask() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("no_umask")
-def test_anybody_could_read_the_secrets_of_a_copy(tmp_path: Path) -> None:
-    """SCRAM credentials are in segments and snapshots.  A folder that was there keeps its rights."""
+def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
+    """Segments and snapshots hold SCRAM credentials. An existing directory keeps its permissions."""
     (tmp_path / "old").mkdir()
     with running(data_dir=tmp_path / "new" / "first") as mock:
         mock.snapshot()
@@ -43,19 +44,24 @@ def test_anybody_could_read_the_secrets_of_a_copy(tmp_path: Path) -> None:
         write(log, registered(1))
     format_directory(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, 1))
     write_first_snapshot(tmp_path / "new" / "formatted", {}, timestamp=NOW_MS, kraft_version=0)
-    found = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}
-    assert found.pop(Path("old")) == 0o777
-    assert len(found) > 20
-    assert found == {path: 0o700 if (tmp_path / path).is_dir() else 0o600 for path in found}
+
+    modes = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}
+    assert modes.pop(Path("old")) == 0o777
+    assert len(modes) > 20
+    for path, mode in modes.items():
+        expected = 0o700 if (tmp_path / path).is_dir() else 0o600
+        assert mode == expected, path
 
 
-class Windows:
-    """What differs there for files: no folder can be opened, what is written isn't what is there unless the file was
-    opened as binary, and what is open can't be removed or replaced.
+class WindowsSimulator:
+    """Patches ``os`` with the file rules of Windows.
+
+    A directory cannot be opened, a file must be opened as binary to be written unchanged, and an open file cannot be
+    removed or replaced.
     """
 
     O_BINARY = 0o100000
-    """Here a flag that says nothing."""
+    """A flag that has no effect on Linux."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.locked: list[int] = []
@@ -65,44 +71,47 @@ class Windows:
         monkeypatch.setitem(sys.modules, "msvcrt", locks)
         monkeypatch.setattr(os, "O_BINARY", self.O_BINARY, raising=False)
         monkeypatch.delattr(os, "fchmod")
-        monkeypatch.setattr(os, "open", self._opening(os.open))
-        monkeypatch.setattr(os, "write", self._writing(os.write))
-        monkeypatch.setattr(os, "unlink", self._removing(os.unlink))
-        monkeypatch.setattr(os, "replace", self._removing(os.replace))
+        monkeypatch.setattr(os, "open", self._wrap_open(os.open))
+        monkeypatch.setattr(os, "write", self._wrap_write(os.write))
+        monkeypatch.setattr(os, "unlink", self._wrap_remove(os.unlink))
+        monkeypatch.setattr(os, "replace", self._wrap_remove(os.replace))
 
-    def _opening(self, real: Callable[..., int]) -> Callable[..., int]:
+    def _wrap_open(self, original: Callable[..., int]) -> Callable[..., int]:
         def call(path: Any, flags: int, *args: Any, **kwargs: Any) -> int:
             if Path(path).is_dir():
-                raise PermissionError(13, "Permission denied", str(path))
-            handle = real(path, flags, *args, **kwargs)
-            (self._binary.add if flags & self.O_BINARY else self._binary.discard)(handle)
+                raise PermissionError(errno.EACCES, "Permission denied", str(path))
+            handle = original(path, flags, *args, **kwargs)
+            if flags & self.O_BINARY:
+                self._binary.add(handle)
+            else:
+                self._binary.discard(handle)
             return handle
 
         return call
 
-    def _writing(self, real: Callable[[int, bytes], int]) -> Callable[[int, bytes], int]:
+    def _wrap_write(self, original: Callable[[int, bytes], int]) -> Callable[[int, bytes], int]:
         def call(handle: int, data: bytes) -> int:
             assert handle in self._binary
-            return real(handle, data)
+            return original(handle, data)
 
         return call
 
-    def _removing(self, real: Callable[..., None]) -> Callable[..., None]:
+    def _wrap_remove(self, original: Callable[..., None]) -> Callable[..., None]:
         def call(*paths: Any) -> None:
-            used = {os.path.realpath(one) for one in Path("/proc/self/fd").iterdir()}
-            if used & {str(path) for path in paths}:
-                raise PermissionError(13, "Permission denied", str(paths[0]))
-            real(*paths)
+            open_paths = {os.path.realpath(descriptor) for descriptor in Path("/proc/self/fd").iterdir()}
+            if open_paths & {str(path) for path in paths}:
+                raise PermissionError(errno.EACCES, "Permission denied", str(paths[0]))
+            original(*paths)
 
         return call
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="plays Windows by what Linux has")
-def test_nothing_could_be_written_on_windows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.skipif(sys.platform != "linux", reason="the simulation needs /proc")
+def test_store_works_under_the_file_rules_of_windows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     source = cluster_directory(tmp_path / "source")
-    windows = Windows(monkeypatch)
-    for given in (StorageOptions(tmp_path / "copy", source), StorageOptions(tmp_path / "copy", segment_bytes=300)):
-        store = open_store({}, given)
+    windows = WindowsSimulator(monkeypatch)
+    for options in (StorageOptions(tmp_path / "copy", source), StorageOptions(tmp_path / "copy", segment_bytes=300)):
+        store = open_store({}, options)
         log = store.disk_log
         assert log is not None
         for number in range(10, 14):
@@ -114,5 +123,6 @@ def test_nothing_could_be_written_on_windows(tmp_path: Path, monkeypatch: pytest
         write_snapshot(tmp_path / "copy" / PARTITION, image, epoch=9, timestamp=NOW_MS)
         log.drop_old(1)
         store.close()
+
     assert len(windows.locked) == 2
     assert {10, 11} < set(load(MetadataDirectory.of(tmp_path / "copy")).image.registrations)

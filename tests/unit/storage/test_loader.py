@@ -1,4 +1,4 @@
-"""S3, K3: a directory streamed into an image; what can't be replayed is named, with its offset."""
+"""Tests streaming a directory into an image, and the errors for records that cannot be replayed (S3, K3)."""
 
 from __future__ import annotations
 
@@ -27,8 +27,11 @@ from mockcontroller.storage.loader import TRIES, load
 from mockcontroller.storage.replay import LoadResult, Progress
 from tests.unit.storage.samples import (
     CLUSTER_ID,
+    END_OFFSET,
+    LOG_EPOCH,
     NOW_MS,
     PARTITION,
+    QUORUM_STATE_EPOCH,
     cluster_directory,
     feature,
     fingerprints,
@@ -38,100 +41,101 @@ from tests.unit.storage.samples import (
 )
 
 
-def loaded(root: Path) -> LoadResult:
+def load_directory(root: Path) -> LoadResult:
     return load(MetadataDirectory.find(root))
 
 
-def test_a_log_from_its_start(tmp_path: Path) -> None:
-    found = loaded(cluster_directory(tmp_path))
-    assert found.end_offset == 9
-    assert found.epoch == 3
-    assert found.timestamp == NOW_MS
-    assert found.snapshot is None
-    assert list(found.image.registrations) == [1, 2, 3, 9990, 9991]
-    assert not found.image.registrations.counts_for_upgrades(9991)
-    assert dict(found.image.features) == {"metadata.version": 25}
-    assert [one.voter_id for one in found.image.quorum.recorded_voters] == [1, 2, 3]
-    assert found.announced_voters == (1, 2, 3)
-    assert found.progress.records == 9
-    assert found.dropped is None
-    assert found.progress.bytes == found.progress.total_bytes
+def test_log_is_replayed_from_its_start(tmp_path: Path) -> None:
+    loaded = load_directory(cluster_directory(tmp_path))
+    assert loaded.end_offset == END_OFFSET
+    assert loaded.epoch == LOG_EPOCH
+    assert loaded.timestamp == NOW_MS
+    assert loaded.snapshot is None
+    assert list(loaded.image.registrations) == [1, 2, 3, 9990, 9991]
+    assert not loaded.image.registrations.counts_for_upgrades(9991)
+    assert dict(loaded.image.features) == {"metadata.version": 25}
+    assert [voter.voter_id for voter in loaded.image.quorum.recorded_voters] == [1, 2, 3]
+    assert loaded.announced_voters == (1, 2, 3)
+    assert loaded.progress.records == 9
+    assert loaded.dropped is None
+    assert loaded.progress.bytes == loaded.progress.total_bytes
 
 
-@pytest.mark.parametrize("kept", [True, False])
-def test_the_newest_snapshot_and_the_log_behind_it(tmp_path: Path, kept: bool) -> None:
-    """Equal to the whole log's image, whether the log before the snapshot is still there or not; what the snapshot
-    contains is not read twice.
-    """
+@pytest.mark.parametrize("keeps_old_log", [True, False])
+def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_old_log: bool) -> None:
+    """The log before the snapshot is not read, whether or not it still exists."""
     partition = cluster_directory(tmp_path) / PARTITION
-    before = loaded(tmp_path)
+    before = load_directory(tmp_path)
     write_snapshot(partition, before.image, epoch=before.epoch, timestamp=NOW_MS)
     with LogWriter(partition) as log:
         log.roll()
         write(log, registered(7), epoch=4)
-    if not kept:
+    if not keeps_old_log:
         log_segments(partition)[0].unlink()
-    found = loaded(tmp_path)
-    assert found.snapshot == (9, 3)
-    assert found.end_offset == 10
-    assert found.epoch == 4
-    assert found.progress.records == 11
-    assert list(found.image.registrations) == [1, 2, 3, 7, 9990, 9991]
-    assert found.image.registrations[9991] == before.image.registrations[9991]
-    # As real nodes: which record it was, a snapshot doesn't tell.
-    assert found.image.features.epoch == 8
+
+    loaded = load_directory(tmp_path)
+    assert loaded.snapshot == (END_OFFSET, LOG_EPOCH)
+    assert loaded.end_offset == END_OFFSET + 1
+    assert loaded.epoch == 4
+    assert loaded.progress.records == 11
+    assert list(loaded.image.registrations) == [1, 2, 3, 7, 9990, 9991]
+    assert loaded.image.registrations[9991] == before.image.registrations[9991]
+    # As on real nodes, the epoch is the snapshot's last offset, since the record's own offset is lost.
+    assert loaded.image.features.epoch == END_OFFSET - 1
 
 
-def test_d13_a_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
+def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
     """D13: byte for byte, repeated names and odd ranges included."""
     odd = registered(5, marked=True)
     odd.features += [odd.features[0], odd.features[1]]
-    image = loaded(cluster_directory(tmp_path / "a", more=[odd])).image
+    image = load_directory(cluster_directory(tmp_path / "a", more=[odd])).image
     first = tmp_path / "b" / PARTITION
     first.mkdir(parents=True)
-    path = write_snapshot(first, image, epoch=3, timestamp=NOW_MS)
-    again = loaded(tmp_path / "b").image
-    # Who leads is in no snapshot.
-    again.quorum.leader_id = image.quorum.leader_id
-    assert again.same_content(image)
+    path = write_snapshot(first, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
+    reloaded = load_directory(tmp_path / "b").image
+    # A snapshot does not record the leader.
+    reloaded.quorum.leader_id = image.quorum.leader_id
+    assert reloaded.same_content(image)
     second = tmp_path / "c" / PARTITION
     second.mkdir(parents=True)
-    assert write_snapshot(second, again, epoch=3, timestamp=NOW_MS).read_bytes() == path.read_bytes()
+    assert write_snapshot(second, reloaded, epoch=LOG_EPOCH, timestamp=NOW_MS).read_bytes() == path.read_bytes()
 
 
-def test_a_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
-    found = loaded(cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
-    assert found.image.quorum.kraft_version == 0
-    assert found.announced_voters == (4, 5)
+def test_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
+    loaded = load_directory(cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
+    assert loaded.image.quorum.kraft_version == 0
+    assert loaded.announced_voters == (4, 5)
 
 
-def test_a_broken_end_is_left_out_and_told(tmp_path: Path) -> None:
-    """What a crash or a copy of a running node leaves; the files stay as they are."""
+def test_torn_tail_is_skipped_and_reported(tmp_path: Path) -> None:
+    """A crash, or a copy of a running node, leaves such a tail. The files stay unchanged."""
     partition = cluster_directory(tmp_path) / PARTITION
-    whole = (partition / segment_name(0)).stat().st_size
+    valid_size = (partition / segment_name(0)).stat().st_size
     with (partition / segment_name(0)).open("ab") as file:
-        file.write(encode_batch([Record(b"x", offset=9)])[:-1])
+        file.write(encode_batch([Record(b"x", offset=END_OFFSET)])[:-1])
     before = fingerprints(tmp_path)
-    found = loaded(tmp_path)
-    assert found.end_offset == 9
-    assert found.dropped is not None
-    assert found.dropped.valid_bytes == whole
-    assert found.dropped.next_offset == 9
+
+    loaded = load_directory(tmp_path)
+    assert loaded.end_offset == END_OFFSET
+    assert loaded.dropped is not None
+    assert loaded.dropped.valid_bytes == valid_size
+    assert loaded.dropped.next_offset == END_OFFSET
     assert fingerprints(tmp_path) == before
 
 
-def test_an_unfinished_transaction_can_be_told(tmp_path: Path) -> None:
-    found = loaded(cluster_directory(tmp_path, more=[BeginTransactionRecord(), registered(7)]))
-    assert found.image.in_transaction
-    found.image.abort_transaction()
-    assert 7 not in found.image.registrations
+def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
+    loaded = load_directory(cluster_directory(tmp_path, more=[BeginTransactionRecord(), registered(7)]))
+    assert loaded.image.in_transaction
+    loaded.image.abort_transaction()
+    assert 7 not in loaded.image.registrations
 
 
-def broken(root: Path, *values: bytes, control: bool = False, key: bytes | None = None) -> Path:
+def write_raw_records(root: Path, *values: bytes, control: bool = False, key: bytes | None = None) -> Path:
+    """Write the sample directory, and append one batch with these record values."""
     cluster_directory(root)
-    records = [Record(one, key=key, offset=offset) for offset, one in enumerate(values)]
+    records = [Record(value, key=key, offset=offset) for offset, value in enumerate(values)]
     with LogWriter(root / PARTITION) as log:
-        log.append(encode_batch(records, control=control), 3)
+        log.append(encode_batch(records, control=control), LOG_EPOCH)
     return root
 
 
@@ -152,143 +156,153 @@ NO_OP = bytes.fromhex("01140000")
         ("0114000000", "1 bytes behind the record"),
     ],
 )
-def test_a_record_that_can_not_be_read_is_named(tmp_path: Path, value: str, reason: str) -> None:
-    with pytest.raises(LoadError) as caught:
-        loaded(broken(tmp_path, NO_OP, bytes.fromhex(value)))
-    assert caught.value.offset == 10
-    assert "the record at offset 10: " in str(caught.value)
-    assert reason in str(caught.value)
-    assert "\n" not in str(caught.value)
+def test_undecodable_record_is_reported_with_its_offset(tmp_path: Path, value: str, reason: str) -> None:
+    with pytest.raises(LoadError) as raised:
+        load_directory(write_raw_records(tmp_path, NO_OP, bytes.fromhex(value)))
+    assert raised.value.offset == END_OFFSET + 1
+    assert "the record at offset 10: " in str(raised.value)
+    assert reason in str(raised.value)
+    assert "\n" not in str(raised.value)
 
 
-def test_a_control_record_of_a_later_release(tmp_path: Path) -> None:
+def test_unknown_control_record_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(
         LoadError, match=r"at offset 9: a control record of type 9, which a vendor or a release after 4\.4 must"
     ):
-        loaded(broken(tmp_path, b"\0\0", control=True, key=b"\0\0\0\x09"))
+        load_directory(write_raw_records(tmp_path, b"\0\0", control=True, key=b"\0\0\0\x09"))
 
 
-def test_gaps_and_missing_beginnings(tmp_path: Path) -> None:
+def test_log_with_a_missing_start_or_a_gap_is_rejected(tmp_path: Path) -> None:
     partition = tmp_path / PARTITION
     with LogWriter(partition, start_offset=4) as log:
         write(log, NoOpRecord())
     with pytest.raises(LoadError, match="the log begins at offset 4, and there is no snapshot of what came before"):
-        loaded(tmp_path)
+        load_directory(tmp_path)
+
     with SnapshotWriter(partition, end_offset=3, epoch=1, timestamp=NOW_MS):
         pass
     with pytest.raises(LoadError, match="the log begins at offset 4, and the newest snapshot ends at 3"):
-        loaded(tmp_path)
+        load_directory(tmp_path)
+
     with SnapshotWriter(partition, end_offset=4, epoch=1, timestamp=NOW_MS):
         pass
-    assert loaded(tmp_path).end_offset == 5
+    assert load_directory(tmp_path).end_offset == 5
+
     with LogWriter(partition) as log:
         (partition / segment_name(6)).write_bytes(encode_batch([Record(NO_OP, offset=6)], leader_epoch=1))
     with pytest.raises(LoadError, match="a gap in the log: offset 6, where 5 belongs"):
-        loaded(tmp_path)
+        load_directory(tmp_path)
 
 
 @pytest.mark.parametrize("cut", [1, 90, 200])
-def test_a_snapshot_is_whole_or_an_error(tmp_path: Path, cut: int) -> None:
+def test_truncated_snapshot_is_rejected(tmp_path: Path, cut: int) -> None:
     partition = tmp_path / PARTITION
     partition.mkdir()
     with SnapshotWriter(
-        partition, end_offset=4, epoch=1, timestamp=NOW_MS, kraft_version=KRaftVersionRecord(kraft_version=1),
+        partition,
+        end_offset=4,
+        epoch=1,
+        timestamp=NOW_MS,
+        kraft_version=KRaftVersionRecord(kraft_version=1),
         voters=voter_set([1]),
-    ) as snapshot:  # fmt: skip
-        snapshot.append(feature(), 0)
+    ) as snapshot:
+        snapshot.append(feature(), version=0)
     data = snapshot.path.read_bytes()
-    assert loaded(tmp_path).end_offset == 4
+    assert load_directory(tmp_path).end_offset == 4
     snapshot.path.write_bytes(data[:-cut])
     with pytest.raises(LoadError, match="checkpoint: "):
-        loaded(tmp_path)
+        load_directory(tmp_path)
 
 
-def test_which_folder_is_meant(tmp_path: Path) -> None:
-    """The log folder, the partition, or a folder that holds one of them."""
+def test_directory_is_found_from_itself_its_partition_or_its_parent(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "data" / "kraft")
     for path in (root, root / PARTITION, root.parent):
-        found = MetadataDirectory.find(path)
-        assert found.root == root
-        assert found.partition == root / PARTITION
-        assert found.meta is not None
-        assert found.meta.cluster_id == CLUSTER_ID
-        assert found.quorum_state is not None
-        assert found.quorum_state.leader_epoch == 5
+        directory = MetadataDirectory.find(path)
+        assert directory.root == root
+        assert directory.partition == root / PARTITION
+        assert directory.meta is not None
+        assert directory.meta.cluster_id == CLUSTER_ID
+        assert directory.quorum_state is not None
+        assert directory.quorum_state.leader_epoch == QUORUM_STATE_EPOCH
+
     cluster_directory(root.parent / "other")
     with pytest.raises(DirectoryError, match=r"more than one metadata directory; name one of them: .*kraft, .*other"):
         MetadataDirectory.find(root.parent)
 
 
-def test_folders_that_are_none(tmp_path: Path) -> None:
+def test_path_without_usable_metadata_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(DirectoryError, match="nowhere: there is no such directory"):
         MetadataDirectory.find(tmp_path / "nowhere")
+
     (tmp_path / "file").write_text("")
     with pytest.raises(DirectoryError, match="file: expected a log directory"):
         MetadataDirectory.find(tmp_path / "file")
+
     (tmp_path / "empty").mkdir()
     with pytest.raises(DirectoryError, match="is not a metadata directory: it has no __cluster_metadata-0"):
         MetadataDirectory.find(tmp_path / "empty")
+
     (tmp_path / "empty" / "bootstrap.checkpoint").write_bytes(b"")
     with pytest.raises(DirectoryError, match="was formatted, but no node has run on it"):
         MetadataDirectory.find(tmp_path / "empty")
+
     (tmp_path / "empty" / PARTITION).mkdir()
     with pytest.raises(LoadError, match="holds neither a snapshot nor a log: no node has run on it"):
-        loaded(tmp_path / "empty")
+        load_directory(tmp_path / "empty")
+
     (tmp_path / "empty" / "meta.properties").write_text("version=1\nnode.id=x\ncluster.id=c\n")
     with pytest.raises(DirectoryError, match=r"meta\.properties: 2: node\.id is 'x'|meta\.properties: .*node\.id is"):
         MetadataDirectory.find(tmp_path / "empty")
 
 
-def test_a_node_that_removes_files_meanwhile(tmp_path: Path) -> None:
-    """A segment that is gone when its turn comes: what took its place is read."""
+def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
+    """A running node may delete a segment before the loader reaches it."""
     partition = cluster_directory(tmp_path) / PARTITION
-    image = loaded(tmp_path).image
+    image = load_directory(tmp_path).image
     with LogWriter(partition) as log:
         log.roll()
         write(log, registered(7))
-    removed: list[Path] = []
+    _, segment = log_segments(partition)
+    hidden = partition / "later"
+    has_disappeared = False
 
     def report(_: Progress) -> None:
-        if not removed:
-            write_snapshot(partition, image, epoch=3, timestamp=NOW_MS)
-            removed.append(log_segments(partition)[1])
-            data = removed[0].read_bytes()
-            removed[0].unlink()
-            (partition / segment_name(8)).unlink(missing_ok=True)
-            removed.append(partition / "later")
-            removed[1].write_bytes(data)
-        elif removed[1].exists():
-            removed[1].rename(removed[0])
+        nonlocal has_disappeared
+        if not has_disappeared:
+            write_snapshot(partition, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
+            segment.rename(hidden)
+            has_disappeared = True
+        elif hidden.exists():
+            hidden.rename(segment)
 
-    found = load(MetadataDirectory.find(tmp_path), report=report)
-    assert found.end_offset == 10
-    assert 7 in found.image.registrations
+    loaded = load(MetadataDirectory.find(tmp_path), report=report)
+    assert loaded.end_offset == END_OFFSET + 1
+    assert 7 in loaded.image.registrations
 
 
-def test_a_gap_where_segments_were_removed_meanwhile(tmp_path: Path) -> None:
-    """The snapshot that was begun with is gone too: the newest one and the log behind it are read instead."""
+def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_path: Path) -> None:
     partition = cluster_directory(tmp_path) / PARTITION
-    first = write_snapshot(partition, loaded(tmp_path).image, epoch=3, timestamp=NOW_MS)
+    old_snapshot = write_snapshot(partition, load_directory(tmp_path).image, epoch=LOG_EPOCH, timestamp=NOW_MS)
     with LogWriter(partition) as log:
         log.roll()
         write(log, registered(7))
         log.flush()
-        image = loaded(tmp_path).image
+        image = load_directory(tmp_path).image
         log.roll()
         write(log, registered(8))
 
     def report(_: Progress) -> None:
-        if first.exists():
-            write_snapshot(partition, image, epoch=3, timestamp=NOW_MS)
-            for path in [first, *log_segments(partition)[:-1]]:
+        if old_snapshot.exists():
+            write_snapshot(partition, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
+            for path in [old_snapshot, *log_segments(partition)[:-1]]:
                 path.unlink()
 
-    found = load(MetadataDirectory.find(tmp_path), report=report)
-    assert found.end_offset == 11
-    assert {7, 8} <= set(found.image.registrations)
+    loaded = load(MetadataDirectory.find(tmp_path), report=report)
+    assert loaded.end_offset == END_OFFSET + 2
+    assert {7, 8} <= set(loaded.image.registrations)
 
 
-def test_a_log_is_looked_at_again_only_so_often(tmp_path: Path) -> None:
+def test_load_restarts_a_limited_number_of_times(tmp_path: Path) -> None:
     partition = cluster_directory(tmp_path) / PARTITION
     (partition / segment_name(20)).write_bytes(encode_batch([Record(NO_OP, offset=20)]))
     starts: list[int] = []
@@ -303,7 +317,7 @@ def test_a_log_is_looked_at_again_only_so_often(tmp_path: Path) -> None:
     assert len(starts) == TRIES
 
 
-def test_memory_follows_the_image(tmp_path: Path) -> None:
+def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None:
     """A log of many times the size of its image is loaded in the memory of a few batches."""
     partition = cluster_directory(tmp_path) / PARTITION
     with LogWriter(partition) as log:
@@ -311,10 +325,10 @@ def test_memory_follows_the_image(tmp_path: Path) -> None:
             messages: list[Message] = [registered(number % 5) for number in range(50)]
             write(log, *messages)
     size = sum(path.stat().st_size for path in log_segments(partition))
-    loaded(tmp_path)
+    load_directory(tmp_path)
     tracemalloc.start()
     try:
-        assert loaded(tmp_path).end_offset == 6_009
+        assert load_directory(tmp_path).end_offset == END_OFFSET + 120 * 50
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
@@ -322,15 +336,15 @@ def test_memory_follows_the_image(tmp_path: Path) -> None:
     assert peak < size / 2
 
 
-def test_progress_is_told_after_each_batch(tmp_path: Path) -> None:
-    told: list[tuple[int, int]] = []
+def test_progress_is_reported_after_each_batch(tmp_path: Path) -> None:
+    reports: list[tuple[int, int]] = []
     cluster_directory(tmp_path)
-    load(MetadataDirectory.find(tmp_path), report=lambda one: told.append((one.records, one.bytes)))
-    assert [records for records, _ in told] == [3, 4, 7, 9]
-    assert told == sorted(told)
+    load(MetadataDirectory.find(tmp_path), report=lambda progress: reports.append((progress.records, progress.bytes)))
+    assert [records for records, _ in reports] == [3, 4, 7, 9]
+    assert reports == sorted(reports)
 
 
-def test_every_kind_of_record_of_a_real_log(tmp_path: Path) -> None:
-    found = loaded(cluster_directory(tmp_path, more=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))]))
-    assert found.end_offset == 10
-    assert isinstance(found.image.registrations[1].record(), RegisterControllerRecord)
+def test_topic_records_are_loaded_beside_registrations(tmp_path: Path) -> None:
+    loaded = load_directory(cluster_directory(tmp_path, more=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))]))
+    assert loaded.end_offset == END_OFFSET + 1
+    assert isinstance(loaded.image.registrations[1].record(), RegisterControllerRecord)

@@ -1,4 +1,4 @@
-"""A long load shows how far it is, on a terminal alone."""
+"""Tests the progress line that a long load shows on a terminal."""
 
 from __future__ import annotations
 
@@ -13,36 +13,40 @@ class Terminal(io.StringIO):
         return True
 
 
-def at(seconds: float, done: int = 40) -> Progress:
-    class Fixed(Progress):
+def build_progress(seconds: float, percent: int = 40) -> Progress:
+    class FrozenProgress(Progress):
         @property
         def seconds(self) -> float:
             return seconds
 
-    return Fixed(100, done, 1_234_567, 0.0)
+    return FrozenProgress(total_bytes=100, bytes=percent, records=1_234_567, started=0.0)
 
 
-def test_the_line() -> None:
-    assert progress_text("loading d", at(10)) == "loading d: 40%, 1,234,567 records, 123,457 a second, 15 s left"
+def test_line_shows_percentage_rate_and_remaining_time() -> None:
+    text = progress_text("loading d", build_progress(seconds=10))
+    assert text == "loading d: 40%, 1,234,567 records, 123,457 a second, 15 s left"
     # A running node's files may have grown.
-    assert progress_text("d", at(10, 200)).startswith("d: 100%, ")
+    assert progress_text("d", build_progress(seconds=10, percent=200)).startswith("d: 100%, ")
+
+
+def test_long_times_are_shown_in_minutes() -> None:
     assert time_text(99) == "99 s"
     assert time_text(300) == "5 min"
 
 
-def test_a_short_load_shows_nothing() -> None:
+def test_short_load_shows_nothing() -> None:
     terminal = Terminal()
     line = ProgressLine("d", terminal)
-    line(at(0.9))
+    line(build_progress(seconds=0.9))
     line.end()
     assert terminal.getvalue() == ""
 
 
-def test_a_long_load_shows_it_now_and_then_and_cleans_up() -> None:
+def test_long_load_updates_the_line_periodically_and_erases_it() -> None:
     terminal = Terminal()
     line = ProgressLine("d", terminal)
     for seconds in (1.0, 1.1, 1.2, 1.3):
-        line(at(seconds))
+        line(build_progress(seconds))
     assert terminal.getvalue().count("\r") == 2
     line.end()
     *_, blank, last = terminal.getvalue().split("\r")
@@ -53,6 +57,6 @@ def test_a_long_load_shows_it_now_and_then_and_cleans_up() -> None:
 def test_without_a_terminal_nothing_is_shown() -> None:
     stream = io.StringIO()
     line = ProgressLine("d", stream)
-    line(at(5))
+    line(build_progress(seconds=5))
     line.end()
     assert stream.getvalue() == ""

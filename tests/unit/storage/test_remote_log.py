@@ -1,4 +1,4 @@
-"""N6: the metadata of a running cluster is read over the wire, from a mock that runs in another thread."""
+"""Tests reading the metadata of a running cluster over the wire, from a mock in another thread (N6)."""
 
 from __future__ import annotations
 
@@ -20,6 +20,8 @@ from kafkaproto.client import (
 )
 from kafkaproto.messages import DescribeClusterResponse, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, TopicData
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.state_files import MetaProperties
 from mockcontroller import MockController, arunning, running, running_cluster
 from mockcontroller.storage.directory import MetadataDirectory
@@ -28,18 +30,18 @@ from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.storage.replay import Progress
 from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, tcp_nodes
 
-TOPICS = [f"topic-{one}:20" for one in range(30)]
-IMPATIENT = ClientConfig(request_timeout_ms=50, default_api_timeout_ms=50)
+TOPICS = [f"topic-{number}:20" for number in range(30)]
+SHORT_TIMEOUTS = ClientConfig(request_timeout_ms=50, default_api_timeout_ms=50)
 
 
 @pytest.fixture
-def small_answers(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each answer has one batch of the log, or a small piece of a snapshot."""
+def small_fetches(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Limit each response to one batch of the log, or a small piece of a snapshot."""
     monkeypatch.setattr(observer, "FETCH_BYTES", 2_000)
 
 
-class Watched:
-    """For ``report``: lets something happen in the middle of the read, and counts how often the read began."""
+class ReadInterrupter:
+    """A progress callback that runs an action once during the read, and counts how often the read started."""
 
     def __init__(self, action: Callable[[], object], *, after_records: int) -> None:
         self._action: Callable[[], object] | None = action
@@ -54,90 +56,108 @@ class Watched:
             action()
 
     @property
-    def begun(self) -> int:
+    def attempts(self) -> int:
         return len(self._starts)
 
 
 @contextmanager
-def with_a_snapshot(folder: Path, **options: Any) -> Iterator[MockController]:
-    with running(data_dir=folder, topic=TOPICS, register=["9990=4.0"], **options) as mock:
+def running_with_snapshot(data_dir: Path, **options: Any) -> Iterator[MockController]:
+    with running(data_dir=data_dir, topic=TOPICS, register=["9990=4.0"], **options) as mock:
         assert mock.snapshot() is not None
         yield mock
 
 
-@pytest.mark.usefixtures("small_answers")
+@pytest.mark.usefixtures("small_fetches")
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_the_same_as_from_its_directory(tmp_path: Path, quorum: str) -> None:
-    """A snapshot and the log after it. Nobody sees that it was read."""
-    with with_a_snapshot(tmp_path, release="4.2", quorum=quorum, voters=[3000, 3001]) as mock:
+def test_remote_read_equals_the_directory_and_leaves_no_trace(tmp_path: Path, quorum: str) -> None:
+    with running_with_snapshot(tmp_path, release="4.2", quorum=quorum, voters=[3000, 3001]) as mock:
         mock.clear()
-        records = len(mock.records)
-        found = read_cluster(mock.bootstrap)
+        record_count = len(mock.records)
+        remote = read_cluster(mock.bootstrap)
         directory = MetadataDirectory.find(tmp_path)
         on_disk = load(directory)
-        assert found.loaded.image == on_disk.image
-        assert found.loaded.snapshot == on_disk.snapshot is not None
-        assert found.loaded.epoch == on_disk.epoch
-        assert found.loaded.timestamp == on_disk.timestamp
-        assert found.directory.meta is not None
-        assert found.directory.meta.cluster_id == mock.cluster_id
-        assert [one.voter_id for one in found.directory.quorum_state.current_voters or ()] == [3000, 3001]  # type: ignore[union-attr]
-        assert len(mock.records) == records
-        assert {request.api_key for request in mock.received} <= {1, 18, 55, 59, 60}
-        again = read_cluster(mock.bootstrap)
-        assert again.quorum is not None
-        assert again.quorum.observers == ()
+        assert remote.loaded.image == on_disk.image
+        assert remote.loaded.snapshot == on_disk.snapshot
+        assert on_disk.snapshot is not None
+        assert remote.loaded.epoch == on_disk.epoch
+        assert remote.loaded.timestamp == on_disk.timestamp
+        assert remote.directory.meta is not None
+        assert remote.directory.meta.cluster_id == mock.cluster_id
+        assert [voter.voter_id for voter in remote.directory.quorum_state.current_voters or ()] == [3000, 3001]  # type: ignore[union-attr]
+
+        assert len(mock.records) == record_count
+        assert {request.api_key for request in mock.received} <= {
+            ApiKey.FETCH,
+            ApiKey.API_VERSIONS,
+            ApiKey.DESCRIBE_QUORUM,
+            ApiKey.FETCH_SNAPSHOT,
+            ApiKey.DESCRIBE_CLUSTER,
+        }
+        second_read = read_cluster(mock.bootstrap)
+        assert second_read.quorum is not None
+        assert second_read.quorum.observers == ()
 
 
-@pytest.mark.usefixtures("small_answers")
-def test_a_snapshot_of_which_there_is_no_more(tmp_path: Path) -> None:
-    """Its leader leads no more. The read begins anew with the snapshot that the next one has."""
-    with with_a_snapshot(tmp_path, voters=[3000, 3001]):
+@pytest.mark.usefixtures("small_fetches")
+def test_leader_change_during_a_snapshot_restarts_the_read(tmp_path: Path) -> None:
+    with running_with_snapshot(tmp_path, voters=[3000, 3001]):
         pass
     with running_cluster(nodes="3000=4.4,3001=4.4", from_=tmp_path) as cluster:
-        reading = Watched(lambda: cluster.elect(3001), after_records=1)
-        found = read_cluster(cluster.bootstrap, report=reading)
-        assert found.loaded.snapshot is not None
-        assert len(found.loaded.image.topics) == len(TOPICS)
-        assert reading.begun == 2
+        interrupter = ReadInterrupter(lambda: cluster.elect(3001), after_records=1)
+        remote = read_cluster(cluster.bootstrap, report=interrupter)
+        assert remote.loaded.snapshot is not None
+        assert len(remote.loaded.image.topics) == len(TOPICS)
+        assert interrupter.attempts == 2
 
 
-@pytest.mark.usefixtures("small_answers")
-@pytest.mark.parametrize("how", ["elect", "kill"])
-def test_another_controller_leads_in_the_middle(how: str) -> None:
-    """It is asked for the rest, though only the first one was named, and what was read stays."""
+@pytest.mark.usefixtures("small_fetches")
+@pytest.mark.parametrize("action", ["elect", "kill"])
+def test_leader_change_during_the_log_continues_at_the_new_leader(action: str) -> None:
+    """Only the first leader's address is given."""
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", topic=TOPICS) as cluster:
-        reading = Watched(lambda: cluster.kill(3000) if how == "kill" else cluster.elect(3001), after_records=10)
-        found = read_cluster(cluster.nodes[3000].bootstrap, report=reading)
-        assert reading.begun == 1
-        assert len(found.loaded.image.topics) == len(TOPICS)
-        assert found.loaded.epoch == 2
-        assert found.directory.quorum_state is not None
-        assert found.directory.quorum_state.leader_id == 3001
+        actions = {"kill": lambda: cluster.kill(3000), "elect": lambda: cluster.elect(3001)}
+        interrupter = ReadInterrupter(actions[action], after_records=10)
+        remote = read_cluster(cluster.nodes[3000].bootstrap, report=interrupter)
+        assert interrupter.attempts == 1
+        assert len(remote.loaded.image.topics) == len(TOPICS)
+        assert remote.loaded.epoch == 2
+        assert remote.directory.quorum_state is not None
+        assert remote.directory.quorum_state.leader_id == 3001
 
 
-def test_who_runs() -> None:
-    """Voters and observers that have just fetched do."""
+def test_only_nodes_that_fetched_recently_count_as_running() -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002", register=["9990=4.0", "3002=4.4"]) as cluster:
-        found = read_cluster(cluster.bootstrap)
-        assert {one: found.runs(one) for one in (3000, 3001, 3002, 9990)} == {
-            3000: True, 3001: True, 3002: False, 9990: False,
-        }  # fmt: skip
+        remote = read_cluster(cluster.bootstrap)
+        assert {node_id: remote.runs(node_id) for node_id in (3000, 3001, 3002, 9990)} == {
+            3000: True,
+            3001: True,
+            3002: False,
+            9990: False,
+        }
 
 
-def test_a_broker_names_the_controllers() -> None:
-    """The leader is asked, wherever it is in the list. Where the broker names none or may not, the error says so."""
+def test_controllers_are_discovered_through_a_broker() -> None:
+    """The leader is used wherever it is in the list. An empty list or a missing permission is reported."""
 
-    def answer(*controllers: tuple[int, str, int], code: int = 0) -> DescribeQuorumResponse:
+    def build_response(*controllers: tuple[int, str, int], code: int = ErrorCode.NONE) -> DescribeQuorumResponse:
         partition = PartitionData(leader_id=3000, error_code=code)
-        nodes = [Node(node_id=one, listeners=[Listener(host=host, port=port)]) for one, host, port in controllers]
+        nodes = [
+            Node(node_id=node_id, listeners=[Listener(host=host, port=port)]) for node_id, host, port in controllers
+        ]
         return DescribeQuorumResponse(topics=[TopicData(partitions=[partition])], nodes=nodes)
 
     with running() as mock:
-        answers = [answer((2999, "nowhere.invalid", 1), (3000, mock.host, mock.port)), answer(), answer(code=31)]
+        responses = [
+            build_response((2999, "nowhere.invalid", 1), (3000, mock.host, mock.port)),
+            build_response(),
+            build_response(code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+        ]
         broker = ScriptedNode(
-            apis={**BROKER_APIS, 55: (0, 2)},
-            handlers={55: list(answers), 60: [DescribeClusterResponse(cluster_id=mock.cluster_id)]},
+            apis={**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2)},
+            handlers={
+                ApiKey.DESCRIBE_QUORUM: list(responses),
+                ApiKey.DESCRIBE_CLUSTER: [DescribeClusterResponse(cluster_id=mock.cluster_id)],
+            },
         )
         with tcp_nodes(broker) as [address]:
             assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)
@@ -149,16 +169,15 @@ def test_a_broker_names_the_controllers() -> None:
                 read_cluster(str(address))
 
 
-def test_a_rehearsal_that_goes_on(tmp_path: Path) -> None:
-    """The copy of a running cluster is kept in a directory."""
+def test_copy_of_a_running_cluster_survives_a_restart(tmp_path: Path) -> None:
     with running(register=["9990=4.0"]) as mock, running(from_controller=mock.bootstrap, data_dir=tmp_path) as copy:
         assert copy.cluster_id == mock.cluster_id
-    with running(data_dir=tmp_path) as again:
-        assert again.cluster_id == mock.cluster_id
-        assert 9990 in again.registrations
+    with running(data_dir=tmp_path) as restarted:
+        assert restarted.cluster_id == mock.cluster_id
+        assert 9990 in restarted.registrations
 
 
-async def test_a_rehearsal_of_a_mock_in_the_same_run() -> None:
+async def test_mock_in_the_same_event_loop_can_be_copied() -> None:
     async with arunning(metadata_version="3.9", register=["9990=4.0"]) as mock:
         async with arunning(from_controller=mock.bootstrap) as copy:
             assert copy.cluster_id == mock.cluster_id
@@ -166,11 +185,11 @@ async def test_a_rehearsal_of_a_mock_in_the_same_run() -> None:
             assert copy.registrations[9990].end_points[0].host == "copied-cluster.invalid"
             mock.clear()
             assert copy.registrations.keys() == mock.registrations.keys()
-        assert not mock.received, "it was asked nothing after it was read"
+        assert not mock.received, "the source gets no request after the read"
 
 
-def test_a_cluster_that_doesnt_tell_its_id() -> None:
-    """Below metadata.version 15 controllers don't."""
+def test_copy_below_metadata_version_15_gets_the_given_or_a_new_cluster_id() -> None:
+    """Controllers do not report their cluster id at those levels."""
     with running(metadata_version=14) as mock:
         with running(from_controller=mock.bootstrap, cluster_id=mock.cluster_id) as copy:
             assert copy.cluster_id == mock.cluster_id
@@ -178,20 +197,25 @@ def test_a_cluster_that_doesnt_tell_its_id() -> None:
             assert copy.cluster_id != mock.cluster_id
 
 
-def test_what_is_told_of_a_cluster_that_cant_be_read() -> None:
+def test_unreadable_cluster_is_reported_with_the_reason() -> None:
     with running(authorizer="standard") as mock:
         with pytest.raises(AdminError, match="the permission CLUSTER_ACTION on the cluster"):
             read_cluster(mock.bootstrap)
         with pytest.raises(UnsupportedByServerError, match="it is a controller"):
             read_cluster(mock.bootstrap, brokers=True)
-    said: list[str] = []
+
+    # The mock has stopped by now.
+    notices: list[str] = []
     with pytest.raises((DeadlineError, NodeUnreachableError), match="can't reach"):
-        read_cluster(mock.bootstrap, config=IMPATIENT, say=said.append)
-    assert len(said) <= 1
-    # A node that doesn't know who leads answers only after the half second that it is given.
-    patient = ClientConfig(request_timeout_ms=5_000, default_api_timeout_ms=5_000)
+        read_cluster(mock.bootstrap, config=SHORT_TIMEOUTS, say=notices.append)
+    assert len(notices) <= 1
+
+
+def test_cluster_without_a_leader_cannot_be_read() -> None:
+    # A node without a leader responds only after the fetch's wait of half a second.
+    long_timeouts = ClientConfig(request_timeout_ms=5_000, default_api_timeout_ms=5_000)
     with (
         running(voters="3000,3001,3002", absent_voters="down") as leaderless,
         pytest.raises((DeadlineError, NotReadyError), match="no controller leads"),
     ):
-        read_cluster(leaderless.bootstrap, config=patient)
+        read_cluster(leaderless.bootstrap, config=long_timeouts)
