@@ -1,10 +1,10 @@
-"""What the codec in C, compiled Python and the reference codec say to the same input, and whether that is the same."""
+"""Runs the C codec, the compiled Python codec and the reference codec on one input, and checks that they agree."""
 
 from __future__ import annotations
 
 import struct
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -14,89 +14,96 @@ from kafkaproto.codec import REFUSALS, Codec, Read, Write
 from .random_messages import BUNDLED, layout_of
 
 
+class Decoded(NamedTuple):
+    message: Message
+    end: int
+
+
 @cache
 def codec_of(name: str, version: int) -> Codec:
-    """The codecs of one version."""
     return Codec(layout_of(name, version), BUNDLED.message(name))
 
 
 def fast_readers(codec: Codec) -> dict[str, Read]:
-    """What may refuse bytes, by its name."""
-    return {"compiled Python": codec.compiled_read} | ({"C": codec.native.decode} if codec.native else {})
+    """Return the fast decoders by name. They reject invalid input without explaining why."""
+    readers = {"compiled Python": codec.compiled_read}
+    if codec.native:
+        readers["C"] = codec.native.decode
+    return readers
 
 
 def fast_writers(codec: Codec) -> dict[str, Write]:
-    """What may refuse messages, by its name."""
-    return {"compiled Python": codec.compiled_write} | ({"C": codec.native.encode} if codec.native else {})
+    """Return the fast encoders by name. They may leave any message to the reference codec."""
+    writers = {"compiled Python": codec.compiled_write}
+    if codec.native:
+        writers["C"] = codec.native.encode
+    return writers
 
 
-def same(one: Any, other: Any) -> bool:
-    """Equal in type and value, floats by their bits."""
-    if type(one) is not type(other):
+def same(left: Any, right: Any) -> bool:
+    """Return whether two values have the same types and content. Floats are compared by their bits."""
+    if type(left) is not type(right):
         return False
-    if isinstance(one, Struct):
-        names = (*one.FIELDS, "unknown_tagged_fields")
-        return all(same(getattr(one, name), getattr(other, name)) for name in names)
-    if isinstance(one, list | tuple):
-        return len(one) == len(other) and all(map(same, one, other))
-    if isinstance(one, float):
-        return struct.pack(">d", one) == struct.pack(">d", other)
-    return bool(one == other)
+    if isinstance(left, Struct):
+        names = (*left.FIELDS, "unknown_tagged_fields")
+        return all(same(getattr(left, name), getattr(right, name)) for name in names)
+    if isinstance(left, list | tuple):
+        return len(left) == len(right) and all(map(same, left, right))
+    if isinstance(left, float):
+        return struct.pack(">d", left) == struct.pack(">d", right)
+    return bool(left == right)
 
 
-def read_by_all(name: str, version: int, data: bytes, offset: int = 0) -> tuple[Message, int] | None:
-    """Message and end, the same from all, or ``None`` if all refuse. The refusal says what the reference codec does."""
+def read_by_all(name: str, version: int, data: bytes, offset: int = 0) -> Decoded | None:
+    """Return the message and end offset on which all decoders agree, or None if all reject the bytes."""
     codec = codec_of(name, version)
-    wanted, fault = _read(codec.reference.decode, data, offset)
-    readers = fast_readers(codec)
-    if wanted is None or fault is not None:
-        refused = _read(codec.decode, data, offset)[1]
-        assert refused is not None, f"read, but {fault}"
-        assert str(refused) == str(fault)
-        for by, read in readers.items():
-            with pytest.raises(REFUSALS):
-                assert not read(data, offset), f"read by {by}"
-        return None
-    for by, read in readers.items():
-        try:
-            found = read(data, offset)
-        except REFUSALS as error:
-            raise AssertionError(f"refused by {by} alone") from error
-        assert found[1] == wanted[1], f"{by} ends at {found[1]}, not {wanted[1]}"
-        assert same(found[0], wanted[0]), f"by {by}: {found[0]!r:.2000}\nis not\n{wanted[0]!r:.2000}"
-    return wanted
-
-
-def _read(decode: Any, data: bytes, offset: int) -> tuple[tuple[Message, int] | None, DecodeError | None]:
     try:
-        return decode(data, offset), None
+        expected = Decoded(*codec.reference.decode(data, offset))
     except DecodeError as error:
-        return None, error
+        _assert_all_reject(codec, data, offset, error)
+        return None
+
+    for codec_name, read in fast_readers(codec).items():
+        try:
+            message, end = read(data, offset)
+        except REFUSALS as error:
+            raise AssertionError(f"only {codec_name} rejects the bytes") from error
+        assert end == expected.end, codec_name
+        assert same(message, expected.message), f"{codec_name}: {message!r:.2000}\nis not\n{expected!r:.2000}"
+    return expected
+
+
+def _assert_all_reject(codec: Codec, data: bytes, offset: int, reference_error: DecodeError) -> None:
+    with pytest.raises(DecodeError) as raised:
+        assert not codec.decode(data, offset), f"decoded despite {reference_error}"
+    assert str(raised.value) == str(reference_error)
+    for codec_name, read in fast_readers(codec).items():
+        with pytest.raises(REFUSALS):
+            assert not read(data, offset), f"decoded by {codec_name}"
 
 
 def written_by_all(message: Message, version: int) -> bytes | KafkaProtoError:
-    """The bytes, or the error, the same from all."""
+    """Return the bytes, or the error, on which all encoders agree."""
     codec = codec_of(type(message).NAME, version)
-    wanted = _outcome(codec.reference.encode, message)
-    found = _outcome(codec.encode, message)
-    assert type(found) is type(wanted), f"{found!r:.500} is not {wanted!r:.500}"
-    assert str(found) == str(wanted)
-    for by, write in fast_writers(codec).items():
-        written = _unless_refused(write, message)
-        assert written in (None, wanted), f"{by} writes {written!r:.500}, not {wanted!r:.500}"
-    return found
+    expected = _encode_or_error(codec.reference.encode, message)
+    actual = _encode_or_error(codec.encode, message)
+    assert type(actual) is type(expected), f"{actual!r:.500} is not {expected!r:.500}"
+    assert str(actual) == str(expected)
+    for codec_name, write in fast_writers(codec).items():
+        written = _try_write(write, message)
+        assert written in (None, expected), f"{codec_name} writes {written!r:.500}, not {expected!r:.500}"
+    return actual
 
 
-def _unless_refused(write: Write, message: Message) -> bytes | None:
+def _try_write(write: Write, message: Message) -> bytes | None:
     try:
         return write(message)
     except Exception:  # compiled Python may raise any error for an unusual value
         return None
 
 
-def _outcome(encode: Any, message: Message) -> bytes | KafkaProtoError:
+def _encode_or_error(encode: Any, message: Message) -> bytes | KafkaProtoError:
     try:
-        found: bytes = encode(message)
+        return encode(message)
     except KafkaProtoError as error:
         return error
-    return found

@@ -1,4 +1,4 @@
-"""Random sets of ACLs, and questions to an authorizer, drawn so that they have to do with one another."""
+"""Draws random ACLs and authorization questions from small pools of values, so that they often match."""
 
 from __future__ import annotations
 
@@ -13,11 +13,15 @@ _HOSTS = ("10.0.0.1", "10.0.0.2", "192.168.7.9", "0:0:0:0:0:0:0:1", "2001:db8:0:
 _RANGES = ("10.0.0.0/31", "10.0.0.0/8", "0.0.0.0/0", "192.168.0.0/16", "2001:db8::/32", "::/0", "10.0.0.1/32", "no/8")
 _NAMES = ("o", "or", "orders", "orders-eu", "orderz", "p", "*", "*x", "kafka-cluster", "é", "𝄞", "𝄞x")
 _TYPES = (AclResourceType.TOPIC, AclResourceType.GROUP, AclResourceType.CLUSTER)
-_OPERATIONS = [one for one in AclOperation if one >= AclOperation.ALL and one != AclOperation.TWO_PHASE_COMMIT]
+_OPERATIONS = [
+    operation
+    for operation in AclOperation
+    if operation >= AclOperation.ALL and operation != AclOperation.TWO_PHASE_COMMIT
+]
 
 
 class Question(NamedTuple):
-    """Who asks from where, for what."""
+    """An operation on a resource that a principal requests from a host."""
 
     principal: str
     host: str
@@ -25,22 +29,21 @@ class Question(NamedTuple):
     resource: AclPattern
 
 
-def random_acl(source: random.Random) -> Acl:
-    """Often of a few names, principals and operations, so that several meet."""
+def random_acl(rng: random.Random) -> Acl:
     pattern = AclPattern(
-        source.choice(_TYPES), source.choice(_NAMES), source.choice([PatternType.LITERAL, PatternType.PREFIXED])
+        rng.choice(_TYPES), rng.choice(_NAMES), rng.choice([PatternType.LITERAL, PatternType.PREFIXED])
     )
-    host = source.choice(["*", "*", *_HOSTS, *_RANGES])
-    # Few that deny: one is enough to hide the others.
-    permission = AclPermission.DENY if source.random() < 0.2 else AclPermission.ALLOW
-    return Acl(pattern, source.choice(_PRINCIPALS), host, source.choice(_OPERATIONS), permission)
+    host = rng.choice(["*", "*", *_HOSTS, *_RANGES])
+    # Denials are rare, since one is enough to hide the others.
+    permission = AclPermission.DENY if rng.random() < 0.2 else AclPermission.ALLOW
+    return Acl(pattern, rng.choice(_PRINCIPALS), host, rng.choice(_OPERATIONS), permission)
 
 
-def random_question(source: random.Random) -> Question:
-    """Operations that can be asked for: not ALL, which only ACLs can name."""
+def random_question(rng: random.Random) -> Question:
+    """Draw a question. Only ACLs can have the operation ALL or the wildcard principal."""
     return Question(
-        source.choice([one for one in _PRINCIPALS if one != "User:*"]),
-        source.choice(_HOSTS),
-        source.choice(_OPERATIONS[1:]),
-        AclPattern(source.choice(_TYPES), source.choice(_NAMES)),
+        rng.choice([principal for principal in _PRINCIPALS if principal != "User:*"]),
+        rng.choice(_HOSTS),
+        rng.choice([operation for operation in _OPERATIONS if operation != AclOperation.ALL]),
+        AclPattern(rng.choice(_TYPES), rng.choice(_NAMES)),
     )

@@ -1,11 +1,12 @@
-"""Random messages of one version, made from its layout by a source of randomness: a seeded one, or hypothesis's own.
+"""Generates random messages from their layouts, with a seeded generator or that of hypothesis.
 
-Values are the ones at which forms change: bounds of numbers, lengths around 127, 128 and 16,384, null and empty, tagged
-fields at their default and beside it, unknown tags in every struct that has a section.
+Values favour the boundaries of the encoding: integer limits, lengths around 127, 128 and 16,384, null and empty, tagged
+fields with and without their default, and unknown tags in every struct that has a tag section.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import random
 import struct
@@ -22,12 +23,12 @@ BUNDLED = SchemaSet.bundled()
 PAIRS = [(name, version) for name in BUNDLED.names for version in BUNDLED.schema(name).valid_versions]
 
 ROUNDS = int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
-"""How many times as much as usual is tried."""
+"""The factor by which property tests multiply their number of cases."""
 
 _BITS = {nodes.Scalar.INT8: 8, nodes.Scalar.INT16: 16, nodes.Scalar.INT32: 32, nodes.Scalar.INT64: 64}
 _TEXTS = ("", "a", "é", "日本", "😀", "\0", "\x7f", "\u2028", '"\\/', "a" * 126, "a" * 127, "a" * 128, "é" * 8192)
 _TAGS = (0, 1, 2, 3, 5, 127, 128, 16383, 16384, 2**21, 2**28, 2**31 - 2)
-_MOST_DEPTH = 4
+_MAX_DEPTH = 4
 
 
 @cache
@@ -35,36 +36,39 @@ def layout_of(name: str, version: int) -> nodes.Layout:
     return resolve(BUNDLED.schema(name), version)
 
 
-def random_message(source: random.Random, name: str, version: int) -> Message:
-    """A message that the version can hold; it and what decodes from its bytes are equal (so no NaN, no surrogate)."""
-    which = BUNDLED.message(name)
-    made = _Maker(source, {**which.STRUCTS, name: which}).struct(layout_of(name, version).root, 0)
-    assert isinstance(made, which)
-    return made
+def random_message(rng: random.Random, name: str, version: int) -> Message:
+    """Draw a message that survives a round trip in this version, so it has no NaN or lone surrogate."""
+    message_class = BUNDLED.message(name)
+    generator = _MessageGenerator(rng, {**message_class.STRUCTS, name: message_class})
+    message = generator.draw_struct(layout_of(name, version).root, depth=0)
+    assert isinstance(message, message_class)
+    return message
 
 
-def random_damage(source: random.Random, data: bytes) -> bytes:
-    """The bytes with one thing done to them: cut, lengthened, some replaced, a piece taken out, put in or doubled."""
+def random_damage(rng: random.Random, data: bytes) -> bytes:
+    """Return the bytes truncated, extended, or with a piece deleted, duplicated or replaced."""
     damaged = bytearray(data)
-    at = source.randrange(len(damaged) + 1)
-    match source.randrange(7):
+    position = rng.randrange(len(damaged) + 1)
+    match rng.randrange(7):
         case 0:
-            del damaged[at:]
+            del damaged[position:]
         case 1:
-            damaged += random_bytes(source, source.randrange(1, 4))
+            damaged += random_bytes(rng, rng.randrange(1, 4))
         case 2:
-            del damaged[at : at + source.randrange(1, 4)]
+            del damaged[position : position + rng.randrange(1, 4)]
         case 3:
-            damaged[at:at] = damaged[source.randrange(len(damaged) + 1) :][: source.randrange(1, 12)]
+            start = rng.randrange(len(damaged) + 1)
+            length = rng.randrange(1, 12)
+            damaged[position:position] = damaged[start : start + length]
         case 4:
-            damaged[at : at + source.randrange(5)] = source.choice(_PIECES)
-        case _:
-            for _ in range(source.choice((1, 1, 2, 4)) if damaged else 0):
-                damaged[source.randrange(len(damaged))] = source.choice((0, 1, 2, 127, 128, 255, source.randrange(256)))
+            damaged[position : position + rng.randrange(5)] = rng.choice(_BOUNDARY_BYTES)
+        case _ if damaged:
+            for _ in range(rng.choice((1, 1, 2, 4))):
+                damaged[rng.randrange(len(damaged))] = rng.choice((0, 1, 2, 127, 128, 255, rng.randrange(256)))
     return bytes(damaged)
 
 
-_PIECES = (
+_BOUNDARY_BYTES = (
     b"\x80",
     b"\x81\x00",
     b"\x7f\xff\xff\xff",
@@ -76,86 +80,89 @@ _PIECES = (
     b"\x02\x00\x00\x00\x00",
     b"\xed\xa0\x80\xed\xb0",
 )
+"""Overlong varints, extreme lengths, duplicate tags and invalid UTF-8."""
 
 
-def random_bytes(source: random.Random, size: int) -> bytes:
-    return bytes(source.randrange(256) for _ in range(size))
+def random_bytes(rng: random.Random, size: int) -> bytes:
+    return bytes(rng.randrange(256) for _ in range(size))
 
 
-class _Maker:
-    def __init__(self, source: random.Random, classes: Mapping[str, type[Struct]]) -> None:
-        self.source = source
+class _MessageGenerator:
+    def __init__(self, rng: random.Random, classes: Mapping[str, type[Struct]]) -> None:
+        self.rng = rng
         self.classes = classes
 
-    def struct(self, node: nodes.Struct, depth: int) -> Struct:
-        made = self.classes[node.name]()
+    def draw_struct(self, node: nodes.Struct, depth: int) -> Struct:
+        instance = self.classes[node.name]()
         for field in node.fields:
-            setattr(made, field.attribute, self.value(field.node, depth + 1))
+            setattr(instance, field.attribute, self.draw_value(field.node, depth + 1))
         if node.tags is not None:
             for tagged in node.tags.fields:
                 if self.chance(0.6):
-                    setattr(made, tagged.field.attribute, self.value(tagged.field.node, depth + 1))
+                    setattr(instance, tagged.field.attribute, self.draw_value(tagged.field.node, depth + 1))
             if self.chance(0.25):
-                made.unknown_tagged_fields = self.unknown_tags(node.tags)
-        return made
+                instance.unknown_tagged_fields = self.draw_unknown_tags(node.tags)
+        return instance
 
-    def unknown_tags(self, section: nodes.TagSection) -> tuple[UnknownTag, ...]:
-        known = {one.tag for one in section.fields} | section.elsewhere
-        tags = {self.source.choice(_TAGS) for _ in range(self.source.randrange(1, 4))} - known
+    def draw_unknown_tags(self, section: nodes.TagSection) -> tuple[UnknownTag, ...]:
+        known = {tagged.tag for tagged in section.fields} | section.elsewhere
+        tags = {self.rng.choice(_TAGS) for _ in range(self.rng.randrange(1, 4))} - known
         return tuple(
-            UnknownTag(tag, random_bytes(self.source, self.source.choice((0, 1, 2, 127, 128)))) for tag in sorted(tags)
+            UnknownTag(tag, random_bytes(self.rng, self.rng.choice((0, 1, 2, 127, 128)))) for tag in sorted(tags)
         )
 
-    def value(self, node: nodes.Node, depth: int) -> Any:
+    def draw_value(self, node: nodes.Node, depth: int) -> Any:
         if isinstance(node, nodes.NullableStruct):
-            return None if self.chance(0.3) else self.struct(node.struct, depth)
+            return None if self.chance(0.3) else self.draw_struct(node.struct, depth)
         if not isinstance(node, nodes.Fixed | nodes.Struct) and node.nullable and self.chance(0.2):
             return None
         match node:
             case nodes.Fixed():
-                return self.scalar(node.scalar)
+                return self.draw_scalar(node.scalar)
             case nodes.Text():
-                return self.text()
+                return self.draw_text()
             case nodes.Blob():
-                return random_bytes(self.source, self.source.choice((0, 1, 3, 127, 128)))
+                return random_bytes(self.rng, self.rng.choice((0, 1, 3, 127, 128)))
             case nodes.Array():
-                return [self.value(node.element, depth) for _ in range(self.size(node, depth))]
+                return [self.draw_value(node.element, depth) for _ in range(self.draw_size(node, depth))]
             case nodes.Struct():
-                return self.struct(node, depth)
+                return self.draw_struct(node, depth)
 
-    def size(self, node: nodes.Array, depth: int) -> int:
-        if depth > _MOST_DEPTH:
-            return self.source.choice((0, 1))
+    def draw_size(self, node: nodes.Array, depth: int) -> int:
+        if depth > _MAX_DEPTH:
+            return self.rng.choice((0, 1))
         if not isinstance(node.element, nodes.Struct | nodes.Text) and self.chance(0.05):
-            return self.source.choice((126, 127, 128))
-        return self.source.choice((0, 1, 1, 2, 3))
+            return self.rng.choice((126, 127, 128))
+        return self.rng.choice((0, 1, 1, 2, 3))
 
-    def text(self) -> str:
+    def draw_text(self) -> str:
         if self.chance(0.6):
-            return self.source.choice(_TEXTS)
-        signs = (
-            self.source.randrange(self.source.choice((0x80, 0x800, 0xD800))) for _ in range(self.source.randrange(9))
-        )
-        return "".join(map(chr, signs))
+            return self.rng.choice(_TEXTS)
+        characters = []
+        for _ in range(self.rng.randrange(9)):
+            # Code points below these limits take up to one, two and three bytes of UTF-8.
+            limit = self.rng.choice((0x80, 0x800, 0xD800))
+            characters.append(chr(self.rng.randrange(limit)))
+        return "".join(characters)
 
-    def scalar(self, scalar: nodes.Scalar) -> object:
+    def draw_scalar(self, scalar: nodes.Scalar) -> object:
         if scalar in _BITS:
             half = 2 ** (_BITS[scalar] - 1)
-            return self.source.choice((0, 0, 1, -1, half - 1, -half, self.source.randrange(-half, half)))
+            return self.rng.choice((0, 0, 1, -1, half - 1, -half, self.rng.randrange(-half, half)))
         match scalar:
             case nodes.Scalar.BOOL:
                 return self.chance(0.5)
             case nodes.Scalar.UINT16:
-                return self.source.choice((0, 2**16 - 1, 2**15, self.source.randrange(2**16)))
+                return self.rng.choice((0, 2**16 - 1, 2**15, self.rng.randrange(2**16)))
             case nodes.Scalar.UINT32:
-                return self.source.choice((0, 2**32 - 1, 2**31, self.source.randrange(2**32)))
+                return self.rng.choice((0, 2**32 - 1, 2**31, self.rng.randrange(2**32)))
             case nodes.Scalar.UUID:
-                return uuid.UUID(int=self.source.choice((0, 1, 2**128 - 1, self.source.randrange(2**128))))
+                return uuid.UUID(int=self.rng.choice((0, 1, 2**128 - 1, self.rng.randrange(2**128))))
             case _:
-                drawn = struct.unpack(">d", random_bytes(self.source, 8))[0]
-                return self.source.choice(
-                    (0.0, -0.0, 1.5, 1e308, 5e-324, float("inf"), drawn if drawn == drawn else -1.0)
-                )
+                (number,) = struct.unpack(">d", random_bytes(self.rng, 8))
+                if math.isnan(number):
+                    number = -1.0
+                return self.rng.choice((0.0, -0.0, 1.5, 1e308, 5e-324, float("inf"), number))
 
     def chance(self, probability: float) -> bool:
-        return self.source.random() < probability
+        return self.rng.random() < probability

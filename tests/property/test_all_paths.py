@@ -1,6 +1,6 @@
-"""K1, K3, K5: the codec in C, compiled Python and the reference codec agree on every message, and on anything broken.
+"""Tests that the C, compiled Python and reference codecs agree on every valid and invalid message (K1, K3, K5).
 
-What they agree on is the verdict, the value, where it ends, the bytes written, and each error with its place.
+They must agree on acceptance, the decoded value and its end, the encoded bytes, and each error with its location.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from kafkaproto import DecodeError, Message, UnknownTag
 from kafkaproto.codec import REFUSALS
 from kafkaproto.messages import ConsumerGroupMemberMetadataValue, MetadataResponse
 from kafkaproto.messages.consumer_group_member_metadata_value import ClassicMemberMetadata, ClassicProtocol
-from kafkaproto.protocol.frames import Request, Response
+from kafkaproto.protocol.frames import LENGTH_BYTES, Request, Response, with_length
 from kafkaproto.schema.model import MessageKind
 from tests.golden.corpora import rows, structs
 from tests.seeding import SEED
@@ -28,87 +28,91 @@ from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_messa
 R = TypeVar("R")
 
 PER_PAIR = 3
-BEFORE = b"\x7f\x00\x01"
-BEHIND = b"\x00\x01\x02\x80\xff"
+PREFIX = b"\x7f\x00\x01"
+SUFFIX = b"\x00\x01\x02\x80\xff"
 """Bytes around a message, which need not start at 0 nor end with the data."""
+KEPT_PREFIX = slice(LENGTH_BYTES, LENGTH_BYTES + 4)
+"""The start of a frame's header: a request's API key and version, or a response's correlation id."""
 
 
 @contextmanager
-def named(name: str, version: int, number: object, thing: object = "") -> Iterator[None]:
-    """A failure inside says how to repeat it."""
+def note_case(name: str, version: int, number: object, value: object = "") -> Iterator[None]:
+    """Add to any failure the seed and the case that reproduce it."""
     try:
         yield
     except Exception as error:
-        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {thing!r:.2000}")
+        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {value!r:.2000}")
         raise
 
 
-def drawn(what: str) -> Iterator[tuple[str, int, int, random.Random]]:
-    """Name, version, number and randomness for each version of each message, some times."""
+def iter_cases(label: str) -> Iterator[tuple[str, int, int, random.Random]]:
+    """Yield name, version, case number and a seeded generator, several times for each message version."""
     print(f"KAFKAPROTO_SEED={SEED}")
     assert len(PAIRS) == 744
     for name, version in PAIRS:
         for number in range(PER_PAIR * ROUNDS):
-            yield name, version, number, random.Random(f"{SEED} {what} {name} {version} {number}")
+            yield name, version, number, random.Random(f"{SEED} {label} {name} {version} {number}")
 
 
-def test_every_row_of_the_corpus() -> None:
+def test_codecs_agree_on_the_corpus() -> None:
     for number, row in enumerate(rows("messages")):
         name = row["schema"]
         version = row["version"]
         data = bytes.fromhex(row["hex"])
-        with named(name, version, number, row["hex"]):
-            found = read_by_all(name, version, data)
-            assert found is not None
-            assert found[1] == len(data)
-            assert written_by_all(found[0], version) == data
-            around = read_by_all(name, version, BEFORE + data + BEHIND, len(BEFORE))
-            assert around is not None
-            assert around[1] == len(BEFORE) + len(data)
+        with note_case(name, version, number, row["hex"]):
+            decoded = read_by_all(name, version, data)
+            assert decoded is not None
+            assert decoded.end == len(data)
+            assert written_by_all(decoded.message, version) == data
+            embedded = read_by_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
+            assert embedded is not None
+            assert embedded.end == len(PREFIX) + len(data)
 
 
-def test_every_row_of_the_mutated_corpus() -> None:
+def test_codecs_agree_on_the_mutated_corpus() -> None:
     verdicts = {True: 0, False: 0}
     for number, row in enumerate(rows("mutated")):
         name = row["schema"]
         version = row["version"]
-        with named(name, version, number, row["hex"]):
-            found = read_by_all(name, version, bytes.fromhex(row["hex"]))
-            verdicts[found is not None] += 1
-            if found is not None:
-                written_by_all(found[0], version)
+        with note_case(name, version, number, row["hex"]):
+            decoded = read_by_all(name, version, bytes.fromhex(row["hex"]))
+            verdicts[decoded is not None] += 1
+            if decoded is not None:
+                written_by_all(decoded.message, version)
     assert min(verdicts.values()) > 2000, verdicts
 
 
-def test_random_messages() -> None:
-    by_itself = 0
-    for name, version, number, source in drawn("both"):
-        message = random_message(source, name, version)
-        with named(name, version, number, message):
+def test_codecs_agree_on_random_messages() -> None:
+    fast_writes = 0
+    for name, version, number, rng in iter_cases("both"):
+        message = random_message(rng, name, version)
+        with note_case(name, version, number, message):
             data = written_by_all(message, version)
             assert isinstance(data, bytes)
-            found = read_by_all(name, version, BEFORE + data + BEHIND, len(BEFORE))
-            assert found is not None
-            assert found[0] == message
-            assert found[1] == len(BEFORE) + len(data)
-            has_unknown_tags = any(one.unknown_tagged_fields for _, one in structs(message))
-            for by, write in fast_writers(codec_of(name, version)).items():
-                if by == "C" or not has_unknown_tags:
-                    assert write(message) == data, f"{by} needs the reference codec"
-                    by_itself += 1
-    assert by_itself > 744
+            decoded = read_by_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
+            assert decoded is not None
+            assert decoded.message == message
+            assert decoded.end == len(PREFIX) + len(data)
+
+            has_unknown_tags = any(struct.unknown_tagged_fields for _, struct in structs(message))
+            for codec_name, write in fast_writers(codec_of(name, version)).items():
+                if codec_name == "C" or not has_unknown_tags:
+                    assert write(message) == data, f"{codec_name} needs the reference codec"
+                    fast_writes += 1
+    assert fast_writes > len(PAIRS)
 
 
-def test_damaged_messages() -> None:
+def test_codecs_agree_on_damaged_messages() -> None:
     verdicts = {True: 0, False: 0}
-    for name, version, number, source in drawn("damage"):
-        data = random_damage(source, kafkaproto.encode(random_message(source, name, version), version))
-        with named(name, version, number, data.hex()):
-            found = read_by_all(name, version, data)
-            verdicts[found is not None] += 1
-            if found is not None:
-                written_by_all(found[0], version)
-    print(f"read {verdicts[True]}, refused {verdicts[False]}")
+    for name, version, number, rng in iter_cases("damage"):
+        message = random_message(rng, name, version)
+        data = random_damage(rng, kafkaproto.encode(message, version))
+        with note_case(name, version, number, data.hex()):
+            decoded = read_by_all(name, version, data)
+            verdicts[decoded is not None] += 1
+            if decoded is not None:
+                written_by_all(decoded.message, version)
+    print(f"read {verdicts[True]}, rejected {verdicts[False]}")
     assert min(verdicts.values()) > 200
 
 
@@ -120,8 +124,8 @@ class _Text(str):
     __slots__ = ()
 
 
-def odd_values(message: Message) -> tuple[Any, ...]:
-    """Values that belong nowhere, or only somewhere."""
+def list_odd_values(message: Message) -> tuple[Any, ...]:
+    """Return values that are invalid for most or all field types."""
     return (
         None, True, 0, 1, -1, 255, 2**31, 2**63, 2**64, 10**50, 1.5, float("nan"), _Colour.RED, "", "text",
         _Text("text"), "\ud800", "\ud83d\ude00", "é" * 16384, b"", b"bytes", bytearray(b"ab"), memoryview(b"abc"),
@@ -132,31 +136,32 @@ def odd_values(message: Message) -> tuple[Any, ...]:
     )  # fmt: skip
 
 
-def test_odd_values_in_any_field() -> None:
-    """Fields that the version lacks included: what is ignorable is dropped, the rest refused."""
+def test_codecs_agree_on_odd_values_in_any_field() -> None:
+    """This includes fields that the version lacks, which are dropped if ignorable and rejected otherwise."""
     outcomes = {True: 0, False: 0}
-    for name, version, number, source in drawn("odd"):
-        message = random_message(source, name, version)
+    for name, version, number, rng in iter_cases("odd"):
+        message = random_message(rng, name, version)
         for _ in range(4):
-            _, target = source.choice(list(structs(message)))
-            field = source.choice((*target.FIELDS, "unknown_tagged_fields"))
-            kept = getattr(target, field)
-            setattr(target, field, source.choice(odd_values(message)))
+            _, target = rng.choice(list(structs(message)))
+            field = rng.choice((*target.FIELDS, "unknown_tagged_fields"))
+            original = getattr(target, field)
+            setattr(target, field, rng.choice(list_odd_values(message)))
             if _contains(message, message):
-                setattr(target, field, kept)
+                setattr(target, field, original)
                 continue
-            with named(name, version, number, (field, getattr(target, field))):
-                outcomes[isinstance(written_by_all(message, version), bytes)] += 1
-            if source.random() < 0.8:
-                setattr(target, field, kept)
+            with note_case(name, version, number, (field, getattr(target, field))):
+                result = written_by_all(message, version)
+                outcomes[isinstance(result, bytes)] += 1
+            if rng.random() < 0.8:
+                setattr(target, field, original)
             else:
                 break
-    print(f"written {outcomes[True]}, refused {outcomes[False]}")
+    print(f"written {outcomes[True]}, rejected {outcomes[False]}")
     assert min(outcomes.values()) > 1000
 
 
-def test_a_default_struct_with_a_tuple_for_a_list() -> None:
-    """Known fault: the codec in C took it for the default, and left it out."""
+def test_codecs_agree_on_a_default_struct_with_a_tuple_for_a_list() -> None:
+    """The C codec must not take such a struct for the default and omit it."""
     for protocols in ([], (), [ClassicProtocol()], (ClassicProtocol(),)):
         metadata = ClassicMemberMetadata(supported_protocols=protocols)  # type: ignore[arg-type]
         message = ConsumerGroupMemberMetadataValue(classic_member_metadata=metadata)
@@ -164,75 +169,75 @@ def test_a_default_struct_with_a_tuple_for_a_list() -> None:
 
 
 def _contains(value: Any, message: Message, depth: int = 0) -> bool:
-    """Whether a message holds itself, which neither path ends with."""
+    """Return whether a message contains itself, which would make every codec recurse forever."""
     if value is message and depth:
         return True
     if isinstance(value, kafkaproto.Struct):
         return any(_contains(getattr(value, name), message, depth + 1) for name in value.FIELDS)
-    return isinstance(value, list | tuple) and any(_contains(one, message, depth + 1) for one in value)
+    return isinstance(value, list | tuple) and any(_contains(item, message, depth + 1) for item in value)
 
 
-def test_frames_of_header_and_body_in_one_and_in_parts() -> None:
-    """Whole, and damaged anywhere."""
+def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
     outcomes = {True: 0, False: 0}
-    for name, version, number, source in drawn("frames"):
+    for name, version, number, rng in iter_cases("frames"):
         schema = BUNDLED.schema(name)
         if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
             continue
-        message = random_message(source, name, version)
-        correlation = source.randrange(-(2**31), 2**31)
-        client = source.choice((None, "", "client", "é" * 100))
-        with named(name, version, number, message):
+        message = random_message(rng, name, version)
+        correlation = rng.randrange(-(2**31), 2**31)
+        client = rng.choice((None, "", "client", "é" * 100))
+        with note_case(name, version, number, message):
             if schema.kind is MessageKind.REQUEST:
                 frame = BUNDLED.encode_request(message, version, correlation_id=correlation, client_id=client)
                 assert frame == BUNDLED._encode_request_in_parts(message, version, correlation, client)
-                given: tuple[object, ...] = (correlation, client)
+                header_fields: tuple[object, ...] = (correlation, client)
             else:
                 frame = BUNDLED.encode_response(message, version, correlation_id=correlation)
                 assert frame == BUNDLED._encode_response_in_parts(message, version, correlation)
-                given = (correlation,)
-            if not any(one.unknown_tagged_fields for _, one in structs(message)):
-                written = BUNDLED._frame_writers[type(message), version](message, *given)
-                assert written == frame, "not by one function"
+                header_fields = (correlation,)
+            if not any(struct.unknown_tagged_fields for _, struct in structs(message)):
+                written = BUNDLED._frame_writers[type(message), version](message, *header_fields)
+                assert written == frame, "the single-step writer differs"
+
             whole = _read_frame(frame, schema.api_key or 0, version, schema.kind)
             assert whole is not None
             assert whole.body == message
             assert whole.trailing == 0
-            damaged = bytearray(random_damage(source, frame[8:]))
-            damaged[:0] = frame[4:8]
-            damaged[:0] = len(damaged).to_bytes(4, "big")
-            outcomes[_read_frame(bytes(damaged), schema.api_key or 0, version, schema.kind) is not None] += 1
-    print(f"read {outcomes[True]}, refused {outcomes[False]}")
+
+            damaged = with_length(frame[KEPT_PREFIX] + random_damage(rng, frame[KEPT_PREFIX.stop :]))
+            decoded = _read_frame(damaged, schema.api_key or 0, version, schema.kind)
+            outcomes[decoded is not None] += 1
+    print(f"read {outcomes[True]}, rejected {outcomes[False]}")
     assert min(outcomes.values()) > 100
 
 
 def _read_frame(frame: bytes, key: int, version: int, kind: MessageKind) -> Request | Response | None:
-    """The same by the one function of a frame and by the two of its parts."""
-    one: Request | Response | None
-    parts: Request | Response | None
+    """Decode a frame in one step and as header and body, check that both agree, and return the result."""
+    in_one_step: Request | Response | None
+    in_parts: Request | Response | None
     if kind is MessageKind.REQUEST:
-        read = BUNDLED._request_readers.get(frame[4:8]) or BUNDLED._cache_request_reader(frame)
-        one = _caught(lambda: read(frame))
-        parts = _caught(lambda: BUNDLED._decode_request_in_parts(frame))
+        read = BUNDLED._request_readers.get(frame[KEPT_PREFIX]) or BUNDLED._cache_request_reader(frame)
+        in_one_step = _try_decode(lambda: read(frame))
+        in_parts = _try_decode(lambda: BUNDLED._decode_request_in_parts(frame))
     else:
         reader = BUNDLED._response_readers.get((key, version)) or BUNDLED._cache_response_reader(frame, key, version)
-        one = _caught(lambda: reader(frame))
-        parts = _caught(lambda: BUNDLED._decode_response_in_parts(frame, key, version))
-    if one is None:
-        # The one function leaves headers to the other two whose tag section is more than a zero; nothing else.
-        if parts is not None and not parts.header.unknown_tagged_fields:
-            plain = kafkaproto.encode(parts.header, parts.header_version)
-            assert not frame[4:].startswith(plain), parts
+        in_one_step = _try_decode(lambda: reader(frame))
+        in_parts = _try_decode(lambda: BUNDLED._decode_response_in_parts(frame, key, version))
+    if in_one_step is None:
+        # The single-step reader may decline a valid frame only if its header's tag section is not a single zero.
+        if in_parts is not None and not in_parts.header.unknown_tagged_fields:
+            plain = kafkaproto.encode(in_parts.header, in_parts.header_version)
+            assert not frame[LENGTH_BYTES:].startswith(plain), in_parts
     else:
-        assert parts is not None
-        assert one.header_version == parts.header_version
-        assert one.trailing == parts.trailing
-        assert same(one.header, parts.header)
-        assert same(one.body, parts.body)
-    return parts
+        assert in_parts is not None
+        assert in_one_step.header_version == in_parts.header_version
+        assert in_one_step.trailing == in_parts.trailing
+        assert same(in_one_step.header, in_parts.header)
+        assert same(in_one_step.body, in_parts.body)
+    return in_parts
 
 
-def _caught(read: Callable[[], R]) -> R | None:
+def _try_decode(read: Callable[[], R]) -> R | None:
     try:
         return read()
     except (DecodeError, *REFUSALS):

@@ -1,6 +1,4 @@
-"""K5: any bytes for any message decode or raise `DecodeError`, never anything else; so do frames, JSON and definitions
-with the error of theirs.
-"""
+"""Tests that any bytes, frame, JSON or definition either parses or raises its parser's own error (K5)."""
 
 from __future__ import annotations
 
@@ -26,63 +24,65 @@ from .random_messages import BUNDLED, PAIRS, ROUNDS, random_bytes, random_damage
 
 PER_PAIR = 3
 
-NOT_WRITTEN_AGAIN = ("unknown tag", "a string of")
-"""What is read and has no bytes: duplicate, descending or colliding unknown tags, and invalid UTF-8 that grew."""
+UNENCODABLE_REASONS = ("unknown tag", "a string of")
+"""Why a decoded message may not encode: duplicate, descending or colliding tags, or invalid UTF-8 that grew."""
 
 
-def located(error: DecodeError, size: int) -> None:
+def assert_error_has_offset(error: DecodeError, size: int) -> None:
     assert 0 <= error.offset <= size
     assert f"at offset {error.offset}: " in str(error)
 
 
-def read(name: str, version: int, data: bytes) -> bool:
-    """Whether the bytes are read; what is read can be written and reads the same again, or has no bytes."""
+def check_decode(name: str, version: int, data: bytes) -> bool:
+    """Return whether the bytes decode. If the message also encodes, check that its encoding is stable."""
     try:
         message, consumed = kafkaproto.decode_prefix(name, version, data)
     except DecodeError as error:
-        located(error, len(data))
+        assert_error_has_offset(error, len(data))
         return False
     assert 0 <= consumed <= len(data)
     kafkaproto.to_json(message, version)
-    again = written(message, version)
-    assert again is None or kafkaproto.encode(kafkaproto.decode(name, version, again), version) == again
+    encoded = try_encode(message, version)
+    if encoded is not None:
+        decoded = kafkaproto.decode(name, version, encoded)
+        assert kafkaproto.encode(decoded, version) == encoded
     return True
 
 
-def written(message: kafkaproto.Message, version: int) -> bytes | None:
-    """Its bytes, or None for one of the listed causes."""
+def try_encode(message: kafkaproto.Message, version: int) -> bytes | None:
+    """Encode a message, or return None if that fails for one of ``UNENCODABLE_REASONS``."""
     try:
         return kafkaproto.encode(message, version)
     except EncodeError as error:
-        if not error.reason.startswith(NOT_WRITTEN_AGAIN):
+        if not error.reason.startswith(UNENCODABLE_REASONS):
             raise
         return None
 
 
-def test_damaged_messages_of_every_version() -> None:
+def test_damaged_message_decodes_or_raises_decode_error() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     outcomes = {True: 0, False: 0}
     for name, version in PAIRS:
         for number in range(PER_PAIR * ROUNDS):
-            source = random.Random(f"{SEED} damage {name} {version} {number}")
-            whole = kafkaproto.encode(random_message(source, name, version), version)
-            data = random_damage(source, whole)
+            rng = random.Random(f"{SEED} damage {name} {version} {number}")
+            intact = kafkaproto.encode(random_message(rng, name, version), version)
+            data = random_damage(rng, intact)
             try:
-                outcomes[read(name, version, data)] += 1
+                outcomes[check_decode(name, version, data)] += 1
             except Exception as error:
                 error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex():.4000}")
                 raise
     assert min(outcomes.values()) > 100, outcomes
 
 
-def test_random_bytes_for_every_version() -> None:
+def test_random_bytes_decode_or_raise_decode_error_in_every_version() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     for name, version in PAIRS:
-        source = random.Random(f"{SEED} bytes {name} {version}")
+        rng = random.Random(f"{SEED} bytes {name} {version}")
         for size in (0, 1, 5, 40, 200):
-            data = random_bytes(source, size)
+            data = random_bytes(rng, size)
             try:
-                read(name, version, data)
+                check_decode(name, version, data)
             except Exception as error:
                 error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex()}")
                 raise
@@ -90,19 +90,19 @@ def test_random_bytes_for_every_version() -> None:
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.sampled_from(PAIRS), st.binary(max_size=200))
-def test_any_bytes(pair: tuple[str, int], data: bytes) -> None:
-    read(*pair, data)
+def test_any_bytes_decode_or_raise_decode_error(pair: tuple[str, int], data: bytes) -> None:
+    check_decode(*pair, data)
 
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.binary(max_size=60), st.integers(-1, 96), st.integers(-1, 20), st.booleans())
-def test_any_frame(data: bytes, api_key: int, version: int, framed: bool) -> None:
+def test_any_frame_decodes_or_raises_a_codec_error(data: bytes, api_key: int, version: int, framed: bool) -> None:
     head = (api_key & 0xFFFF).to_bytes(2, "big") + (version & 0xFFFF).to_bytes(2, "big")
     frame = with_length(head + data) if framed else data
     try:
         request = kafkaproto.decode_request(frame)
     except DecodeError as error:
-        located(error, len(frame))
+        assert_error_has_offset(error, len(frame))
     else:
         assert request.api_key == api_key
         assert request.api_version == version
@@ -112,14 +112,14 @@ def test_any_frame(data: bytes, api_key: int, version: int, framed: bool) -> Non
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.binary(max_size=40), st.binary(max_size=4))
-def test_any_prefix(data: bytes, start: bytes) -> None:
+def test_any_metadata_record_decodes_or_raises_decode_error(data: bytes, start: bytes) -> None:
     for frame in (data, b"\x01" + start + data):
         try:
-            found = prefixes.decode_metadata_record(BUNDLED, frame)
+            record = prefixes.decode_metadata_record(BUNDLED, frame)
         except DecodeError as error:
-            located(error, len(frame))
+            assert_error_has_offset(error, len(frame))
         else:
-            assert found.trailing == 0
+            assert record.trailing == 0
 
 
 JSON = st.recursive(
@@ -131,67 +131,73 @@ JSON = st.recursive(
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.randoms(use_true_random=False), st.sampled_from(PAIRS), JSON)
-def test_any_json(source: random.Random, pair: tuple[str, int], foreign: object) -> None:
-    """A message's own JSON with one value replaced."""
+def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
+    rng: random.Random, pair: tuple[str, int], replacement: object
+) -> None:
     name, version = pair
-    value: object = json.loads(json.dumps(kafkaproto.to_json(random_message(source, name, version), version)))
-    place = value
-    while isinstance(place, dict | list) and place:
-        keys = list(place) if isinstance(place, dict) else list(range(len(place)))
-        key = source.choice(keys)
-        inner = place[key]
-        if not isinstance(inner, dict | list) or not inner or source.random() < 0.5:
-            place[key] = foreign
+    original = random_message(rng, name, version)
+    value: object = json.loads(json.dumps(kafkaproto.to_json(original, version)))
+    container = value
+    while isinstance(container, dict | list) and container:
+        keys = list(container) if isinstance(container, dict) else list(range(len(container)))
+        key = rng.choice(keys)
+        inner = container[key]
+        if not isinstance(inner, dict | list) or not inner or rng.random() < 0.5:
+            container[key] = replacement
             break
-        place = inner
+        container = inner
     try:
         message = kafkaproto.from_json(name, version, value)
     except JsonFormError:
         return
-    # Texts may be too long, and records null where their bytes have none.
+    # A string may be too long, or records may be null where the wire format does not allow it.
     with contextlib.suppress(EncodeError):
         kafkaproto.encode(message, version)
 
 
-def test_damaged_definitions() -> None:
-    """K2: a definition is read, or the error names its file; what is read has classes and layouts."""
+def damage_definition(rng: random.Random, text: str) -> str:
+    """Damage some bytes, delete or duplicate a line, or replace a version range or type."""
+    lines = text.splitlines()
+    match rng.randrange(4):
+        case 0:
+            return random_damage(rng, text.encode()).decode("utf-8", "replace")
+        case 1:
+            del lines[rng.randrange(len(lines))]
+            return "\n".join(lines)
+        case 2:
+            lines.insert(rng.randrange(len(lines)), rng.choice(lines))
+            return "\n".join(lines)
+        case _:
+            tokens = ("0+", "1+", "2+", "none", "string", "int32", "bytes", "[]", "null")
+            return text.replace(rng.choice(tokens), rng.choice(tokens), rng.randrange(1, 3))
+
+
+def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
+    """K2: a definition that parses also has classes and layouts."""
     print(f"KAFKAPROTO_SEED={SEED}")
     files: list[Path] = sorted(bundled_directory().rglob("*.json"))
-    source = random.Random(f"{SEED} definitions")
-    refused = read = 0
+    rng = random.Random(f"{SEED} definitions")
+    rejected = 0
+    parsed = 0
     for number in range(1000 * ROUNDS):
-        path = source.choice(files)
-        text = path.read_text(encoding="utf-8")
-        lines = text.splitlines()
-        match source.randrange(4):
-            case 0:
-                text = random_damage(source, text.encode()).decode("utf-8", "replace")
-            case 1:
-                del lines[source.randrange(len(lines))]
-                text = "\n".join(lines)
-            case 2:
-                lines.insert(source.randrange(len(lines)), source.choice(lines))
-                text = "\n".join(lines)
-            case _:
-                old, new = (
-                    source.choice(("0+", "1+", "2+", "none", "string", "int32", "bytes", "[]", "null")) for _ in "ab"
-                )
-                text = text.replace(old, new, source.randrange(1, 3))
+        path = rng.choice(files)
+        text = damage_definition(rng, path.read_text(encoding="utf-8"))
         try:
             schema = parse_message(text, path.name)
             class_of(schema)()
             for version in [*schema.valid_versions][:20]:
                 resolve(schema, version)
         except SchemaError as error:
-            refused += str(error).startswith(path.name)
+            if str(error).startswith(path.name):
+                rejected += 1
             continue
         except UnsupportedVersionError:
             # A struct that is younger than a field of its type: there is no form for that version.
-            refused += 1
+            rejected += 1
             continue
         except Exception as error:
             error.add_note(f"KAFKAPROTO_SEED={SEED}, number {number}: {path.name}\n{text:.3000}")
             raise
-        read += 1
-    assert refused + read == 1000 * ROUNDS, "an error that does not name its file"
-    assert min(refused, read) > 100
+        parsed += 1
+    assert rejected + parsed == 1000 * ROUNDS, "an error that does not name its file"
+    assert min(rejected, parsed) > 100

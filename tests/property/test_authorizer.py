@@ -1,4 +1,4 @@
-"""S4: the authorizer against a plain reading of Kafka's rules, over random sets of ACLs."""
+"""Tests the authorizer against a naive model of Kafka's rules, over random sets of ACLs (S4)."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ from tests.property.random_acls import Question, random_acl, random_question
 SUPER_USERS = frozenset({"User:b", "Group:a"})
 
 
-def acls_of(acls: list[Acl], source: random.Random) -> Acls:
-    """As the log made them: added one by one, with others that were removed again."""
-    made = Acls()
+def replay_acls(acls: list[Acl], rng: random.Random) -> Acls:
+    """Add the ACLs one by one as a log does, and add and remove a few others."""
+    image = Acls()
     for acl in acls:
-        made.add(acl.record(uuid.UUID(int=source.getrandbits(128))))
+        image.add(acl.record(uuid.UUID(int=rng.getrandbits(128))))
     for _ in range(3):
-        other = random_acl(source).record(uuid.UUID(int=source.getrandbits(128)))
-        made.add(other)
-        made.remove(RemoveAccessControlEntryRecord(id=other.id))
-    return made
+        other = random_acl(rng).record(uuid.UUID(int=rng.getrandbits(128)))
+        image.add(other)
+        image.remove(RemoveAccessControlEntryRecord(id=other.id))
+    return image
 
 
-def _from(host: str, pattern: str) -> bool:
+def _matches_host(host: str, pattern: str) -> bool:
     if pattern in ("*", host):
         return True
     try:
@@ -39,21 +39,21 @@ def _from(host: str, pattern: str) -> bool:
         return False
 
 
-def _is_about(acl: Acl, question: Question) -> bool:
+def _matches_resource(acl: Acl, question: Question) -> bool:
     pattern = acl.pattern
     resource = question.resource
     if pattern.resource_type != resource.resource_type:
         return False
     if pattern.type == PatternType.PREFIXED:
         return resource.name.startswith(pattern.name)
-    # Kafka's own: the star that stands for everything is skipped where the name itself begins with one.
+    # As in Kafka, the wildcard is skipped if the resource's own name begins with a star.
     return pattern.name == resource.name or (pattern.name == "*" and not resource.name.startswith("*"))
 
 
-def _says(acl: Acl, question: Question) -> bool:
+def _applies_to(acl: Acl, question: Question) -> bool:
     if acl.principal != question.principal and acl.principal != "User:*":
         return False
-    if not _from(question.host, acl.host):
+    if not _matches_host(question.host, acl.host):
         return False
     operations = {acl.operation}
     if acl.permission == AclPermission.ALLOW:
@@ -64,88 +64,90 @@ def _says(acl: Acl, question: Question) -> bool:
     return question.operation in operations or acl.operation == AclOperation.ALL
 
 
-def plainly(acls: list[Acl], question: Question, allow_everyone: bool) -> bool:
-    """The rules, one after the other, over all ACLs."""
+def authorize_naively(acls: list[Acl], question: Question, allow_everyone: bool) -> bool:
     if question.principal in SUPER_USERS:
         return True
-    about = [acl for acl in acls if _is_about(acl, question)]
-    if not about:
+    on_resource = [acl for acl in acls if _matches_resource(acl, question)]
+    if not on_resource:
         return allow_everyone
-    saying = [acl for acl in about if _says(acl, question)]
-    if any(acl.permission == AclPermission.DENY for acl in saying):
+    applicable = [acl for acl in on_resource if _applies_to(acl, question)]
+    if any(acl.permission == AclPermission.DENY for acl in applicable):
         return False
-    return bool(saying)
+    return bool(applicable)
 
 
 @pytest.mark.parametrize("seed", range(40))
-def test_authorizer_is_a_plain_reading_of_the_rules(seed: int) -> None:
+def test_authorizer_agrees_with_the_naive_model(seed: int) -> None:
     """Super users, patterns, hosts and ranges, implied operations, deny over allow, and the default."""
     print(f"seed {seed}")
-    source = random.Random(seed)
-    answers = set()
+    rng = random.Random(seed)
+    outcomes = set()
     for _ in range(20):
-        acls = [random_acl(source) for _ in range(source.choice([0, 1, 3, 10, 60]))]
-        allow_everyone = source.random() < 0.3
+        acls = [random_acl(rng) for _ in range(rng.choice([0, 1, 3, 10, 60]))]
+        allow_everyone = rng.random() < 0.3
         authorizer = StandardAuthorizer(SUPER_USERS, allow_everyone)
-        image = acls_of(acls, source)
+        image = replay_acls(acls, rng)
         for _ in range(40):
-            question = random_question(source)
+            question = random_question(rng)
             decision = authorizer(
                 image, Requester(question.principal, question.host), question.operation, question.resource
             )
-            assert decision.allowed == plainly(acls, question, allow_everyone), (question, decision, acls)
+            assert decision.allowed == authorize_naively(acls, question, allow_everyone), (question, decision, acls)
             assert decision.reason
-            answers.add((decision.allowed, question.principal in SUPER_USERS))
-    assert answers == {(True, True), (True, False), (False, False)}
+            outcomes.add((decision.allowed, question.principal in SUPER_USERS))
+
+    # Super users were allowed, and other principals were both allowed and denied.
+    assert outcomes == {(True, True), (True, False), (False, False)}
 
 
-def _plainly_matches(wanted: AclFilter, acl: Acl) -> bool:
+def _matches_filter(acl_filter: AclFilter, acl: Acl) -> bool:
     pattern = acl.pattern
-    if wanted.name is None:
-        named = True
-    elif wanted.pattern_type == PatternType.MATCH:
+    if acl_filter.name is None:
+        name_matches = True
+    elif acl_filter.pattern_type == PatternType.MATCH:
         prefixed = pattern.type == PatternType.PREFIXED
-        named = (
-            wanted.name == pattern.name
-            or (prefixed and wanted.name.startswith(pattern.name))
+        name_matches = (
+            acl_filter.name == pattern.name
+            or (prefixed and acl_filter.name.startswith(pattern.name))
             or (not prefixed and pattern.name == "*")
         )
     else:
-        named = wanted.name == pattern.name
+        name_matches = acl_filter.name == pattern.name
     return (
-        named
-        and wanted.resource_type in (AclResourceType.ANY, pattern.resource_type)
-        and wanted.pattern_type in (PatternType.ANY, PatternType.MATCH, pattern.type)
-        and wanted.principal in (None, acl.principal)
-        and wanted.host in (None, acl.host)
-        and wanted.operation in (AclOperation.ANY, acl.operation)
-        and wanted.permission in (AclPermission.ANY, acl.permission)
+        name_matches
+        and acl_filter.resource_type in (AclResourceType.ANY, pattern.resource_type)
+        and acl_filter.pattern_type in (PatternType.ANY, PatternType.MATCH, pattern.type)
+        and acl_filter.principal in (None, acl.principal)
+        and acl_filter.host in (None, acl.host)
+        and acl_filter.operation in (AclOperation.ANY, acl.operation)
+        and acl_filter.permission in (AclPermission.ANY, acl.permission)
     )
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_filters_are_a_plain_reading_of_the_rules(seed: int) -> None:
-    """What DescribeAcls and DeleteAcls find, and what a copy of the image holds."""
+def test_filters_agree_with_the_naive_model(seed: int) -> None:
+    """DescribeAcls and DeleteAcls use these filters."""
     print(f"seed {seed}")
-    source = random.Random(seed)
-    acls = [random_acl(source) for _ in range(80)]
-    image = acls_of(acls, source)
+    rng = random.Random(seed)
+    acls = [random_acl(rng) for _ in range(80)]
+    image = replay_acls(acls, rng)
     assert dict(image.clone()) == dict(image)
     assert all(image.has(acl) for acl in acls)
-    found = 0
+    nonempty_results = 0
     search = AclSearch(image)
     for _ in range(300):
-        like = random_acl(source)
-        wanted = AclFilter(
-            source.choice([AclResourceType.ANY, like.pattern.resource_type]),
-            source.choice([None, like.pattern.name]),
-            source.choice([PatternType.ANY, PatternType.MATCH, like.pattern.type]),
-            source.choice([None, None, like.principal]),
-            source.choice([None, None, like.host]),
-            source.choice([AclOperation.ANY, AclOperation.ANY, like.operation]),
-            source.choice([AclPermission.ANY, like.permission]),
+        template = random_acl(rng)
+        acl_filter = AclFilter(
+            rng.choice([AclResourceType.ANY, template.pattern.resource_type]),
+            rng.choice([None, template.pattern.name]),
+            rng.choice([PatternType.ANY, PatternType.MATCH, template.pattern.type]),
+            rng.choice([None, None, template.principal]),
+            rng.choice([None, None, template.host]),
+            rng.choice([AclOperation.ANY, AclOperation.ANY, template.operation]),
+            rng.choice([AclPermission.ANY, template.permission]),
         )
-        matching = search.matching(wanted)
-        assert matching == [(acl_id, acl) for acl_id, acl in image.items() if _plainly_matches(wanted, acl)]
-        found += bool(matching)
-    assert found
+        matching = search.matching(acl_filter)
+        assert matching == [(acl_id, acl) for acl_id, acl in image.items() if _matches_filter(acl_filter, acl)]
+        if matching:
+            nonempty_results += 1
+    assert nonempty_results

@@ -1,9 +1,10 @@
-"""The fast paths of dump-log and of capture summaries give the results of the general ones."""
+"""Tests that the fast paths of dump-log and of capture summaries give the results of the general ones."""
 
 import random
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from kafkaproto.records import backend
 from kafkaproto.records.entries import metadata_batch
@@ -18,24 +19,35 @@ from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_messa
 
 
 @pytest.mark.parametrize("option", ["--deep-iteration", "--json", "--skip-record-metadata"])
-def test_dump_log(option, tmp_path, capsys, monkeypatch):
-    source = random.Random(SEED)
+def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys, monkeypatch):
+    rng = random.Random(SEED)
     kinds = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
-    batches = [[(random_message(source, *kind), kind[1])] for kind in kinds * 4 * ROUNDS]
-    batches += [list(history(50, source))] * 2
-    secret = ConfigRecord(resource_type=4, name="ssl.key.password", value="secret")
+    batches = [[(random_message(rng, name, version), version)] for name, version in kinds * 4 * ROUNDS]
+    batches += [list(history(50, rng))] * 2
+    secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
     batches += [[(secret, 0), (ConfigRecord(name=name), 0)] for name in 'a"\\\x7f\né']
     path = tmp_path / "test.checkpoint"
-    path.write_bytes(b"".join(metadata_batch(found, base_offset=0, leader_epoch=1, timestamp=5) for found in batches))
-    fast = dump_log.main([option, str(path)]), capsys.readouterr()
+    path.write_bytes(
+        b"".join(metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches)
+    )
+
+    fast_code = dump_log.main([option, str(path)])
+    fast_output = capsys.readouterr()
     monkeypatch.setattr(Renderer, "plain_payloads", lambda *_: [])
-    assert (dump_log.main([option, str(path)]), capsys.readouterr()) == fast, SEED
+    general_code = dump_log.main([option, str(path)])
+    general_output = capsys.readouterr()
+
+    assert fast_code == general_code, SEED
+    assert fast_output == general_output, SEED
 
 
-def test_counting_records():
-    source = random.Random(SEED)
+def test_fast_record_count_matches_the_general_one():
+    rng = random.Random(SEED)
     data = batch(2, 1) * 3
-    assert backend.count_records(data, 0) == (6, len(data))
+    count, end = backend.count_records(data, 0)
+    assert count == 6
+    assert end == len(data)
+
     for _ in range(2000 * ROUNDS):
-        damaged = random_damage(source, data)
+        damaged = random_damage(rng, data)
         assert backend.count_records(damaged, 0) == backend._count_records(damaged, 0), SEED

@@ -1,4 +1,4 @@
-"""Random definitions, such as a fork may have, give vectors on which the fast and the reference codec agree."""
+"""Tests that random definitions, such as a fork may have, give vectors that hold for the reference codec."""
 
 import json
 import random
@@ -17,45 +17,45 @@ SIZED_TYPES = ["string", "bytes", "records"]
 FIRST_FLEXIBLE_VERSION = 1
 
 
-def draw_fields(source, prefix, depth):
+def draw_fields(rng, prefix, depth):
     """Draw the fields of a struct. The first is in every version, since an array's element needs bytes."""
-    fields = [{"name": f"{prefix}Id", "type": source.choice(FIXED_TYPES), "versions": "0+"}]
-    fields += [draw_field(source, f"{prefix}F{number}", depth) for number in range(source.randint(1, 4))]
+    fields = [{"name": f"{prefix}Id", "type": rng.choice(FIXED_TYPES), "versions": "0+"}]
+    fields += [draw_field(rng, f"{prefix}F{number}", depth) for number in range(rng.randint(1, 4))]
     tagged_fields = [field for field in fields if "taggedVersions" in field]
-    source.shuffle(tagged_fields)
+    rng.shuffle(tagged_fields)
     for tag, field in enumerate(tagged_fields):
         field["tag"] = tag
     return fields
 
 
-def draw_field(source, name, depth):
-    field = {"name": name, "type": source.choice([*FIXED_TYPES, *SIZED_TYPES * 3]), "versions": "0+"}
-    if depth < 3 and source.random() < 0.35:
-        field |= {"type": f"{name}Struct", "fields": draw_fields(source, name, depth + 1)}
-    if field["type"] != "records" and source.random() < 0.4:
+def draw_field(rng, name, depth):
+    field = {"name": name, "type": rng.choice([*FIXED_TYPES, *SIZED_TYPES * 3]), "versions": "0+"}
+    if depth < 3 and rng.random() < 0.35:
+        field |= {"type": f"{name}Struct", "fields": draw_fields(rng, name, depth + 1)}
+    if field["type"] != "records" and rng.random() < 0.4:
         field["type"] = f"[]{field['type']}"
-    if source.random() < 0.3:
-        versions = f"{source.randint(FIRST_FLEXIBLE_VERSION, 2)}+"
+    if rng.random() < 0.3:
+        versions = f"{rng.randint(FIRST_FLEXIBLE_VERSION, 2)}+"
         field |= {"versions": versions, "taggedVersions": versions}
-    elif source.random() < 0.3:
-        field["versions"] = source.choice(["0", "1+", "0-1"])
-    if field["type"] not in FIXED_TYPES and source.random() < 0.5:
+    elif rng.random() < 0.3:
+        field["versions"] = rng.choice(["0", "1+", "0-1"])
+    if field["type"] not in FIXED_TYPES and rng.random() < 0.5:
         field["nullableVersions"] = field["versions"]
-        if source.random() < 0.4:
+        if rng.random() < 0.4:
             field["default"] = "null"
     return field
 
 
 @pytest.mark.parametrize("number", range(40 * ROUNDS))
-def test_the_vectors_of_a_random_definition_hold_for_the_reference_codec(seed, tmp_path, number):
-    source = random.Random(f"{seed} fixtures {number}")
+def test_vectors_of_a_random_definition_hold_for_the_reference_codec(seed, tmp_path, number):
+    rng = random.Random(f"{seed} fixtures {number}")
     definition = {
         "name": "Random",
-        "type": source.choice(["request", "response", "metadata"]),
+        "type": rng.choice(["request", "response", "metadata"]),
         "apiKey": 999,
         "validVersions": "0-2",
         "flexibleVersions": f"{FIRST_FLEXIBLE_VERSION}+",
-        "fields": draw_fields(source, "Top", depth=1),
+        "fields": draw_fields(rng, "Top", depth=1),
     }
     (tmp_path / "Random.json").write_text(json.dumps(definition))
     schemas = SchemaSet.bundled().overlaid(tmp_path)

@@ -1,4 +1,4 @@
-"""The JSON converters in C and in compiled Python either reject a value or agree with the interpreter."""
+"""Tests that the JSON converters in C and in compiled Python either reject a value or agree with the interpreter."""
 
 import json
 import random
@@ -13,59 +13,90 @@ from tests.seeding import SEED
 from .all_paths import codec_of, same
 from .random_messages import PAIRS, ROUNDS, random_message
 
-ODD = [None, True, -1, 2**15, 2**64, 1.5, "", "NaN", "A" * 22, "+" * 22, "QQ==", "Q===", "Q=Q=", "é", b"x", (), [1], {}]
-ODD += [ErrorCode.NOT_CONTROLLER]
+ODD_VALUES = [
+    None,
+    True,
+    -1,
+    2**15,
+    2**64,
+    1.5,
+    "",
+    "NaN",
+    "A" * 22,
+    "+" * 22,
+    "QQ==",
+    "Q===",
+    "Q=Q=",
+    "é",
+    b"x",
+    (),
+    [1],
+    {},
+]
+ODD_VALUES += [ErrorCode.NOT_CONTROLLER]
 
 
-def containers(value):
+def iter_containers(value):
+    """Yield every dict and struct in a value, at any depth."""
     if isinstance(value, list):
         for item in value:
-            yield from containers(item)
+            yield from iter_containers(item)
     elif isinstance(value, dict | Struct):
         yield value
         items = value.values() if isinstance(value, dict) else (getattr(value, name) for name in value.FIELDS)
-        yield from containers(list(items))
+        yield from iter_containers(list(items))
 
 
-def damage(source, value):
-    target = source.choice(list(containers(value)))
+def damage(rng, value):
+    """Replace, add or delete one random field, in place."""
+    target = rng.choice(list(iter_containers(value)))
     if isinstance(target, dict):
-        key = source.choice([*target, "unknown"])
-        target[key] = source.choice(ODD)
-        if source.random() < 0.2:
+        key = rng.choice([*target, "unknown"])
+        target[key] = rng.choice(ODD_VALUES)
+        if rng.random() < 0.2:
             del target[key]
     elif target.FIELDS:
-        setattr(target, source.choice(target.FIELDS), source.choice(ODD))
+        setattr(target, rng.choice(target.FIELDS), rng.choice(ODD_VALUES))
 
 
-def test_every_version_of_every_message():
+def check_converter(convert, reference, direction, value, case):
+    """Return whether a fast converter accepts the value. If it does, check its result against the reference."""
+    try:
+        result = convert(value)
+    except Exception:
+        return False
+    if direction == "to_json":
+        assert repr(result) == repr(reference.to_json(value)), case
+    else:
+        assert same(result, reference.from_json(value)), case
+    return True
+
+
+def test_fast_converters_agree_with_the_interpreter_for_every_message_version():
     tried = Counter()
     accepted = Counter()
     for name, version in PAIRS:
-        source = random.Random(f"{SEED} {name} {version}")
+        rng = random.Random(f"{SEED} {name} {version}")
         codec = codec_of(name, version)
         reference = JsonForm(codec.layout, codec.message)
         converters = {
-            direction: [getattr(codec, direction), json_converter(codec.layout, codec.classes, to_json=to_json)]
-            for direction, to_json in (("to_json", True), ("from_json", False))
+            "to_json": [codec.to_json, json_converter(codec.layout, codec.classes, to_json=True)],
+            "from_json": [codec.from_json, json_converter(codec.layout, codec.classes, to_json=False)],
         }
         for _ in range(ROUNDS):
-            message = random_message(source, name, version)
-            for struct in containers(message):
+            message = random_message(rng, name, version)
+            for struct in iter_containers(message):
                 struct.unknown_tagged_fields = ()
             inputs = {"to_json": message, "from_json": json.loads(json.dumps(reference.to_json(message)))}
             for direction, value in inputs.items():
-                for intact in (True, False):
-                    for path, convert in enumerate(converters[direction]):
-                        tried[direction, path] += intact
-                        try:
-                            result = convert(value)
-                        except Exception:
-                            continue
-                        accepted[direction, path] += intact
-                        expected = getattr(reference, direction)(value)
-                        agree = repr(result) == repr(expected) if direction == "to_json" else same(result, expected)
-                        assert agree, (SEED, name, version, direction, path)
-                    if intact:
-                        damage(source, value)
+                for path, convert in enumerate(converters[direction]):
+                    tried[direction, path] += 1
+                    if check_converter(convert, reference, direction, value, (SEED, name, version, path)):
+                        accepted[direction, path] += 1
+
+                damage(rng, value)
+                for path, convert in enumerate(converters[direction]):
+                    check_converter(convert, reference, direction, value, (SEED, name, version, path))
+
+    # Each fast converter handles nearly all intact values itself.
     assert all(accepted[key] > 0.97 * count for key, count in tried.items()), accepted

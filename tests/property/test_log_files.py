@@ -1,4 +1,4 @@
-"""Bare batches, compression framing and producer files are read or reported, however they are damaged."""
+"""Tests that bare batches, compression framing and producer files are read or reported, however they are damaged."""
 
 import random
 
@@ -16,9 +16,15 @@ from tests.unit.records.samples import RECORDS_AT
 
 from .random_messages import BUNDLED, ROUNDS, random_damage
 
+MAGIC_OFFSET = 16
+
+
+def get_field_values(struct):
+    return tuple(getattr(struct, name) for name in struct.FIELDS)
+
 
 def is_readable(data):
-    """Whether Kafka can read all of it, judged without an explanation."""
+    """Return whether Kafka can read all batches, without using `explain_batches`."""
     try:
         for batch in iter_batches(data, legacy=True):
             batch.records()
@@ -30,57 +36,58 @@ def is_readable(data):
 
 
 def test_bare_batches_have_an_error_exactly_if_they_are_unreadable():
-    source = random.Random(SEED)
+    rng = random.Random(SEED)
     samples = [data for data, _ in BATCHES.values()]
     for _ in range(600 * ROUNDS):
-        whole = b"".join(source.choices(samples, k=source.randrange(1, 3)))
-        assert starts_with_batch(whole)
-        assert resembles_batch(whole)
-        data = random_damage(source, whole)
-        assert resembles_batch(data) or not starts_with_batch(data) or data[:16] != whole[:16], (SEED, data.hex())
+        intact = b"".join(rng.choices(samples, k=rng.randrange(1, 3)))
+        assert starts_with_batch(intact)
+        assert resembles_batch(intact)
+        data = random_damage(rng, intact)
+        if starts_with_batch(data) and data[:MAGIC_OFFSET] == intact[:MAGIC_OFFSET]:
+            assert resembles_batch(data), (SEED, data.hex())
         explanation = explain_batches(BUNDLED, data)
         assert b"".join(row.raw for row in explanation.rows) + explanation.rest == data, (SEED, data.hex())
         assert (explanation.fault is None) == is_readable(data), (SEED, data.hex())
 
 
 def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():
-    source = random.Random(SEED)
+    rng = random.Random(SEED)
     for _ in range(1000 * ROUNDS):
-        batch = decode_batch(random_framing(source))
-        data = wrap(batch.compression, random_damage(source, batch.raw[RECORDS_AT:]))
+        batch = decode_batch(random_framing(rng))
+        data = wrap(batch.compression, random_damage(rng, batch.raw[RECORDS_AT:]))
         reason = describe_unsupported_compression(decode_batch(data))
         assert not reason or reason.startswith("Kafka "), (SEED, data.hex())
         assert (explain_batches(BUNDLED, data).fault is None) == is_readable(data), (SEED, data.hex())
 
 
-def test_a_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
-    source = random.Random(SEED)
+def test_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
+    rng = random.Random(SEED)
     path = tmp_path / "snapshot"
     for _ in range(300 * ROUNDS):
-        producers = [random_producer(source) for _ in range(source.randrange(4))]
+        producers = [random_producer(rng) for _ in range(rng.randrange(4))]
         data = build_snapshot(producers)
         path.write_bytes(data)
         entries = read_producer_snapshot(path).producers
-        assert [tuple(getattr(entry, name) for name in entry.FIELDS) for entry in entries] == producers, SEED
-        damaged = random_damage(source, data)
+        assert [get_field_values(entry) for entry in entries] == producers, SEED
+        damaged = random_damage(rng, data)
         if damaged != data:
             path.write_bytes(damaged)
             with pytest.raises(LogError):
                 read_producer_snapshot(path)
 
 
-def test_a_transaction_index_accounts_for_every_byte(tmp_path):
-    source = random.Random(SEED)
+def test_transaction_index_accounts_for_every_byte(tmp_path):
+    rng = random.Random(SEED)
     path = tmp_path / "index"
     for _ in range(300 * ROUNDS):
-        entries = [build_aborted_transaction(*source.sample(range(2**40), 4)) for _ in range(source.randrange(4))]
-        data = random_damage(source, b"".join(entries))
+        entries = [build_aborted_transaction(*rng.sample(range(2**40), 4)) for _ in range(rng.randrange(4))]
+        data = random_damage(rng, b"".join(entries))
         path.write_bytes(data)
         rebuilt = b""
         valid_bytes = len(data)
         try:
             for version, entry in read_transaction_index(path):
-                rebuilt += build_aborted_transaction(*(getattr(entry, name) for name in entry.FIELDS), version)
+                rebuilt += build_aborted_transaction(*get_field_values(entry), version)
         except LogError as error:
             valid_bytes = error.position
         assert rebuilt == data[:valid_bytes], SEED

@@ -1,4 +1,4 @@
-"""K5, C3: random patterns accept the same texts as ``re`` does."""
+"""Tests that random patterns accept the same texts as ``re`` does (K5, C3)."""
 
 from __future__ import annotations
 
@@ -11,50 +11,54 @@ from tests.seeding import SEED
 
 from .random_messages import ROUNDS
 
-LETTERS = (
+ATOMS = (
     "a", "b", "é", "-", "1", ".", "[ab]", "[^a]", r"\w", r"\W", r"\d", r"\s", r"\n", "^", "$", r"\b", r"\B", r"\A",
     r"\Z", "(?i:A)", "(?s:.)", r"(?a:\w)", "(?m:^)", "(?m:$)",
 )  # fmt: skip
-TIMES = ("*", "+", "?", "*?", "+?", "??", "{2}", "{1,3}", "{,2}", "{2,}", "{0}")
+QUANTIFIERS = ("*", "+", "?", "*?", "+?", "??", "{2}", "{1,3}", "{,2}", "{2,}", "{0}")
 
 
-def random_pattern(source: random.Random, depth: int = 0) -> str:
-    def part() -> str:
-        return random_pattern(source, depth + 1)
+def random_pattern(rng: random.Random, depth: int = 0) -> str:
+    def draw_part() -> str:
+        return random_pattern(rng, depth + 1)
 
-    match source.randrange(3 if depth > 3 else 10):
+    match rng.randrange(3 if depth > 3 else 10):
         case 0 | 1 | 2:
-            return source.choice(LETTERS)
+            return rng.choice(ATOMS)
         case 3 | 4:
-            return part() + part()
+            return draw_part() + draw_part()
         case 5:
-            return f"{part()}|{part()}"
+            return f"{draw_part()}|{draw_part()}"
         case 6:
-            return f"({part()})"
+            return f"({draw_part()})"
         case 7 | 8:
-            return f"(?:{part()}){source.choice(TIMES)}"
+            return f"(?:{draw_part()}){rng.choice(QUANTIFIERS)}"
         case _:
-            return f"{source.choice(('(?=', '(?!'))}{part()}){part()}"
+            lookahead = rng.choice(("(?=", "(?!"))
+            return f"{lookahead}{draw_part()}){draw_part()}"
 
 
-def test_random_patterns_beside_re() -> None:
+def test_random_patterns_match_like_re() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
-    source = random.Random(f"{SEED} patterns")
-    accepted = refused = 0
+    rng = random.Random(f"{SEED} patterns")
+    accepted = 0
+    rejected = 0
     for _ in range(3000 * ROUNDS):
-        pattern = source.choice(("", "", "(?i)", "(?m)", "(?s)")) + random_pattern(source)
+        pattern = rng.choice(("", "", "(?i)", "(?m)", "(?s)")) + random_pattern(rng)
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore", FutureWarning)  # of sets in sets
-            theirs = re.compile(pattern)
+            warnings.simplefilter("ignore", FutureWarning)  # about nested sets
+            reference = re.compile(pattern)
             try:
-                ours = Pattern(pattern)
+                compiled = Pattern(pattern)
             except ValueError as error:
                 assert "looks ahead" in str(error)  # noqa: PT017
                 continue
         for _ in range(8):
-            text = "".join(source.choices("ab1-\nAé ", k=source.randrange(7)))
-            wanted = theirs.fullmatch(text) is not None
-            assert ours.matches(text) is wanted, f"{pattern!r} and {text!r}"
-            accepted += wanted
-            refused += not wanted
-    assert min(accepted, refused) > 1000
+            text = "".join(rng.choices("ab1-\nAé ", k=rng.randrange(7)))
+            expected = reference.fullmatch(text) is not None
+            assert compiled.matches(text) is expected, f"{pattern!r} and {text!r}"
+            if expected:
+                accepted += 1
+            else:
+                rejected += 1
+    assert min(accepted, rejected) > 1000

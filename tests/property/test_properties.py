@@ -1,4 +1,4 @@
-"""K5: random ``.properties`` files have the entries that ``javaproperties`` finds in them."""
+"""Tests that random ``.properties`` files have the entries that ``javaproperties`` finds in them (K5)."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from tests.seeding import SEED
 from .random_messages import ROUNDS
 
 
-def theirs(text: str) -> list[tuple[str, str]] | None:
+def parse_with_javaproperties(text: str) -> list[tuple[str, str]] | None:
     try:
         return javaproperties.loads(text, object_pairs_hook=list)
     except javaproperties.InvalidUEscapeError:
         return None
 
 
-def ours(text: str) -> list[tuple[str, str]] | None:
+def parse_with_kafkaproto(text: str) -> list[tuple[str, str]] | None:
     try:
         return [(entry.key, entry.value) for entry in entries(text)]
     except EscapeError:
         return None
 
 
-def test_random_files_beside_javaproperties() -> None:
+def test_random_files_parse_like_javaproperties() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
-    source = random.Random(f"{SEED} properties")
+    rng = random.Random(f"{SEED} properties")
     for _ in range(20_000 * ROUNDS):
-        text = "".join(source.choices("abu0é=: \t\f#!\\\\\\\n\n\r", k=source.randrange(16)))
-        assert ours(text) == theirs(text), repr(text)
+        text = "".join(rng.choices("abu0é=: \t\f#!\\\\\\\n\n\r", k=rng.randrange(16)))
+        assert parse_with_kafkaproto(text) == parse_with_javaproperties(text), repr(text)

@@ -1,4 +1,4 @@
-"""K1, K3: whatever a message holds, its bytes and its JSON bring it back; for every message and version."""
+"""Tests that every message version survives a round trip through bytes and through JSON (K1, K3)."""
 
 from __future__ import annotations
 
@@ -19,36 +19,38 @@ from .random_messages import PAIRS, ROUNDS, random_message
 PER_PAIR = 3
 
 
-def check(message: Message, version: int) -> None:
-    which = type(message)
+def check_round_trips(message: Message, version: int) -> None:
+    message_class = type(message)
     data = kafkaproto.encode(message, version)
-    decoded = kafkaproto.decode(which, version, data)
+    decoded = kafkaproto.decode(message_class, version, data)
     assert decoded == message
     assert unknown_tags(decoded) == unknown_tags(message)
     assert kafkaproto.encode(decoded, version) == data
-    assert kafkaproto.encode(copy.deepcopy(message), version) == data, "not the same each time"
-    assert kafkaproto.decode_prefix(which, version, b"\x7f" + data + b"\x80", 1) == (message, len(data))
+    assert kafkaproto.encode(copy.deepcopy(message), version) == data, "the encoding is not deterministic"
+    embedded, consumed = kafkaproto.decode_prefix(message_class, version, b"\x7f" + data + b"\x80", offset=1)
+    assert embedded == message
+    assert consumed == len(data)
 
     # JSON has no unknown tags, so it brings the message back without them.
     plain = copy.deepcopy(message)
     for _, struct in structs(plain):
         struct.unknown_tagged_fields = ()
     value = kafkaproto.to_json(plain, version)
-    again = kafkaproto.from_json(which, version, json.loads(json.dumps(value)))
-    assert again == plain
-    assert canonical(kafkaproto.to_json(again, version)) == canonical(value)
-    assert kafkaproto.encode(again, version) == kafkaproto.encode(plain, version)
-    kafkaproto.from_json(which, version, kafkaproto.to_json(message, version))
+    restored = kafkaproto.from_json(message_class, version, json.loads(json.dumps(value)))
+    assert restored == plain
+    assert canonical(kafkaproto.to_json(restored, version)) == canonical(value)
+    assert kafkaproto.encode(restored, version) == kafkaproto.encode(plain, version)
+    kafkaproto.from_json(message_class, version, kafkaproto.to_json(message, version))
 
 
-def test_every_message_and_version() -> None:
+def test_every_message_version_round_trips() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     assert len(PAIRS) == 744
     for name, version in PAIRS:
         for number in range(PER_PAIR * ROUNDS):
             message = random_message(random.Random(f"{SEED} {name} {version} {number}"), name, version)
             try:
-                check(message, version)
+                check_round_trips(message, version)
             except Exception as error:
                 error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {message!r:.2000}")
                 raise
@@ -61,7 +63,7 @@ def test_every_message_and_version() -> None:
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 @given(st.randoms(use_true_random=False), st.sampled_from(PAIRS))
-def test_any_message(source: random.Random, pair: tuple[str, int]) -> None:
-    """The same by hypothesis, which makes what fails small."""
+def test_message_drawn_by_hypothesis_round_trips(rng: random.Random, pair: tuple[str, int]) -> None:
+    """Hypothesis shrinks a failing case."""
     name, version = pair
-    check(random_message(source, name, version), version)
+    check_round_trips(random_message(rng, name, version), version)

@@ -1,4 +1,4 @@
-"""Each parser of users' files either parses damaged input or raises its own error."""
+"""Tests that each parser of users' files either parses damaged input or raises its own error."""
 
 import gzip
 import io
@@ -34,18 +34,17 @@ from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 from .random_messages import BUNDLED, ROUNDS, random_damage, random_message
 
 
-def check(parse, samples, error, count=300):
-    """The samples parse; damaged, they raise nothing but ``error``."""
-    source = random.Random(SEED)
+def fuzz(parse, samples, error, count=300):
+    """Check that the samples parse, and that damaged copies raise nothing but ``error``."""
+    rng = random.Random(SEED)
     for sample in samples:
         parse(sample)
     for _ in range(count * ROUNDS):
-        sample = source.choice(samples)
-        data = (
-            random_damage(source, sample.encode()).decode("latin-1")
-            if isinstance(sample, str)
-            else random_damage(source, sample)
-        )
+        sample = rng.choice(samples)
+        if isinstance(sample, str):
+            data = random_damage(rng, sample.encode()).decode("latin-1")
+        else:
+            data = random_damage(rng, sample)
         try:
             parse(data)
         except error:
@@ -56,63 +55,68 @@ def check(parse, samples, error, count=300):
 
 
 @pytest.mark.parametrize(("parse", "text"), [(parse_json, '{"a": [1, "é"]}'), (parse_toml, "[a]\nb.c = [{d = 'é'}]")])
-def test_text(parse, text):
-    check(lambda data: parse(decode_text(data)), [encode(text) for encode in ENCODINGS.values()], TextFileError)
+def test_damaged_json_and_toml_raise_only_text_file_error(parse, text):
+    fuzz(lambda data: parse(decode_text(data)), [encode(text) for encode in ENCODINGS.values()], TextFileError)
 
 
-def test_placeholders(tmp_path, monkeypatch):
+def test_damaged_placeholders_raise_only_config_error(tmp_path, monkeypatch):
     monkeypatch.chdir(save(tmp_path / "file", "k=v").parent)
     monkeypatch.setenv("V", "v")
-    check(lambda text: ResolvedProperties(PROVIDERS | {"a": text})["a"], ["${e:V}${f:file:k}${d:.:file}"], ConfigError)
+    fuzz(lambda text: ResolvedProperties(PROVIDERS | {"a": text})["a"], ["${e:V}${f:file:k}${d:.:file}"], ConfigError)
 
 
-def test_jaas_files():
-    check(parse_jaas_file, ['A { m required a="b\\"" c=d; /* e */ n optional; };\n// f\nB{};'], ConfigError)
+def test_damaged_jaas_files_raise_only_config_error():
+    fuzz(parse_jaas_file, ['A { m required a="b\\"" c=d; /* e */ n optional; };\n// f\nB{};'], ConfigError)
 
 
-def test_jks():
+def test_damaged_key_stores_raise_only_jks_error():
     def read(data):
         return [key and jks.decrypt_key(key, "key-pass") for key, _ in jks.read_entries(data, "")]
 
-    check(read, [path.read_bytes() for path in sorted(DATA.glob("*.jks"))], jks.JksError)
+    fuzz(read, [path.read_bytes() for path in sorted(DATA.glob("*.jks"))], jks.JksError)
 
 
-def test_legacy_messages():
+def test_damaged_legacy_messages_raise_only_decode_error():
     def read(data):
         BatchReader(lambda *_: ((), ()), secret=False).read(data)
         return [batch.records() for batch in iter_batches(data, verify=False, legacy=True)]
 
     batches = iter_batches((DATA / "every-format.segment").read_bytes(), legacy=True)
-    check(read, [batch.raw for batch in batches if batch.magic < 2], DecodeError)
+    fuzz(read, [batch.raw for batch in batches if batch.magic < 2], DecodeError)
 
 
-def test_coordinator_records():
+def test_damaged_coordinator_records_raise_only_decode_error():
+    group_key = b"\0\2\0\0"  # Version 2, and an empty group id.
+
     def read(data):
-        decode_coordinator_record(BUNDLED, "__consumer_offsets", Record(data[4:], key=data[:4]), lambda *_: 0)
+        record = Record(data[len(group_key) :], key=data[: len(group_key)])
+        decode_coordinator_record(BUNDLED, "__consumer_offsets", record, lambda *_: 0)
 
-    groups = [random_message(random.Random(number), "GroupMetadataValue", 3) for number in range(5)]
+    groups = [random_message(random.Random(number), "GroupMetadataValue", version=3) for number in range(5)]
     for group in groups:
         group.protocol_type = "consumer"
-    check(read, [b"\0\2\0\0" + encode_versioned(BUNDLED, group, 3) for group in groups], DecodeError)
+    fuzz(read, [group_key + encode_versioned(BUNDLED, group, version=3) for group in groups], DecodeError)
 
 
-def test_pastes():
-    check(read_dump, PASTES, DumpError)
+def test_damaged_pastes_raise_only_dump_error():
+    fuzz(read_dump, PASTES, DumpError)
 
 
-def test_header_versions():
-    check(lambda text: parse_message(text, ""), [(DATA / "header-versions/PingRequest.json").read_text()], SchemaError)
+def test_damaged_header_versions_raise_only_schema_error():
+    fuzz(lambda text: parse_message(text, ""), [(DATA / "header-versions/PingRequest.json").read_text()], SchemaError)
 
 
 @pytest.mark.parametrize(("compress", "unpack"), [(bytes, lambda file: file), (gzip.compress, gzip.open)])
-def test_captures(compress, unpack):
+def test_damaged_captures_raise_nothing(compress, unpack):
     def read(data):
-        list(capture_lines(read_capture(BUNDLED, read_packets(unpack(io.BytesIO(data)))), ExchangeFormatter(BUNDLED)))
+        packets = read_packets(unpack(io.BytesIO(data)))
+        capture = read_capture(BUNDLED, packets)
+        list(capture_lines(capture, ExchangeFormatter(BUNDLED)))
 
-    check(read, [compress(path.read_bytes()) for path in sorted(DATA.glob("*.pcap"))], (), 150)
+    fuzz(read, [compress(path.read_bytes()) for path in sorted(DATA.glob("*.pcap"))], error=(), count=150)
 
 
-def test_archives(tmp_path):
+def test_damaged_archives_raise_only_directory_error(tmp_path):
     root = cluster_directory(tmp_path / "data")
     archives = [Path(shutil.make_archive(root, form, root)).read_bytes() for form in ("zip", "tar", "gztar", "xztar")]
-    check(lambda data: MetadataDirectory.find(save(tmp_path / "archive", data)), archives, DirectoryError, 100)
+    fuzz(lambda data: MetadataDirectory.find(save(tmp_path / "archive", data)), archives, DirectoryError, count=100)

@@ -39,11 +39,11 @@ _UPGRADE_PARSER = kafka_upgrade.build_parser()
 
 
 class PlanExecution:
-    """``counts`` gets the kinds of steps and outages that occur."""
+    """Executes the steps of one plan, and adds the kinds of steps and outages that occur to ``counts``."""
 
-    def __init__(self, cluster: SimulatedCluster, source: random.Random, counts: Counter[str]) -> None:
+    def __init__(self, cluster: SimulatedCluster, rng: random.Random, counts: Counter[str]) -> None:
         self._cluster = cluster
-        self._source = source
+        self._rng = rng
         self._counts = counts
         self._new_replicas: dict[tuple[str, int], int] = {}
         self.started_ids: list[int] = []
@@ -53,7 +53,7 @@ class PlanExecution:
         self._visible_voters = list_visible_voters(cluster)
 
     async def run(self, steps: list[Json]) -> Json | None:
-        """Returns the step at which the plan cannot continue, by its own account, if there is one."""
+        """Execute the steps. Return the one at which the plan says that it cannot continue, if any."""
         actions = {
             "command": self._run_command,
             "restart": self._restart_nodes,
@@ -99,8 +99,9 @@ class PlanExecution:
         running = (before.counted_controllers - after.counted_controllers) & cluster.processes.keys()
         assert not running, f"running controllers were decommissioned: {running}"
         unregistered = before.brokers - after.brokers
-        lost = find_only_copies(cluster.image, unregistered) if unregistered else None
-        assert not lost, f"the only copies of {lost} were given up"
+        if unregistered:
+            lost = find_only_copies(cluster.image, unregistered)
+            assert not lost, f"the only copies of {lost} were given up"
 
     async def _run_command(self, step: Json) -> None:
         cluster = self._cluster
@@ -112,7 +113,7 @@ class PlanExecution:
             for node_id in candidates:
                 await cluster.elect(node_id)
                 await self._validate_updates(step["updates"])
-        await cluster.elect(self._source.choice(candidates))
+        await cluster.elect(self._rng.choice(candidates))
         if step["dryRun"] is not None:
             code, output = await run_command(step["dryRun"])
             assert code == 0, f"the dry run failed under leader {cluster.raft.leader_id}: {output}"
@@ -128,7 +129,7 @@ class PlanExecution:
         ]
         request = messages.UpdateFeaturesRequest(feature_updates=keys, validate_only=True)
         leader = self._cluster.leader
-        response = await Peer(leader).ask(messages.UpdateFeaturesResponse, request, 1)
+        response = await Peer(leader).ask(messages.UpdateFeaturesResponse, request, version=1)
         assert not errors_of(response), f"leader {leader.node_id} rejects the update: {response}"
         self._counts["check: finalization under a leader"] += 1
 
@@ -152,6 +153,7 @@ class PlanExecution:
             assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
 
     async def _stop_node(self, step: Json, restart: Json) -> None:
+        """Run the restart's ok-to-stop gate, stop the node, and compare the outages with those announced."""
         cluster = self._cluster
         node_id = restart["nodeId"]
         program, *arguments = shlex.split(restart["okToStop"])
@@ -160,6 +162,7 @@ class PlanExecution:
         assert options.command == "ok-to-stop"
         assert options.node_id == node_id
         assert options.wait > 0
+
         accept_unavoidable = options.accept_unavoidable
         before = await observe(cluster)
         facts = await inspect(cluster)
@@ -174,12 +177,14 @@ class PlanExecution:
         if node_id not in cluster.processes:
             self.started_ids.append(node_id)
             return
+
         twin = describe_healthy_twin(cluster, node_id, self.started_ids)
         twin = choose_worst_targets(twin, node_id, self._new_replicas)
         stop = Stop(cluster, node_id)
         await stop.perform(before)
         await stop.verify_announcement(step["outages"], "the plan", twin)
         await stop.verify_check(facts)
+
         self.stopped_ids.append(node_id)
         self._counts["node: restarted"] += 1
         self._counts.update(f"announced outage: {kind}" for kind in {outage.kind for outage in stop.caused})
@@ -213,11 +218,12 @@ class PlanExecution:
             assert topic in reassignment["topics"], f"{topic} is not named"
             kept = [replica for replica in partition.replicas if replica not in leaving]
             free = [broker_id for broker_id in reassignment["to"] if broker_id not in kept]
-            added = self._source.sample(free, min(len(free), len(partition.replicas) - len(kept)))
+            added = self._rng.sample(free, min(len(free), len(partition.replicas) - len(kept)))
             if added:
                 self._new_replicas[topic, partition.partition_id] = added[0]
             moved = ReassignablePartition(partition_index=partition.partition_id, replicas=kept + added)
             topics.append(ReassignableTopic(name=topic, partitions=[moved]))
+
         request = messages.AlterPartitionReassignmentsRequest(topics=topics)
         response = await Peer(cluster.leader).ask(messages.AlterPartitionReassignmentsResponse, request)
         assert not errors_of(response), f"the reassignment is rejected: {response}"

@@ -15,7 +15,7 @@ HIDDEN = Unknown("hidden by the test")
 
 
 def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> Iterator[tuple[str, Any]]:
-    """The path of each fact in the value, with a copy of the value that lacks it."""
+    """Yield the path of each fact in the value, with a copy of the value in which that fact is unknown."""
     if isinstance(value, Unknown):
         return
     alternatives = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
@@ -25,12 +25,14 @@ def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> I
         yield from _hide_fields(value, path)
     elif isinstance(value, Partitions):
         for layout in value.layouts:
-            for inner_path, changed in hide_each_fact(layout, path=f"{path}[{value.list_topics([layout])[0]}]"):
+            topic, *_ = value.list_topics([layout])
+            for inner_path, changed in hide_each_fact(layout, path=f"{path}[{topic}]"):
                 yield inner_path, value.replace_layouts({layout: changed})
     elif isinstance(value, Mapping):
         for alternative in alternatives:
             if get_origin(alternative) is Mapping:
-                yield from _hide_values(value, get_args(alternative)[1], path)
+                _, value_annotation = get_args(alternative)
+                yield from _hide_values(value, value_annotation, path)
 
 
 def _hide_fields(record: Any, path: str) -> Iterator[tuple[str, Any]]:

@@ -1,4 +1,4 @@
-"""What clients of a simulated cluster would notice. It reads the mock's state, and imports nothing of the planner."""
+"""Observes the outages that clients of a simulated cluster would notice, without using the planner's code."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.property.upgrades.simulation import SimulatedCluster
 
 
 class Availability(IntEnum):
-    """From worst to best."""
+    """The states of a partition, from worst to best."""
 
     OFFLINE = 0
     UNDER_MIN_ISR = 1
@@ -23,7 +23,7 @@ class Availability(IntEnum):
 
 
 class Outage(NamedTuple):
-    """``kind`` is as in a report's JSON. The quorum's outage has no topic."""
+    """An outage of a topic, or of the quorum. ``kind`` is as in a report's JSON."""
 
     kind: str
     topic: str | None = None
@@ -34,6 +34,8 @@ KINDS = {Availability.OFFLINE: "offline", Availability.UNDER_MIN_ISR: "under-min
 
 
 class Observation(NamedTuple):
+    """Whether the quorum commits, and the availability of each partition by topic and index."""
+
     commits: bool
     partitions: Mapping[tuple[str, int], Availability]
 
@@ -43,7 +45,7 @@ class Observation(NamedTuple):
         return outages if self.commits else outages | {QUORUM_OUTAGE}
 
     def find_new_outages(self, before: Observation) -> set[Outage]:
-        """What has become worse."""
+        """Return the outages that have begun or worsened since ``before``."""
         worse = {key: state for key, state in self.partitions.items() if state < before.partitions[key]}
         return Observation(self.commits or not before.commits, worse).outages
 

@@ -19,24 +19,24 @@ from tests.property.upgrades.specs import ClusterSpec
 from tests.property.upgrades.stops import Stop, assert_announced
 
 
-async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
-    """The plan does what it says, and leaves nothing to do."""
+async def verify_plan(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
+    """Check that executing the plan has only the announced effects, and leaves nothing to do."""
     async with simulate(spec) as cluster:
         plan = await _make_plan(cluster)
         _verify_report(spec, to_json(plan), await observe(cluster))
         running_count = len(cluster.processes)
-        if not await _execute(cluster, plan, source, counts):
+        if not await _execute(cluster, plan, rng, counts):
             return
-        last = await _make_plan(cluster)
+        next_plan = await _make_plan(cluster)
         # A plan leaves out what depends on the configs of a node that it has yet to start.
-        while to_json(last)["plan"] and len(cluster.processes) > running_count:
+        while to_json(next_plan)["plan"] and len(cluster.processes) > running_count:
             counts["plan: continued by another, after nodes were started"] += 1
-            plan = last
+            plan = next_plan
             running_count = len(cluster.processes)
-            assert await _execute(cluster, plan, source, counts), f"a later plan is stuck:\n{render_text(plan)}"
-            last = await _make_plan(cluster)
-        assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(plan)}"
-        assert last.outcome == "passed", f"another plan does not pass:\n{render_text(last)}"
+            assert await _execute(cluster, plan, rng, counts), f"a later plan is stuck:\n{render_text(plan)}"
+            next_plan = await _make_plan(cluster)
+        assert not to_json(next_plan)["plan"], f"steps remain:\n{render_text(next_plan)}\nafter\n{render_text(plan)}"
+        assert next_plan.outcome == "passed", f"another plan does not pass:\n{render_text(next_plan)}"
         await _verify_result(cluster)
 
 
@@ -57,13 +57,13 @@ def _verify_report(spec: ClusterSpec, report: Json, present: Observation) -> Non
     # After an election, the new leader cannot tell whether an unfenced broker has just been killed.
     knows_states = not any("the state" in entry.lower() for entry in report["notChecked"])
     if present.commits and knows_states:
-        what = f"the present cluster (not checked: {report['notChecked']})"
-        assert_announced(present.outages, read_outages(report["outages"], None), what)
+        label = f"the present cluster (not checked: {report['notChecked']})"
+        assert_announced(present.outages, read_outages(report["outages"], node_id=None), label)
 
 
-async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.Random, counts: Counter[str]) -> bool:
-    """Returns whether the upgrade can go on."""
-    execution = PlanExecution(cluster, source, counts)
+async def _execute(cluster: SimulatedCluster, plan: Assessment, rng: random.Random, counts: Counter[str]) -> bool:
+    """Execute a plan, check where it ends, and return whether the upgrade can continue."""
+    execution = PlanExecution(cluster, rng, counts)
     spec = replace(cluster.spec, nodes=tuple(cluster.nodes.values()))
     had_leader = cluster.leader is not None
     try:
@@ -108,10 +108,10 @@ async def _verify_result(cluster: SimulatedCluster) -> None:
         assert image.quorum.kraft_version == 1, "the quorum is still static"
 
 
-async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
+async def verify_stop_check(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
     """``check_stop`` agrees with the stop of a node, in a cluster that no plan has repaired."""
     async with simulate(spec) as cluster:
-        node_id = source.choice(sorted(cluster.processes))
+        node_id = rng.choice(sorted(cluster.processes))
         facts = await inspect(cluster)
         stop = Stop(cluster, node_id)
         before = await observe(cluster)
@@ -124,26 +124,28 @@ async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Co
         counts[f"check_stop: {outcome}"] += 1
 
 
-async def verify_hidden_facts(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
+async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
     """Without any one fact, no report raises. One that was blocked stays so, or names that fact as not checked."""
     async with simulate(spec) as cluster:
         facts = await inspect(cluster)
         goal = build_goal(cluster)
         node_ids = sorted(cluster.processes)
-    questions = {
+
+    checks = {
         "check": partial(check_cluster, goal=goal),
         "check without a target": partial(check_cluster, goal=Goal()),
         "plan": partial(plan_upgrade, goal=goal),
     }
     blocked_ids = [node_id for node_id in node_ids if check_stop(facts, node_id).outcome == "blocked"]
-    options = {"node_id": source.choice(blocked_ids or node_ids), "accept_unavoidable": source.random() < 0.3}
-    questions[f"check_stop with {options}"] = partial(check_stop, **options)
-    blocked = {name for name, ask in questions.items() if ask(facts).outcome == "blocked"}
+    options = {"node_id": rng.choice(blocked_ids or node_ids), "accept_unavoidable": rng.random() < 0.3}
+    checks[f"check_stop with {options}"] = partial(check_stop, **options)
+    blocked = {name for name, assess in checks.items() if assess(facts).outcome == "blocked"}
+
     for path, fewer_facts in hide_each_fact(facts):
         counts["hidden facts"] += 1
-        for name, ask in questions.items():
+        for name, assess in checks.items():
             try:
-                assessment = ask(fewer_facts)
+                assessment = assess(fewer_facts)
                 report = to_json(assessment)
                 text = render_text(assessment)
             except Exception as error:

@@ -14,7 +14,10 @@ Json = dict[str, Any]
 
 
 def build_goal(cluster: SimulatedCluster) -> Goal:
-    """``--gone`` rejects an id that the cluster does not know, and a broker that no leader has fenced."""
+    """Build the goal of the cluster's spec.
+
+    ``--gone`` rejects an id that the cluster does not know and a broker that is not fenced, so those are left out.
+    """
     spec = cluster.spec
     image = cluster.image
     known = {*image.registrations, *image.brokers, *list_visible_voters(cluster)}
@@ -23,7 +26,7 @@ def build_goal(cluster: SimulatedCluster) -> Goal:
 
 
 async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
-    """Every host is a bootstrap address, also one that is down."""
+    """Collect the cluster's facts. Every host is a bootstrap address, even one that is down."""
     running = [cluster.nodes[node_id] for node_id in cluster.processes]
     has_broker = any(node.is_broker for node in running)
     has_controller = any(node.is_controller for node in running)

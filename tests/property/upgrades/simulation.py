@@ -16,6 +16,7 @@ from kafkaproto import messages
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.controller.controller import Controller
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
@@ -62,7 +63,7 @@ def read_clock() -> float:
 
 
 class SimulatedCluster:
-    """``nodes`` has what is installed on each host, and ``processes`` the nodes that run."""
+    """The hosts of a spec. ``nodes`` has what is installed on each, and ``processes`` the nodes that run."""
 
     def __init__(self, spec: ClusterSpec, nursery: trio.Nursery) -> None:
         self.spec = spec
@@ -110,9 +111,11 @@ class SimulatedCluster:
         raise ConnectionRefusedError(f"nothing listens at {host}:{port}")
 
     async def start(self, node_id: int, release: str | None = None, drop_voters: Sequence[int] = ()) -> None:
+        """Start a node, optionally with another release or without some ids in its voter list."""
         node = self.nodes[node_id]
         voter_list = tuple(voter_id for voter_id in node.voter_list if voter_id not in drop_voters)
-        node = self.nodes[node_id] = replace(node, release=release or node.release, voter_list=voter_list)
+        node = replace(node, release=release or node.release, voter_list=voter_list)
+        self.nodes[node_id] = node
         config = self._build_config(node)
         listeners = list_listeners(node)
         if node.is_broker:
@@ -156,8 +159,8 @@ class SimulatedCluster:
         """Wait for elections, registrations and the fencing of stopped brokers."""
         await trio.sleep(ELECTION_S)
         # The mock tries one successor. With different voter lists, another voter may be the only one that can win.
-        if self.leader is None and (candidates := self.list_candidates()):
-            await self.elect(candidates[0])
+        if self.leader is None:
+            await self._elect_any()
         await trio.sleep(SESSION_S)
         # A controller that started before any broker does not do this by itself.
         await reconcile(self.raft)
@@ -174,6 +177,7 @@ class SimulatedCluster:
         await self.settle()
 
     async def set_up(self) -> None:
+        """Start the nodes, create the topics, and bring each node into the condition that the spec gives it."""
         for node in self.spec.nodes:
             if node.condition not in NEVER_RAN:
                 await self.start(node.node_id)
@@ -194,8 +198,8 @@ class SimulatedCluster:
             if topic.min_isr is not None:
                 created.configs.append(CreatableTopicConfig(name=MIN_INSYNC_REPLICAS, value=str(topic.min_isr)))
             request = messages.CreateTopicsRequest(topics=[created])
-            response = await Peer(self.leader).ask(messages.CreateTopicsResponse, request, 7)
-            assert response.topics[0].error_code == 0, response
+            response = await Peer(self.leader).ask(messages.CreateTopicsResponse, request, version=7)
+            assert response.topics[0].error_code == ErrorCode.NONE, response
 
     async def _impair_running_nodes(self) -> None:
         for node_id in self._find(Condition.OUT_OF_SYNC):

@@ -29,6 +29,9 @@ class Condition(StrEnum):
 
 
 NEVER_RAN = (Condition.UNREGISTERED, Condition.STALE)
+OBSERVER_ID = 7
+LEFTOVER_ID = 9
+FIRST_BROKER_ID = 100
 
 
 @dataclass(frozen=True)
@@ -70,7 +73,7 @@ class TopicSpec:
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterSpec:
-    """The first node is a voter, and leads until a fault ends that."""
+    """A cluster and its requested upgrade. The first node is a voter, and leads until a fault ends that."""
 
     nodes: tuple[NodeSpec, ...]
     voters: tuple[int, ...]
@@ -116,73 +119,77 @@ class ClusterSpec:
         return "\n".join(map(str, (settings, *self.nodes, *self.topics)))
 
 
-def generate_cluster(source: random.Random) -> ClusterSpec:
-    """About a fifth of the clusters are healthy, and most others keep their majority."""
-    oldest = source.choice(RELEASES[:-1])
-    spec = _draw_nodes(source, oldest)
-    spec = _draw_topics(source, spec)
-    if source.random() < 0.85:
-        spec = _draw_conditions(source, spec)
-        spec = _draw_leftover(source, spec)
+def generate_cluster(rng: random.Random) -> ClusterSpec:
+    """Draw a cluster. About a fifth are healthy, and most others keep their majority."""
+    oldest = rng.choice(RELEASES[:-1])
+    spec = _draw_nodes(rng, oldest)
+    spec = _draw_topics(rng, spec)
+    if rng.random() < 0.85:
+        spec = _draw_conditions(rng, spec)
+        spec = _draw_leftover(rng, spec)
     stopped = [node.node_id for node in spec.nodes if node.condition in (Condition.DOWN, *NEVER_RAN)]
-    target = source.choice([*RELEASES[RELEASES.index(oldest) :], RELEASES[-1]])
+    target = rng.choice([*RELEASES[RELEASES.index(oldest) :], RELEASES[-1]])
     return replace(
         spec,
         target=target,
-        gone=frozenset(node_id for node_id in stopped if source.random() < 0.6),
-        dynamic_quorum=not spec.is_dynamic and is_since(target, "4.1") and source.random() < 0.4,
-        through_broker=any(node.is_broker for node in spec.nodes) and source.random() < 0.3,
-        drops_packets=source.random() < 0.3,
+        gone=frozenset(node_id for node_id in stopped if rng.random() < 0.6),
+        dynamic_quorum=not spec.is_dynamic and is_since(target, "4.1") and rng.random() < 0.4,
+        through_broker=any(node.is_broker for node in spec.nodes) and rng.random() < 0.3,
+        drops_packets=rng.random() < 0.3,
     )
 
 
-def _draw_nodes(source: random.Random, oldest: str) -> ClusterSpec:
-    voters = tuple(range(1, 1 + source.choice([1, 2, 3, 3, 3, 4, 5, 5])))
-    is_dynamic = source.random() < 0.5
-    voter_roles = source.choice([["controller"], ["broker,controller"], ["controller", "broker,controller"]])
-    roles = {voter_id: source.choice(voter_roles) for voter_id in voters}
-    if is_dynamic and source.random() < 0.25:
-        roles[7] = source.choice(voter_roles)
-    broker_count = source.choice([0, 1, 2] if "broker,controller" in roles.values() else [0, 1, 2, 3, 3, 4])
-    roles |= dict.fromkeys(range(100, 100 + broker_count), "broker")
+def _draw_nodes(rng: random.Random, oldest: str) -> ClusterSpec:
+    voters = tuple(range(1, 1 + rng.choice([1, 2, 3, 3, 3, 4, 5, 5])))
+    is_dynamic = rng.random() < 0.5
+    voter_roles = rng.choice([["controller"], ["broker,controller"], ["controller", "broker,controller"]])
+    roles = {voter_id: rng.choice(voter_roles) for voter_id in voters}
+    if is_dynamic and rng.random() < 0.25:
+        roles[OBSERVER_ID] = rng.choice(voter_roles)
+    broker_count = rng.choice([0, 1, 2] if "broker,controller" in roles.values() else [0, 1, 2, 3, 3, 4])
+    roles |= dict.fromkeys(range(FIRST_BROKER_ID, FIRST_BROKER_ID + broker_count), "broker")
+
     releases = [oldest]
-    if source.random() < 0.5:
-        releases += source.sample(RELEASES[RELEASES.index(oldest) :], 2)
+    if rng.random() < 0.5:
+        releases += rng.sample(RELEASES[RELEASES.index(oldest) :], 2)
     voter_list = () if is_dynamic else voters
-    nodes = [NodeSpec(node_id, source.choice(releases), role, voter_list=voter_list) for node_id, role in roles.items()]
-    nodes.insert(0, nodes.pop(source.randrange(len(voters))))
+    nodes = [NodeSpec(node_id, rng.choice(releases), role, voter_list=voter_list) for node_id, role in roles.items()]
+    leader = nodes.pop(rng.randrange(len(voters)))
+    nodes.insert(0, leader)
+
     # A dynamic quorum needs metadata.version 3.9.
     older_versions = ["3.9"] if is_dynamic else ["3.7", "3.8", "3.9"]
     return ClusterSpec(
         nodes=tuple(nodes),
         voters=voters,
         is_dynamic=is_dynamic,
-        metadata_version=source.choice([oldest, oldest, source.choice(older_versions)]),
-        behaviour=source.choice(["vanilla", "patched"]),
+        metadata_version=rng.choice([oldest, oldest, rng.choice(older_versions)]),
+        behaviour=rng.choice(["vanilla", "patched"]),
     )
 
 
-def _draw_topics(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
+def _draw_topics(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
     brokers = [node.node_id for node in spec.nodes if node.is_broker]
     if not brokers:
         return spec
     topics = []
-    for number in range(source.randint(0, 4)):
-        factor = min(source.choice([1, 2, 2, 3, 3, 3, 4]), len(brokers))
-        assignments = tuple(tuple(source.sample(brokers, factor)) for _ in range(source.randint(1, 3)))
-        topics.append(TopicSpec(f"topic-{number}", assignments, source.choice([None, None, 1, 2, 2, 3])))
+    for number in range(rng.randint(0, 4)):
+        factor = min(rng.choice([1, 2, 2, 3, 3, 3, 4]), len(brokers))
+        assignments = tuple(tuple(rng.sample(brokers, factor)) for _ in range(rng.randint(1, 3)))
+        topics.append(TopicSpec(f"topic-{number}", assignments, rng.choice([None, None, 1, 2, 2, 3])))
+
     nodes = spec.nodes
     # From metadata.version 4.1 on, a cluster is formatted with eligible leader replicas, which forbid these values.
-    if spec.metadata_version in ("3.7", "3.8", "3.9", "4.0") and source.random() < 0.2:
-        chosen = source.sample(brokers, source.choice([1, len(brokers)]))
+    if spec.metadata_version in ("3.7", "3.8", "3.9", "4.0") and rng.random() < 0.2:
+        chosen = rng.sample(brokers, rng.choice([1, len(brokers)]))
         nodes = tuple(replace(node, min_isr=2) if node.node_id in chosen else node for node in nodes)
-    return replace(spec, nodes=nodes, topics=tuple(topics), min_isr=source.choice([None, None, 1, 2]))
+    return replace(spec, nodes=nodes, topics=tuple(topics), min_isr=rng.choice([None, None, 1, 2]))
 
 
-def _draw_conditions(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
+def _draw_conditions(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
     nodes = {node.node_id: node for node in spec.nodes}
     spare_voters = (len(spec.voters) - 1) // 2
-    for node in source.sample(spec.nodes, min(source.choice([1, 1, 2, 2, 3]), len(nodes))):
+    for node in rng.sample(spec.nodes, min(rng.choice([1, 1, 2, 2, 3]), len(nodes))):
         choices = [Condition.DOWN, Condition.DOWN, Condition.DOWN, Condition.JUST_KILLED, Condition.LAGGING]
         if node.is_broker:
             choices.append(Condition.OUT_OF_SYNC)
@@ -190,9 +197,9 @@ def _draw_conditions(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
             choices.append(Condition.REFORMATTED)
         if node.is_controller and spec.behaviour == "patched":
             choices.append(Condition.MARKED)
-        condition = source.choice(choices)
+        condition = rng.choice(choices)
         if node.node_id in spec.voters and condition not in (Condition.MARKED, Condition.OUT_OF_SYNC):
-            if spare_voters <= 0 and source.random() < 0.9:
+            if spare_voters <= 0 and rng.random() < 0.9:
                 continue
             spare_voters -= 1
         nodes[node.node_id] = replace(node, condition=condition)
@@ -202,14 +209,17 @@ def _draw_conditions(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
     return replace(spec, nodes=tuple(nodes.values()))
 
 
-def _draw_leftover(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
+def _draw_leftover(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
     """Add a controller that was scaled down incompletely: it is still registered, still listed, or both."""
-    if source.random() < 0.65:
+    if rng.random() < 0.65:
         return spec
-    leftover = NodeSpec(9, spec.nodes[0].release, "controller", Condition.STALE, spec.nodes[0].voter_list)
-    if source.random() < 0.45:
-        return replace(spec, nodes=(*spec.nodes, replace(leftover, release=source.choice(["3.7", "3.8", "3.9"]))))
+    leftover = NodeSpec(LEFTOVER_ID, spec.nodes[0].release, "controller", Condition.STALE, spec.nodes[0].voter_list)
+    if rng.random() < 0.45:
+        outdated = replace(leftover, release=rng.choice(["3.7", "3.8", "3.9"]))
+        return replace(spec, nodes=(*spec.nodes, outdated))
+
     longer_list = (*spec.voters, leftover.node_id)
-    listing = source.sample(spec.voters, source.randint(1, len(spec.voters)))
+    listing = rng.sample(spec.voters, rng.randint(1, len(spec.voters)))
     nodes = [replace(node, voter_list=longer_list) if node.node_id in listing else node for node in spec.nodes]
-    return replace(spec, nodes=(*nodes, replace(leftover, condition=source.choice(NEVER_RAN), voter_list=longer_list)))
+    listed = replace(leftover, condition=rng.choice(NEVER_RAN), voter_list=longer_list)
+    return replace(spec, nodes=(*nodes, listed))

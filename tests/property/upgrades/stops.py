@@ -12,11 +12,11 @@ from tests.property.upgrades.specs import ClusterSpec
 from tests.property.upgrades.twins import describe_healthy_twin
 
 
-def assert_announced(observed: set[Outage], announced: set[Outage], what: str) -> None:
+def assert_announced(observed: set[Outage], announced: set[Outage], label: str) -> None:
     # An eligible leader replica can make an outage milder than announced.
     milder = {Outage("under-min-isr", outage.topic) for outage in announced if outage.kind == "offline"}
     unannounced = observed - announced - milder
-    assert not unannounced, f"{what}: unannounced {sorted(unannounced, key=str)}; announced {announced}"
+    assert not unannounced, f"{label}: unannounced {sorted(unannounced, key=str)}; announced {announced}"
 
 
 def _awaits_election(cluster: SimulatedCluster, partition: PartitionRecord) -> bool:
@@ -49,28 +49,28 @@ class Stop:
         if not after.commits:
             self._affected.add(QUORUM_OUTAGE.topic)
 
-    async def verify_announcement(self, entries: list[Json], what: str, twin: ClusterSpec) -> None:
-        """Each outage was announced, and those called unavoidable occur in the healthy twin too."""
-        what = f"{what}, stop of node {self.node_id}"
-        assert_announced(self.caused, read_outages(entries, self.node_id), what)
+    async def verify_announcement(self, entries: list[Json], label: str, twin: ClusterSpec) -> None:
+        """Check that each outage was announced, and that those called unavoidable occur in the healthy twin too."""
+        label = f"{label}, stop of node {self.node_id}"
+        assert_announced(self.caused, read_outages(entries, self.node_id), label)
         avoidable = await self._find_avoidable(read_outages(entries, self.node_id, only_unavoidable=True), twin)
-        assert not avoidable, f"{what}: called unavoidable, but not in a healthy cluster: {avoidable}"
+        assert not avoidable, f"{label}: called unavoidable, but not in a healthy cluster: {avoidable}"
 
     async def verify_check(self, facts: ClusterFacts) -> str:
-        """``check_stop`` on the facts from before the stop agrees with it. Returns its outcome."""
-        what = f"check_stop of node {self.node_id}"
+        """Check that ``check_stop`` predicts this stop from the earlier facts, and return its outcome."""
+        label = f"check_stop of node {self.node_id}"
         report = to_json(check_stop(facts, self.node_id))
         if report["outcome"] != "incomplete":
             await self.verify_announcement(report["outages"], "check_stop", self._twin)
         if report["outcome"] == "passed":
-            assert not self.caused, f"{what} passed, but the stop caused {self.caused}"
+            assert not self.caused, f"{label} passed, but the stop caused {self.caused}"
         if report["outcome"] == "blocked":
-            assert self._affected, f"{what} is a false alarm: {report['blockers']}"
+            assert self._affected, f"{label} is a false alarm: {report['blockers']}"
         false_alarms = {outage.topic for outage in read_outages(report["outages"], self.node_id)} - self._affected
-        assert not false_alarms, f"{what} names what the stop left available: {false_alarms}"
+        assert not false_alarms, f"{label} names what the stop left available: {false_alarms}"
         if self.caused and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
             avoidable = await self._find_avoidable(self.caused, self._twin)
-            assert not avoidable, f"{what} accepted avoidable outages: {avoidable}"
+            assert not avoidable, f"{label} accepted avoidable outages: {avoidable}"
         return report["outcome"]
 
     async def _find_avoidable(self, outages: set[Outage], twin: ClusterSpec) -> set[str | None]:

@@ -1,4 +1,7 @@
-"""The planner on random clusters. ``make plan-test`` is the long form, and prints how often each case occurred."""
+"""Tests the planner on random clusters.
+
+``make plan-test`` is the long form, and prints how often each case occurred.
+"""
 
 import logging
 import math
@@ -13,7 +16,7 @@ from tests.property.upgrades.simulation import run_virtually
 from tests.property.upgrades.specs import generate_cluster
 
 CLUSTERS = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 0)
-"""Without it, each test has a small number of its own."""
+"""The number of clusters per test. If it is 0, each test uses a small default."""
 FIRST_CLUSTER = int(os.environ.get("KAFKAPROTO_FIRST_CLUSTER") or 0)
 MAX_FAILURES = 25
 
@@ -27,16 +30,16 @@ def _no_mock_errors(caplog):
 
 
 def verify_clusters(verify, seed, count):
-    """Each cluster has its own random source, so that it can be repeated alone."""
+    """Verify a property on ``count`` clusters. Each has its own generator, so that it can be repeated alone."""
     counts = Counter()
     failures = {}
     for number in range(FIRST_CLUSTER, FIRST_CLUSTER + count):
-        source = random.Random(f"{seed}/{number}")
-        spec = generate_cluster(source)
+        rng = random.Random(f"{seed}/{number}")
+        spec = generate_cluster(rng)
         counts["clusters"] += 1
         counts.update(f"cluster: {kind}" for kind in spec.list_kinds())
         try:
-            run_virtually(verify, spec, source, counts)
+            run_virtually(verify, spec, rng, counts)
         except Exception as error:
             error.add_note(f"{spec}\nRepeat: make plan-test KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1")
             failures[number] = error
@@ -50,7 +53,7 @@ def verify_clusters(verify, seed, count):
         raise failures[min(failures)]
 
 
-def test_a_plan_causes_no_unannounced_outage(seed):
+def test_plan_causes_no_unannounced_outage(seed):
     verify_clusters(verify_plan, seed, CLUSTERS or 16)
 
 

@@ -1,4 +1,4 @@
-"""The restart order of static quorums whose lists differ in any way, against a search of all orders."""
+"""Tests the restart order of static quorums whose lists differ in any way, against a search of all orders."""
 
 import random
 from dataclasses import replace
@@ -11,14 +11,14 @@ CLUSTERS = 100
 GONE_IDS = (7, 8, 9)
 
 
-def generate_lists(source):
-    """A follower's list may omit running voters. The leader, node 1, lists them all and has a majority."""
-    running_ids = set(range(1, source.randint(3, 5) + 1))
+def generate_lists(rng):
+    """Draw each voter's list. A follower's may omit running voters; node 1 leads, and lists them all."""
+    running_ids = set(range(1, rng.randint(3, 5) + 1))
     lists = {}
     for node_id in running_ids:
-        listed_running = {other for other in running_ids if node_id in (1, other) or source.random() < 0.85}
-        most_gone = min(len(GONE_IDS), len(running_ids) - 1)
-        lists[node_id] = listed_running.union(source.sample(GONE_IDS, source.randint(0, most_gone)))
+        listed_running = {other for other in running_ids if node_id in (1, other) or rng.random() < 0.85}
+        max_gone = min(len(GONE_IDS), len(running_ids) - 1)
+        lists[node_id] = listed_running.union(rng.sample(GONE_IDS, rng.randint(0, max_gone)))
     return lists
 
 
@@ -34,26 +34,32 @@ def list_losses(lists, stops):
     return losses
 
 
-def test_a_plan_keeps_the_majority_if_any_order_does(seed):
+def test_plan_keeps_the_majority_if_any_order_does(seed):
     order_dependent = 0
     for number in range(CLUSTERS):
-        source = random.Random(f"{seed}/{number}")
-        lists = generate_lists(source)
+        rng = random.Random(f"{seed}/{number}")
+        lists = generate_lists(rng)
         facts = build_static_cluster(lists, "3.9", brokers=tuple(lists))
-        complication = source.choice([None, "snapshot round", "fenced broker"])
+        complication = rng.choice([None, "snapshot round", "fenced broker"])
         # Not both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
         if complication == "snapshot round":
             facts = change_log(facts, has_legacy_level=True)
         elif complication == "fenced broker":
-            fenced = facts.brokers[source.choice(sorted(lists))]
+            fenced = facts.brokers[rng.choice(sorted(lists))]
             facts = facts.with_brokers(replace(fenced, running=False, fenced=True))
+
         steps = plan(facts, gone=facts.controllers.keys() - lists.keys()).steps
         stops = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
         losses = list_losses(lists, stops)
         announced_ids = {outage.node_id for step in steps for outage in step.outages}
         assert set(losses) == announced_ids, f"cluster {number}: {lists}"
-        orders = ([(node_id, GONE_IDS) for node_id in order] for order in permutations(lists))
-        outcomes = {bool(list_losses(lists, order)) for order in orders}
-        assert not losses or outcomes == {True}, f"cluster {number}: {lists}, {stops}"
-        order_dependent += len(outcomes) > 1
+
+        outcomes = set()
+        for order in permutations(lists):
+            other_stops = [(node_id, GONE_IDS) for node_id in order]
+            outcomes.add("lost" if list_losses(lists, other_stops) else "kept")
+        if losses:
+            assert outcomes == {"lost"}, f"cluster {number}: {lists}, {stops}"
+        if outcomes == {"lost", "kept"}:
+            order_dependent += 1
     assert order_dependent > 0, "no cluster tested the order"

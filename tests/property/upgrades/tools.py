@@ -15,7 +15,7 @@ TOOLS = {tool.TOOL: tool for tool in (kafka_cluster, kafka_configs, kafka_featur
 
 
 async def run_command(command_line: str) -> tuple[int, str]:
-    """The exit code and the output."""
+    """Run a command line, and return its exit code and output."""
     name, *arguments = shlex.split(command_line)
     tool = TOOLS[name]
     output = io.StringIO()

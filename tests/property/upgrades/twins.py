@@ -24,6 +24,7 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
     readable_ids = cluster.processes.keys() - set(unread_ids)
     staying = [cluster.nodes[node_id] for node_id in voters if node_id in readable_ids and node_id != stopped_id]
     longest_list = max((node.voter_list for node in staying), key=len, default=())
+
     nodes = []
     for node in sorted(cluster.nodes.values(), key=lambda node: node.node_id not in voters):
         voter_list = node.voter_list
@@ -35,10 +36,12 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
         min_isr = read_min_isr(image, ConfigResourceType.BROKER, str(node.node_id))
         healthy = replace(node, release=RELEASES[-1], condition=Condition.HEALTHY)
         nodes.append(replace(healthy, voter_list=voter_list, min_isr=min_isr))
+
     topics = []
     for topic in image.topics.all():
         assignments = tuple(tuple(partition.replicas) for partition in topic.partitions.values())
         topics.append(TopicSpec(topic.name, assignments, read_min_isr(image, ConfigResourceType.TOPIC, topic.name)))
+
     return replace(
         spec,
         nodes=tuple(nodes),
