@@ -2,6 +2,7 @@
 
 import uuid
 from dataclasses import replace
+from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import KRAFT_VERSION
@@ -27,13 +28,33 @@ CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 VOTERS = "controller.quorum.voters"
 AT = ("--bootstrap-controller", "c1:9093")
 
+# The exit codes of an assessment.
+PASSED = 0
+BLOCKED = 1
+INCOMPLETE = 3
+
+# Whether an outage would also occur in a healthy cluster.
+UNAVOIDABLE = True
+AVOIDABLE = False
+
+
+class Topic(NamedTuple):
+    """A topic with one partition. By default its ISR has all replicas that run, or else the last one."""
+
+    replicas: tuple[int, ...]
+    min_isr: int | None
+    isr: tuple[int, ...] | None = None
+
 
 def format_voter_list(voter_ids):
     return ",".join(f"{voter_id}@c{voter_id}:9093" for voter_id in voter_ids)
 
 
 def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, level=None, listener="CONTROLLER"):
-    """Node N is on the host cN, and node 1 leads. An id in both ``voters`` and ``brokers`` is a combined node."""
+    """Build a healthy cluster in which node N is on the host cN, and node 1 leads.
+
+    An id in both ``voters`` and ``brokers`` is a combined node.
+    """
     ranges = find_release_ranges(release)
     levels = upgrade_levels(level or release)
     levels.pop(KRAFT_VERSION, None)
@@ -68,7 +89,7 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
 
 
 def build_static_cluster(lists, release="4.1", *, leader_id=1, brokers=()):
-    """``lists`` has the ids that each running voter lists. The other ids in them have been down for a while."""
+    """Build a static quorum from the ids that each running voter lists. The other listed ids are down."""
     listed_ids = set().union(*lists.values())
     facts = build_cluster(release, voters=sorted(listed_ids), brokers=brokers, dynamic=False)
     voters = tuple(map(Voter, sorted(lists[leader_id])))
@@ -91,7 +112,7 @@ def change_controller(facts, node_id, **changes):
 
 
 def stop(facts, *node_ids):
-    """The nodes have been down for a while. Their partitions are left as they are."""
+    """Mark the nodes as having been down for a while. Their partitions are left as they are."""
     for node_id in node_ids:
         if node_id in facts.controllers:
             facts = change_controller(facts, node_id, running=False, caught_up=False)
@@ -101,25 +122,27 @@ def stop(facts, *node_ids):
 
 
 def configure(facts, node_id, values, *, only_in_file=False):
+    """Set static configs of a node, in its file and by default in its running process too."""
     config = facts.static_configs[node_id]
     edited = {**config.next, **values}
     return facts.with_static_configs({node_id: StaticConfig(config.current if only_in_file else edited, edited)})
 
 
 def edit_file(facts, node_id, values):
-    """A value of ``None`` removes the line."""
+    """Change a node's file, but not its running configs. A value of ``None`` removes the line."""
     running = facts.static_configs[node_id].current
     written = {name: value for name, value in {**running, **values}.items() if value is not None}
     return facts.with_static_configs({node_id: StaticConfig(running, written)})
 
 
 def with_topics(facts, **topics):
-    """Each topic is its replicas, its min.insync.replicas and optionally its ISR, by default all that run."""
+    """Replace the cluster's topics. Each keyword is a name with its `Topic`."""
     running = {node_id for node_id, broker in facts.brokers.items() if not broker.fenced}
     layouts = {}
-    for name, (replicas, min_isr, *given) in topics.items():
-        isr = frozenset(given[0] if given else running.intersection(replicas) or replicas[-1:])
-        layout = Layout(frozenset(replicas), isr, min_isr, has_leader=not isr.isdisjoint(running))
+    for name, topic in topics.items():
+        default_isr = running.intersection(topic.replicas) or topic.replicas[-1:]
+        isr = frozenset(default_isr if topic.isr is None else topic.isr)
+        layout = Layout(frozenset(topic.replicas), isr, topic.min_isr, has_leader=not isr.isdisjoint(running))
         layouts.setdefault(layout, []).append(name)
     return replace(facts, partitions=Partitions(layouts))
 
@@ -134,19 +157,23 @@ def plan(facts, version="4.2", **goal):
 
 
 def summarize(assessment):
-    """Each step as its subcommand, the ids that it restarts, or its kind."""
+    """Return each step as its subcommand, the ids that it restarts, or its kind."""
     summary = []
     for step in assessment.steps:
         if step.command:
-            summary.append(
-                next(word for word in step.command.split()[1:] if word[0].islower() and word.replace("-", "").isalpha())
-            )
+            _tool, *arguments = step.command.split()
+            summary.append(next(filter(_is_subcommand, arguments)))
         else:
             summary.append([restart.node_id for restart in step.restarts] or step.kind)
     return summary
 
 
+def _is_subcommand(argument):
+    return argument[0].islower() and argument.replace("-", "").isalpha()
+
+
 def list_outages(assessment):
+    """Return each outage of a plan as (stopped node, kind, is unavoidable, *topics)."""
     return {
         (outage.node_id, str(outage.kind), outage.unavoidable, *outage.topics)
         for step in assessment.steps

@@ -1,4 +1,4 @@
-"""The addresses and ids by which voters find and recognize each other."""
+"""Tests the rules for the addresses and ids by which voters find and recognize each other."""
 
 from dataclasses import replace
 
@@ -8,7 +8,10 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import Unknown, check_cluster, check_stop
 from mockcontroller.upgrade.facts import StoredIdentity
 from tests.unit.upgrade.clusters import (
+    BLOCKED,
     CLUSTER_ID,
+    INCOMPLETE,
+    PASSED,
     VOTERS,
     build_cluster,
     change_controller,
@@ -22,27 +25,27 @@ from tests.unit.upgrade.clusters import (
 
 
 def move_to_other_port(facts, *node_ids):
-    """The nodes run on another port than the one that the lists have."""
+    """Make the nodes listen on a port other than the one in the voter lists."""
     for node_id in node_ids:
         facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9094"})
         facts = change_controller(facts, node_id, endpoints=(Endpoint("CONTROLLER", f"c{node_id}", 9094),))
     return facts
 
 
-def test_a_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects_it():
+def test_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects_it():
     facts = configure(build_cluster(), 2, {"advertised.listeners": "CONTROLLER://localhost:9093"})
     first, second, third = facts.quorum.voters
     second = second._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
     facts = replace(facts, quorum=replace(facts.quorum, voters=(first, second, third)))
     assert list_failed_rules(check_cluster(facts)) == {"voter_set_is_reachable"}
     assert summarize(plan(facts)) == ["operator"]
-    stopping = check_stop(facts, 2)
-    assert stopping.exit_code == 0
+    stopping = check_stop(facts, node_id=2)
+    assert stopping.exit_code == PASSED
     assert len(stopping.warnings) == 1
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), 3), ((1, 2), 1)])
+@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), INCOMPLETE), ((1, 2), BLOCKED)])
 def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
     facts = build_cluster(dynamic=dynamic)
     for node_id in moved:
@@ -55,58 +58,61 @@ def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
 @pytest.mark.parametrize(
     ("identity", "exit_code"),
     [
-        (StoredIdentity(2, "meta.properties", 2, CLUSTER_ID), 0),
-        (StoredIdentity(2, "meta.properties", 2, "another"), 1),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID), 1),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID, is_certain=False), 3),
+        (StoredIdentity(2, "meta.properties", 2, CLUSTER_ID), PASSED),
+        (StoredIdentity(2, "meta.properties", 2, "another"), BLOCKED),
+        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID), BLOCKED),
+        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID, is_certain=False), INCOMPLETE),
     ],
 )
-def test_a_stored_id_must_be_the_nodes(identity, exit_code):
+def test_stored_ids_must_match_the_node_and_cluster(identity, exit_code):
     assert check_cluster(replace(build_cluster(), identities=(identity,))).exit_code == exit_code
 
 
-def test_a_static_quorum_behind_a_port_mapping_only_gets_a_warning():
+def test_static_quorum_behind_a_port_mapping_only_gets_a_warning():
     facts = build_cluster(dynamic=False)
     for node_id in (1, 2, 3):
         facts = configure(facts, node_id, {VOTERS: "1@host:19091,2@host:19092,3@host:19093"})
     assessment = check_cluster(facts)
-    assert assessment.exit_code == 0
+    assert assessment.exit_code == PASSED
     assert len(assessment.warnings) == 3
-    assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == 1
+    assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == BLOCKED
 
 
-def test_a_single_node_may_have_a_local_address():
+def test_single_node_may_have_a_local_address():
     facts = configure(build_cluster(voters=(1,), brokers=(1,)), 1, {"listeners": "CONTROLLER://localhost:9093"})
     voter = facts.quorum.voters[0]._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
-    assert check_cluster(replace(facts, quorum=replace(facts.quorum, voters=(voter,)))).exit_code == 0
+    assert check_cluster(replace(facts, quorum=replace(facts.quorum, voters=(voter,)))).exit_code == PASSED
 
 
 def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
     facts = move_to_other_port(build_cluster(dynamic=False), 2, 3)
-    assert check_cluster(facts).exit_code == 3
+    assert check_cluster(facts).exit_code == INCOMPLETE
     assert plan(facts).steps[0].is_safe is None
-    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2)] == [3, 0]
+    assert check_stop(facts, node_id=1).exit_code == INCOMPLETE
+    assert check_stop(facts, node_id=2).exit_code == PASSED
 
 
-@pytest.mark.parametrize(("owner_id", "exit_code"), [(1, 3), (7, 3), (2, 0)])
+@pytest.mark.parametrize(("owner_id", "exit_code"), [(1, INCOMPLETE), (7, INCOMPLETE), (2, PASSED)])
 def test_only_a_followers_list_shows_that_the_leaders_port_is_forwarded(owner_id, exit_code):
     facts = move_to_other_port(stop(build_cluster(brokers=(7,), dynamic=False), 7), 2, 3)
     facts = configure(facts, owner_id, {VOTERS: "1@c1:9095,2@c2:9093,3@c3:9093"})
-    assert check_stop(facts, 1).exit_code == exit_code
+    assert check_stop(facts, node_id=1).exit_code == exit_code
 
 
-@pytest.mark.parametrize(("caught_up", "exit_code"), [(True, 0), (False, 3), (Unknown("hidden"), 3)])
-def test_an_election_needs_voters_that_are_both_reachable_and_caught_up(caught_up, exit_code):
+@pytest.mark.parametrize(
+    ("caught_up", "exit_code"), [(True, PASSED), (False, INCOMPLETE), (Unknown("hidden"), INCOMPLETE)]
+)
+def test_election_needs_voters_that_are_both_reachable_and_caught_up(caught_up, exit_code):
     facts = move_to_other_port(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4)
     assert check_stop(change_controller(facts, 5, caught_up=caught_up), 1).exit_code == exit_code
 
 
 def test_another_voters_edited_address_does_not_affect_an_election():
     assessment = check_stop(edit_file(build_cluster(), 2, {"listeners": "CONTROLLER://new:9093"}), 1)
-    assert assessment.exit_code == 0
+    assert assessment.exit_code == PASSED
     assert "new:9093" in assessment.warnings[0].text
 
 
 def test_brokers_show_that_a_single_voters_port_is_forwarded():
     facts = build_cluster(voters=(1,), brokers=(4,), dynamic=False)
-    assert check_cluster(configure(facts, 4, {VOTERS: "1@host:19093"})).exit_code == 0
+    assert check_cluster(configure(facts, 4, {VOTERS: "1@host:19093"})).exit_code == PASSED

@@ -1,4 +1,4 @@
-"""Configs that the target rejects, by the planner's own rules and by the verdicts of its binaries."""
+"""Tests configs that the target rejects, by the planner's own rules and by the verdicts of its binaries."""
 
 from dataclasses import replace
 
@@ -10,6 +10,9 @@ from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
 from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
 from tests.unit.upgrade.clusters import (
+    BLOCKED,
+    INCOMPLETE,
+    PASSED,
     build_cluster,
     configure,
     edit_file,
@@ -25,6 +28,7 @@ BINARIES = "binaries_accept_their_inputs"
 
 
 def read_from_file(facts, node_id, values):
+    """Make a node's configs known only from its file, with these changes. None removes a line."""
     written = {**facts.static_configs[node_id].next, "node.id": str(node_id), **values}
     written = {name: value for name, value in written.items() if value is not None}
     return facts.with_static_configs({node_id: StaticConfig(written, written, is_from_file=True)})
@@ -34,7 +38,7 @@ def with_verdicts(facts, release="4.2", nodes=(), topics=(), log=()):
     return replace(facts, verdicts=BinaryVerdicts(release, dict(nodes), topics, log))
 
 
-def test_an_empty_entry_is_removed_only_for_a_target_that_rejects_it():
+def test_empty_entry_is_removed_only_for_a_target_that_rejects_it():
     facts = configure(build_cluster("4.0"), 2, {"listeners": "CONTROLLER://c2:9093,"})
     assert "static_configs_are_accepted" not in list_failed_rules(plan(facts, "4.1"))
     assessment = plan(facts, "4.2")
@@ -43,15 +47,16 @@ def test_an_empty_entry_is_removed_only_for_a_target_that_rejects_it():
     assert all(step.is_safe for step in assessment.steps)
 
 
-def test_a_rejection_that_another_one_hides_is_corrected_too():
+def test_rejection_that_another_one_hides_is_corrected_too():
     values = {"controller.listener.names": "CONTROLLER,", "inter.broker.listener.name": "CONTROLLER", "node.id": "2"}
     facts = configure(build_cluster("3.9"), 2, values)
     corrected = {"controller.listener.names": "CONTROLLER", "inter.broker.listener.name": None}
     assert plan(facts).steps[0].restarts[0].properties == corrected
-    assert all(step.is_safe for each in (facts, edit_file(facts, 2, corrected)) for step in plan(each).steps)
+    assert all(step.is_safe for step in plan(facts).steps)
+    assert all(step.is_safe for step in plan(edit_file(facts, 2, corrected)).steps)
 
 
-def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
+def test_value_that_only_the_operator_can_correct_ends_the_plan():
     assessment = plan(configure(build_cluster("4.0"), 2, {"group.streams.session.timeout.ms": "1"}))
     assert summarize(assessment) == ["operator"]
     assert "group.streams.min.session.timeout.ms" in assessment.steps[0].about
@@ -70,12 +75,12 @@ def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
         ("min.insync.replicas", "-1"),
     ],
 )
-def test_a_value_that_no_release_accepts_is_left_to_the_operator(name, value):
+def test_value_that_no_release_accepts_is_left_to_the_operator(name, value):
     assert summarize(plan(read_from_file(CLUSTER, 2, {name: value}))) == ["operator"]
 
 
 @pytest.mark.parametrize(("name", "is_corrected"), [("num.io.threads", False), ("num.replica.fetchers", True)])
-def test_a_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_corrected):
+def test_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_corrected):
     assessment = plan(replace(CLUSTER, dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: "0"}})))
     assert any(name in warning.text for warning in assessment.warnings)
     assert any(name in step.command for step in assessment.steps) == is_corrected
@@ -85,7 +90,7 @@ def test_a_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_cor
     ("name", "value"), [("log.segment.bytes", "1000"), ("log.message.timestamp.difference.max.ms", "5")]
 )
 @pytest.mark.parametrize(("release", "is_in_effect"), [("3.9", True), ("4.1", False)])
-def test_a_dynamic_value_that_the_brokers_already_ignore_is_not_put_into_effect(name, value, release, is_in_effect):
+def test_dynamic_value_that_the_brokers_already_ignore_is_not_put_into_effect(name, value, release, is_in_effect):
     facts = replace(build_cluster(release, brokers=(4,)), dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: value}}))
     assessment = plan(facts, "4.3")
     assert any(name in warning.text for warning in assessment.warnings)
@@ -99,7 +104,7 @@ def test_empty_advertised_listeners_are_removed_only_from_a_controller(node_id, 
     assert ({"advertised.listeners": None} in edits) == is_removed
 
 
-def test_an_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_release():
+def test_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_release():
     assessment = plan(configure(CLUSTER, 4, {"listeners": "PLAINTEXT://c4:9092", "advertised.listeners": ""}))
     assert "; Kafka fails to start" in assessment.blockers[0].text
 
@@ -107,24 +112,24 @@ def test_an_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_re
 @pytest.mark.parametrize(
     ("values", "exit_code"),
     [
-        ({"num.io.threads": "8"}, 0),
-        ({"num.io.threads": "many"}, 3),
-        ({"log.dirs": ""}, 3),
-        ({"broker.id": "7"}, 3),
-        ({"controller.listener.names": "OTHER"}, 3),
+        ({"num.io.threads": "8"}, PASSED),
+        ({"num.io.threads": "many"}, INCOMPLETE),
+        ({"log.dirs": ""}, INCOMPLETE),
+        ({"broker.id": "7"}, INCOMPLETE),
+        ({"controller.listener.names": "OTHER"}, INCOMPLETE),
     ],
 )
-def test_a_file_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one(values, exit_code):
+def test_file_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one(values, exit_code):
     facts = build_cluster("3.6", brokers=(4,), dynamic=False)
     assert check_cluster(read_from_file(facts, 2, values)).exit_code == exit_code
 
 
-def test_a_value_of_a_config_that_earlier_releases_lack_is_left_to_the_operator():
+def test_value_of_a_config_that_earlier_releases_lack_is_left_to_the_operator():
     facts = configure(build_cluster("3.9"), 2, {"group.streams.max.size": "0"})
     assert summarize(plan(facts, "4.4")) == ["operator"]
 
 
-def test_a_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
+def test_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
     facts = build_cluster("3.9", brokers=(4,), dynamic=False)
     running = {
         "broker.id": "4",
@@ -140,22 +145,22 @@ def test_a_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
     assert "move broker 4 to KRaft mode" in step.about
 
 
-def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
+def test_rule_that_a_running_node_violates_counts_only_for_a_file():
     values = {"log.retention.ms": "0"}
-    assert check_cluster(configure(CLUSTER, 2, values)).exit_code == 0
-    assert check_cluster(read_from_file(CLUSTER, 2, values)).exit_code == 1
+    assert check_cluster(configure(CLUSTER, 2, values)).exit_code == PASSED
+    assert check_cluster(read_from_file(CLUSTER, 2, values)).exit_code == BLOCKED
 
 
-def test_a_brokers_excerpt_is_not_checked():
+def test_brokers_excerpt_is_not_checked():
     report = render_json(check_cluster(read_from_file(CLUSTER, 4, {"controller.listener.names": None})))
     assert report["notChecked"] == [
         "The rules across settings of node 4: its file is only an excerpt; pass the whole file."
     ]
 
 
-def test_a_file_without_the_node_id_is_not_checked():
-    assert check_cluster(read_from_file(CLUSTER, 2, {})).exit_code == 0
-    assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == 3
+def test_file_without_the_node_id_is_not_checked():
+    assert check_cluster(read_from_file(CLUSTER, 2, {})).exit_code == PASSED
+    assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == INCOMPLETE
 
 
 @pytest.mark.parametrize(
@@ -166,19 +171,23 @@ def test_a_file_without_the_node_id_is_not_checked():
         ({"delete.retention.ms": "-1"}, ["operator"]),
     ],
 )
-def test_a_rejected_topic_config_is_corrected_if_its_intent_is_clear(values, steps):
+def test_rejected_topic_config_is_corrected_if_its_intent_is_clear(values, steps):
     assessment = plan(with_topic_configs(CLUSTER, orders=values))
-    kinds = [
-        "--alter" if "--alter" in step.command else [each.node_id for each in step.restarts] or step.kind
-        for step in assessment.steps
-    ]
+    kinds = []
+    for step in assessment.steps:
+        if "--alter" in step.command:
+            kinds.append("--alter")
+        else:
+            kinds.append([restart.node_id for restart in step.restarts] or step.kind)
     assert "topic_configs_are_accepted" in list_failed_rules(assessment)
     assert kinds[:2] == steps
 
 
-def test_the_report_mentions_the_binaries_once_unless_they_were_asked():
-    lines = [render_json(plan(facts))["assumptions"] for facts in (CLUSTER, with_verdicts(CLUSTER))]
-    assert [sum("--kafka-home" in line for line in each) for each in lines] == [1, 0]
+@pytest.mark.parametrize(("facts", "count"), [(CLUSTER, 1), (with_verdicts(CLUSTER), 0)])
+def test_report_suggests_kafka_home_once_unless_it_was_used(facts, count):
+    assumptions = render_json(plan(facts))["assumptions"]
+    suggestions = [line for line in assumptions if "--kafka-home" in line]
+    assert len(suggestions) == count
 
 
 @pytest.mark.parametrize(
@@ -189,13 +198,13 @@ def test_the_report_mentions_the_binaries_once_unless_they_were_asked():
         {"log": (Objection("offset 7", "too high"),)},
     ],
 )
-def test_a_rejection_that_no_step_corrects_ends_the_plan(verdicts):
+def test_rejection_that_no_step_corrects_ends_the_plan(verdicts):
     assessment = plan(with_verdicts(CLUSTER, **verdicts))
     assert BINARIES in list_failed_rules(assessment)
     assert summarize(assessment) == ["operator"]
 
 
-def test_a_rejection_that_a_step_corrects_leaves_the_rest_unverified():
+def test_rejection_that_a_step_corrects_leaves_the_rest_unverified():
     facts = configure(CLUSTER, 4, {"num.replica.fetchers": "0"})
     assessment = plan(with_verdicts(facts, nodes={4: (Objection("num.replica.fetchers", "too low"),)}))
     assert summarize(assessment) == [[2, 3, 1, 4], "upgrade"]
@@ -205,12 +214,12 @@ def test_a_rejection_that_a_step_corrects_leaves_the_rest_unverified():
 def test_older_binaries_that_no_node_gets_only_warn():
     facts = with_verdicts(build_cluster("4.2", level="4.1"), "4.1", log=(Objection("offset 7", "unknown level"),))
     assessment = check_cluster(facts, Goal(release_version="4.1"))
-    assert assessment.exit_code == 0
+    assert assessment.exit_code == PASSED
     assert "offset 7" in assessment.warnings[0].text
 
 
 @pytest.mark.parametrize(
     "verdicts", [{"release": "4.2"}, {"release": "4.1", "nodes": {4: (Objection("a", Unknown("b")),)}}]
 )
-def test_what_the_target_has_not_judged_is_not_checked(verdicts):
-    assert check_cluster(with_verdicts(CLUSTER, **verdicts), Goal(release_version="4.1")).exit_code == 3
+def test_check_is_incomplete_without_a_verdict_of_the_target(verdicts):
+    assert check_cluster(with_verdicts(CLUSTER, **verdicts), Goal(release_version="4.1")).exit_code == INCOMPLETE

@@ -1,4 +1,4 @@
-"""Files that differ from what their nodes run with."""
+"""Tests the rules for properties files that differ from the running configs of their nodes."""
 
 import re
 from dataclasses import replace
@@ -8,6 +8,9 @@ import pytest
 from mockcontroller.planner import Unknown, check_cluster, check_stop, render_text
 from mockcontroller.upgrade.facts import StaticConfig
 from tests.unit.upgrade.clusters import (
+    BLOCKED,
+    INCOMPLETE,
+    PASSED,
     VOTERS,
     build_cluster,
     build_controller,
@@ -20,57 +23,59 @@ from tests.unit.upgrade.clusters import (
     summarize,
 )
 
+IS_SAFE_BY_EXIT_CODE = {PASSED: True, BLOCKED: False, INCOMPLETE: None}
+
 
 @pytest.mark.parametrize(
     ("node_id", "values", "exit_code"),
     [
-        (2, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
-        (4, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
-        (2, {VOTERS: format_voter_list([2])}, 1),
-        (2, {VOTERS: format_voter_list([1, 3])}, 1),
-        (2, {"process.roles": "broker"}, 1),
-        (4, {"process.roles": "controller"}, 1),
-        (2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, 3),
-        (2, {VOTERS: None}, 3),
-        (2, {"process.roles": None}, 3),
-        (2, {VOTERS: format_voter_list([3, 2, 1])}, 0),
+        (2, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, BLOCKED),
+        (4, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, BLOCKED),
+        (2, {VOTERS: format_voter_list([2])}, BLOCKED),
+        (2, {VOTERS: format_voter_list([1, 3])}, BLOCKED),
+        (2, {"process.roles": "broker"}, BLOCKED),
+        (4, {"process.roles": "controller"}, BLOCKED),
+        (2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, INCOMPLETE),
+        (2, {VOTERS: None}, INCOMPLETE),
+        (2, {"process.roles": None}, INCOMPLETE),
+        (2, {VOTERS: format_voter_list([3, 2, 1])}, PASSED),
     ],
 )
-def test_an_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, exit_code):
+def test_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, exit_code):
     facts = edit_file(build_cluster(dynamic=False, brokers=(4,)), node_id, values)
     assert check_cluster(facts).exit_code == exit_code
-    assert plan(facts).steps[0].is_safe is {0: True, 1: False, 3: None}[exit_code]
+    assert plan(facts).steps[0].is_safe is IS_SAFE_BY_EXIT_CODE[exit_code]
 
 
-def test_a_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
+def test_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
     facts = configure(build_cluster(dynamic=False), 2, {VOTERS: format_voter_list([1, 2])})
     assert "differs" in check_cluster(facts).warnings[0].text
-    assert check_cluster(facts).exit_code == 0
+    assert check_cluster(facts).exit_code == PASSED
     from_file = facts.with_static_configs({2: replace(facts.static_configs[2], is_from_file=True)})
     assert list_failed_rules(check_cluster(from_file)) == {"files_keep_static_voters"}
 
 
-def test_an_edited_file_does_not_turn_observers_into_voters():
+def test_edited_file_does_not_turn_observers_into_voters():
     facts = stop(build_cluster(dynamic=False), 3)
     facts = facts.with_controllers(build_controller(4, "4.1"), build_controller(5, "4.1"))
     written = {**facts.static_configs[1].next, VOTERS: format_voter_list((1, 2, 3, 4, 5))}
     facts = facts.with_static_configs({1: StaticConfig(written, written, is_from_file=True)})
-    assert check_stop(facts, 2).exit_code == 3
+    assert check_stop(facts, node_id=2).exit_code == INCOMPLETE
 
 
-def test_a_placeholder_is_not_reported_as_a_missing_listener():
+def test_placeholder_is_not_reported_as_a_missing_listener():
     facts = edit_file(build_cluster(), 2, {"listeners": Unknown("a placeholder", inherent=True)})
     report = render_text(check_cluster(facts))
     assert "a placeholder" in report
     assert "pass the whole file" not in report
 
 
-def test_an_edited_file_does_not_shrink_the_running_quorum():
+def test_edited_file_does_not_shrink_the_running_quorum():
     facts = stop(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4, 5)
     for node_id in (1, 2, 3):
         written = {**facts.static_configs[node_id].next, VOTERS: format_voter_list((1, 2, 3))}
         facts = facts.with_static_configs({node_id: StaticConfig(written, written, is_from_file=True)})
-    assert check_stop(facts, 2).exit_code == 1
+    assert check_stop(facts, node_id=2).exit_code == BLOCKED
     assert plan(facts, gone={4, 5}).steps[0].is_safe is False
     assert list_failed_rules(check_cluster(facts)) == {"files_keep_static_voters"}
 
@@ -79,22 +84,22 @@ def test_an_edited_file_does_not_shrink_the_running_quorum():
     "values",
     [{"controller.quorum.bootstrap.servers": None}, {"listeners": None}, {"process.roles": ""}],
 )
-def test_a_file_that_lacks_what_the_node_needs_is_not_checked(values):
-    assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == 3
+def test_file_that_lacks_what_the_node_needs_is_not_checked(values):
+    assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == INCOMPLETE
 
 
-def test_the_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
+def test_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
     facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": "controller"})
     facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
     assert summarize(plan(facts)) == ["operator"]
     assert "files_keep_roles" in list_failed_rules(plan(facts))
     assessment = check_cluster(facts)
-    assert assessment.exit_code == 0
+    assert assessment.exit_code == PASSED
     assert "unregister" in assessment.warnings[0].advice.commands[0]
 
 
 @pytest.mark.parametrize("roles", ["controller", "broker,controller"])
-def test_a_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles):
+def test_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles):
     facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": roles})
     facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
     report = render_text(plan(facts))
@@ -112,17 +117,20 @@ def test_only_the_node_that_is_down_is_suggested_as_gone_among_fenced_brokers():
 @pytest.mark.parametrize(
     ("values", "exit_code"),
     [
-        ({"listeners": "CONTROLLER://:9999"}, 3),
-        ({"listeners": "CONTROLLER://localhost:9093"}, 3),
-        ({"listeners": Unknown("a placeholder", inherent=True)}, 3),
-        ({"controller.listener.names": "CONTROLLER,OTHER", "listeners": "CONTROLLER://c2:9093,OTHER://c2:9094"}, 3),
-        ({"log.dirs": None}, 3),
-        ({"log.dirs": "/a,/b,/c"}, 3),
-        ({"log.dirs": "/a, /b"}, 0),
+        ({"listeners": "CONTROLLER://:9999"}, INCOMPLETE),
+        ({"listeners": "CONTROLLER://localhost:9093"}, INCOMPLETE),
+        ({"listeners": Unknown("a placeholder", inherent=True)}, INCOMPLETE),
+        (
+            {"controller.listener.names": "CONTROLLER,OTHER", "listeners": "CONTROLLER://c2:9093,OTHER://c2:9094"},
+            INCOMPLETE,
+        ),
+        ({"log.dirs": None}, INCOMPLETE),
+        ({"log.dirs": "/a,/b,/c"}, INCOMPLETE),
+        ({"log.dirs": "/a, /b"}, PASSED),
     ],
 )
-def test_a_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
+def test_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
     running = {"advertised.listeners": "CONTROLLER://c2:9093", "log.dirs": "/a,/b"}
     facts = edit_file(configure(build_cluster(dynamic=dynamic), 2, running), 2, values)
     assert check_cluster(facts).exit_code == exit_code
-    assert plan(facts).steps[0].is_safe == (None if exit_code else True)
+    assert plan(facts).steps[0].is_safe is IS_SAFE_BY_EXIT_CODE[exit_code]

@@ -1,4 +1,4 @@
-"""Upgrade plans: their order, what they never remove unasked, and min.insync.replicas."""
+"""Tests upgrade plans: the order of steps, removals only on request, and min.insync.replicas."""
 
 import shlex
 from dataclasses import replace
@@ -16,13 +16,15 @@ from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.report import UpgradeReport
 from tests.unit.decisions.features.contexts import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.handlers.config_requests import BROKER, TOPIC
 from tests.unit.upgrade.config_records import config
 
 MIN_ISR = "min.insync.replicas"
-OF_3_9 = registered_features("3.9")
+RANGES_3_9 = registered_features("3.9")
 
 
-def report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **facts):
+def build_report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **facts):
+    """Plan the upgrade of an image with these records, and check that no step of the plan is blocked."""
     image = image_of(*records)
     if dynamic:
         image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
@@ -31,48 +33,61 @@ def report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **f
     context = UpgradeContext(frozenset(voters), VANILLA, {3000, 3001}.__contains__)
     updates = tuple(Update(*level) for level in upgrade_levels(version).items())
     upgrade = Upgrade(situation(image, static_voters=static, patched=False), context, updates, version, 3000)
-    result = UpgradeReport(replace(upgrade, **facts), plan=True)
+    report = UpgradeReport(replace(upgrade, **facts), plan=True)
     assert image == before
-    assert not any(step.obstacles for step in result.steps)
-    return result
+    assert not any(step.obstacles for step in report.steps)
+    return report
 
 
-def actions(result):
-    return [step.command or [restart.node_id for restart in step.restarts] for step in result.steps]
+def list_actions(report):
+    """Return each step as its command, or as the ids that it restarts."""
+    return [step.command or [restart.node_id for restart in step.restarts] for step in report.steps]
 
 
-def test_a_healthy_cluster_needs_one_step():
-    assert actions(report()) == ["kafka-features upgrade --release-version 4.4"]
+def test_healthy_cluster_needs_one_step():
+    assert list_actions(build_report()) == ["kafka-features upgrade --release-version 4.4"]
 
 
 def test_silent_voters_and_brokers_are_removed_only_when_named():
     nodes = controller(3001, OF_4_0), controller(3002, OF_4_0), broker(1, OF_4_0)
-    restart, finalize = actions(report(*nodes, voters=(3000, 3001, 3002)))
+    restart, finalize = list_actions(build_report(*nodes, voters=(3000, 3001, 3002)))
     assert restart == [3002, 1, 3001]
     assert finalize.split()[0] == "kafka-features"
-    removal, restart, *commands = actions(report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002})))
+
+    removal, restart, *commands = list_actions(
+        build_report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
+    )
     assert restart == [3001]
     assert [command.split()[1] for command in (removal, *commands)] == [
-        "remove-controller", "unregister", "decommission-controller", "upgrade", "unregister-controller",
-    ]  # fmt: skip
+        "remove-controller",
+        "unregister",
+        "decommission-controller",
+        "upgrade",
+        "unregister-controller",
+    ]
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-def test_an_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
+def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
     ids = (3000, 3001, 3002)
-    result = report(
-        controller(3001, OF_4_4), controller(3002, OF_4_0), voters=ids, static=ids, dynamic=dynamic,
+    report = build_report(
+        controller(3001, OF_4_4),
+        controller(3002, OF_4_0),
+        voters=ids,
+        static=ids,
+        dynamic=dynamic,
         gone=frozenset({3002}),
-    )  # fmt: skip
-    restarts = [restart for step in result.steps for restart in step.restarts]
-    assert [(each.node_id, each.drop_voters) for each in restarts] == [(3001, (3002,)), (3000, (3002,))]
-    *_, finalization = commands = result.as_json()["steps"]
+    )
+    restarts = [restart for step in report.steps for restart in step.restarts]
+    assert [(restart.node_id, restart.drop_voters) for restart in restarts] == [(3001, (3002,)), (3000, (3002,))]
+    commands = report.as_json()["steps"]
+    *_, finalization = commands
     assert not finalization["done"]
     assert not any("decommission" in step["command"] for step in commands)
 
 
 @pytest.mark.parametrize(
-    ("dynamic", "static", "pin", "enabled"),
+    ("dynamic", "static", "pinned_value", "enabled"),
     [
         ({}, {1: "1", 2: "1", 3000: "1"}, None, True),
         ({}, {1: "2", 2: "2", 3000: "1"}, 2, True),
@@ -85,36 +100,43 @@ def test_an_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
         ({}, {1: None, 2: "1", 3000: "1"}, None, False),
     ],
 )
-def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, static, pin, enabled):
+def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, static, pinned_value, enabled):
     brokers = (broker(node, OF_4_4, fenced=False) for node in (1, 2))
-    configs = (config(4, owner, MIN_ISR, value) for owner, value in dynamic.items())
-    result = report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
-    *first, last = result.steps
-    assert [shlex.split(step.command)[-1] for step in first] == [f"{MIN_ISR}={pin}"] * bool(pin)
-    assert (Update(ELR, 1) in last.updates) == ("--release-version" in last.command) == enabled
-    assert bool(result.warnings) == (bool(pin) or not enabled)
+    configs = (config(BROKER, owner, MIN_ISR, value) for owner, value in dynamic.items())
+    report = build_report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
+
+    *preparations, finalization = report.steps
+    assignments = [shlex.split(step.command)[-1] for step in preparations]
+    if pinned_value is None:
+        assert assignments == []
+    else:
+        assert assignments == [f"{MIN_ISR}={pinned_value}"]
+    assert (Update(ELR, 1) in finalization.updates) == enabled
+    assert ("--release-version" in finalization.command) == enabled
+    expects_warning = pinned_value is not None or not enabled
+    assert bool(report.warnings) == expects_warning
 
 
 @pytest.mark.parametrize(("version", "steps"), [("4.0", 2), ("4.1", 3)])
 def test_thousands_of_topics_are_one_step(version, steps):
-    topics = (config(2, f"t{number}", "segment.bytes", "100") for number in range(2000))
-    result = report(broker(1, OF_3_9, fenced=False), *topics, version=version)
-    assert len(result.steps) == steps
-    assert len(list(result.lines())) < 50
+    topics = (config(TOPIC, f"t{number}", "segment.bytes", "100") for number in range(2000))
+    report = build_report(broker(1, RANGES_3_9, fenced=False), *topics, version=version)
+    assert len(report.steps) == steps
+    assert len(list(report.lines())) < 50
 
 
-def test_a_broker_that_registered_at_an_old_controller_restarts_again():
+def test_broker_that_registered_at_an_old_controller_restarts_again():
     old = registered_features("3.8")
     records = controller(3001, old), broker(1, old), broker(2, old, fenced=False)
-    assert actions(report(*records, voters=(3000, 3001)))[:2] == [[1, 3001, 2], [1]]
+    assert list_actions(build_report(*records, voters=(3000, 3001)))[:2] == [[1, 3001, 2], [1]]
 
 
 def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
-    result = report(broker(1, OF_3_9, fenced=False), properties={1: values})
-    assert result.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
-    assert "use delegation.token.secret.key" in str(result.warnings)
-    assert "12345" not in str(result.as_json())
+    report = build_report(broker(1, RANGES_3_9, fenced=False), properties={1: values})
+    assert report.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
+    assert "use delegation.token.secret.key" in str(report.warnings)
+    assert "12345" not in str(report.as_json())
 
 
 def test_plan_upgrade_lists_only_commands():

@@ -1,4 +1,4 @@
-"""The voters during a plan: the majority, their lists, and the conversion of a static quorum."""
+"""Tests the voters during a plan: the majority, their lists, and the conversion of a static quorum."""
 
 import re
 import uuid
@@ -10,6 +10,11 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import GoalError, Unknown, check_stop, render_text
 from mockcontroller.upgrade.facts import StaticConfig
 from tests.unit.upgrade.clusters import (
+    AVOIDABLE,
+    BLOCKED,
+    INCOMPLETE,
+    PASSED,
+    UNAVOIDABLE,
     VOTERS,
     build_cluster,
     build_controller,
@@ -34,30 +39,32 @@ def list_features(assessment):
 @pytest.mark.parametrize(("count", "has_outage"), [(1, True), (2, True), (3, False), (4, False), (5, False)])
 def test_only_a_quorum_below_three_loses_its_leader_in_a_restart(dynamic, count, has_outage):
     assessment = plan(build_cluster(voters=range(1, count + 1), dynamic=dynamic))
-    restart, _ = assessment.steps
-    assert list_outages(assessment) == {(node_id, "quorum", True) for node_id in range(1, count + 1) if has_outage}
-    assert restart.is_safe
-    assert {"--accept-unavoidable" in each.ok_to_stop for each in restart.restarts} == {has_outage}
-    assert restart.restarts[-1].node_id == 1
+    step, _ = assessment.steps
+    expected = {(node_id, "quorum", UNAVOIDABLE) for node_id in range(1, count + 1)}
+    assert list_outages(assessment) == (expected if has_outage else set())
+    assert step.is_safe
+    assert {"--accept-unavoidable" in restart.ok_to_stop for restart in step.restarts} == {has_outage}
+    assert step.restarts[-1].node_id == 1
 
 
 @pytest.mark.parametrize(("voters", "gone"), [((1, 2, 3, 4), {4}), ((1, 2, 3, 4, 5), {4, 5})])
 def test_gone_dynamic_voters_are_removed_before_the_restarts(voters, gone):
     assessment = plan(stop(build_cluster(voters=voters), *gone), gone=gone)
-    assert summarize(assessment)[: len(gone) + 1] == [*["remove-controller" for _ in gone], [2, 3, 1]]
+    first_steps = ["remove-controller"] * len(gone) + [[2, 3, 1]]
+    assert summarize(assessment)[: len(first_steps)] == first_steps
     assert list_outages(assessment) == set()
 
 
-def test_a_voter_that_is_down_is_started_before_another_is_stopped():
+def test_voter_that_is_down_is_started_before_another_is_stopped():
     assessment = plan(stop(build_cluster(), 3))
     assert summarize(assessment) == [[3, 2, 1], "upgrade"]
     assert [restart.ok_to_stop is None for restart in assessment.steps[0].restarts] == [True, False, False]
     assert list_outages(assessment) == set()
 
 
-def test_a_gone_static_voter_makes_the_first_restart_an_avoidable_outage():
+def test_gone_static_voter_makes_the_first_restart_an_avoidable_outage():
     assessment = plan(stop(build_cluster(dynamic=False), 3), gone={3})
-    assert list_outages(assessment) == {(2, "quorum", False), (1, "quorum", True)}
+    assert list_outages(assessment) == {(2, "quorum", AVOIDABLE), (1, "quorum", UNAVOIDABLE)}
     assert assessment.steps[0].is_safe is False
     assert "start a newly formatted controller with its id" in render_text(assessment)
 
@@ -69,25 +76,31 @@ def test_kafka_3_7_cannot_drop_a_static_voter():
     assert all(step.is_safe for step in plan(facts, "3.8", gone={5}).steps)
 
 
-def test_a_replaced_disk_is_repaired_before_any_restart():
+def test_replaced_disk_is_repaired_before_any_restart():
     facts = change_controller(build_cluster(), 3, new_directory_id=uuid.UUID(int=99))
     assessment = plan(facts)
     assert summarize(assessment) == ["repair-voter", [2, 3, 1], "upgrade"]
     assert assessment.steps[0].repair == (3, uuid.UUID(int=3), uuid.UUID(int=99))
     assert list_outages(assessment) == set()
-    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2, 3)] == [1, 1, 0]
+    assert check_stop(facts, node_id=1).exit_code == BLOCKED
+    assert check_stop(facts, node_id=2).exit_code == BLOCKED
+    assert check_stop(facts, node_id=3).exit_code == PASSED
     with pytest.raises(GoalError, match="new directory"):
         plan(facts, gone={3})
 
 
-def test_a_lagging_voter_does_not_count_until_it_has_caught_up():
+def test_lagging_voter_does_not_count_until_it_has_caught_up():
     facts = change_controller(build_cluster(), 3, caught_up=False)
-    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2, 3)] == [1, 1, 0]
+    assert check_stop(facts, node_id=1).exit_code == BLOCKED
+    assert check_stop(facts, node_id=2).exit_code == BLOCKED
+    assert check_stop(facts, node_id=3).exit_code == PASSED
     assert list_outages(plan(facts)) == set()
 
 
-@pytest.mark.parametrize(("caught_up", "exit_code"), [(True, 0), (False, 1), (Unknown("hidden"), 3)])
-def test_a_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_code):
+@pytest.mark.parametrize(
+    ("caught_up", "exit_code"), [(True, PASSED), (False, BLOCKED), (Unknown("hidden"), INCOMPLETE)]
+)
+def test_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_code):
     facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False).with_controllers(build_controller(9, "4.1"))
     facts = stop(facts, 5, 9)
     for node_id in (1, 2, 3):
@@ -96,13 +109,13 @@ def test_a_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_
     assert check_stop(change_controller(facts, 4, caught_up=caught_up), 3).exit_code == exit_code
 
 
-def test_a_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
+def test_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
     hidden = {"running": Unknown("hidden"), "caught_up": Unknown("hidden")}
-    assert check_stop(change_controller(build_cluster(), 3, **hidden), 1).exit_code == 3
-    assert check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), 3, **hidden), 1).exit_code == 0
+    assert check_stop(change_controller(build_cluster(), 3, **hidden), 1).exit_code == INCOMPLETE
+    assert check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), 3, **hidden), 1).exit_code == PASSED
 
 
-def test_a_node_that_fetched_a_moment_ago_is_not_gone():
+def test_node_that_fetched_a_moment_ago_is_not_gone():
     facts = stop(build_cluster(), 3)
     with pytest.raises(GoalError, match="retry after 10 s"):
         plan(change_controller(facts, 3, last_fetch_age_ms=9_999), gone={3})
@@ -110,19 +123,20 @@ def test_a_node_that_fetched_a_moment_ago_is_not_gone():
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-def test_an_id_in_a_followers_list_blocks_under_that_leader(dynamic):
+def test_id_in_a_followers_list_blocks_under_that_leader(dynamic):
     facts = build_cluster("4.2", level="4.1", dynamic=dynamic)
     facts = facts.with_controllers(replace(build_controller(9, "4.2"), registered=None, running=False, caught_up=False))
     for follower in (2, 3):
         facts = configure(facts, follower, {VOTERS: format_voter_list((1, 2, 3, 9))})
     assessment = plan(facts, gone={9})
     assert "every_voter_accepts_target" in list_failed_rules(assessment)
-    assert [(each.node_id, each.drop_voters) for each in assessment.steps[0].restarts] == [(2, (9,)), (3, (9,))]
+    drops = [(restart.node_id, restart.drop_voters) for restart in assessment.steps[0].restarts]
+    assert drops == [(2, (9,)), (3, (9,))]
     assert all(step.is_safe and not step.obstacles for step in assessment.steps)
-    assert plan(facts, gone={9}, predicts_kafka=True).exit_code == 0
+    assert plan(facts, gone={9}, predicts_kafka=True).exit_code == PASSED
 
 
-def test_a_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
+def test_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
     facts = build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2"))
     facts = configure(stop(facts, 9), 2, {VOTERS: "9@c9:9093", "controller.quorum.bootstrap.servers": ""})
     (restart,) = plan(facts).steps[0].restarts
@@ -131,16 +145,16 @@ def test_a_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
 
 @pytest.mark.parametrize("voters", [(1, 2, 3), (1, 2)])
 @pytest.mark.parametrize("patched", [False, True])
-def test_a_marked_controller_that_still_runs_must_support_the_level(voters, patched):
+def test_marked_controller_that_still_runs_must_support_the_level(voters, patched):
     facts = build_cluster("4.2", level="4.1", voters=voters).with_controllers(build_controller(3, "4.1"))
     facts = change_controller(facts, 3, decommissioned=True, registered=OPEN_RANGES)
-    facts = facts.with_controllers(*(replace(each, patched=patched) for each in facts.controllers.values()))
+    facts = facts.with_controllers(*(replace(controller, patched=patched) for controller in facts.controllers.values()))
     assessment = plan(facts, predicts_kafka=True)
     assert "Although marked as decommissioned" in assessment.blockers[0].text
     assert summarize(assessment) == [[3], "upgrade"]
 
 
-def test_a_static_quorum_is_converted_only_on_request():
+def test_static_quorum_is_converted_only_on_request():
     facts = build_cluster(dynamic=False)
     unrequested = plan(facts)
     assert "kraft.version" not in list_features(unrequested)
@@ -150,7 +164,7 @@ def test_a_static_quorum_is_converted_only_on_request():
     assert list_features(plan(facts, None, dynamic_quorum=True)) == {"kraft.version"}
 
 
-def test_a_finalization_after_restarts_waits_for_its_dry_run():
+def test_finalization_after_restarts_waits_for_its_dry_run():
     assessment = plan(build_cluster())
     restart, finalization = (step.as_json() for step in assessment.steps)
     assert restart["dryRun"] is None
@@ -160,7 +174,7 @@ def test_a_finalization_after_restarts_waits_for_its_dry_run():
     assert "If it keeps failing, make a new plan." in " ".join(lines)
 
 
-def test_a_finalization_without_restarts_has_no_dry_run():
+def test_finalization_without_restarts_has_no_dry_run():
     (finalization,) = plan(build_cluster("4.2", level="4.1")).steps
     assert finalization.dry_run is None
 
@@ -172,23 +186,23 @@ def test_restarted_voters_get_time_to_report_only_before_a_conversion():
 
 
 @pytest.mark.parametrize(
-    ("values", "exit_code", "named"),
+    ("values", "message"),
     [
-        ({"advertised.listeners": "CONTROLLER://localhost:9093"}, 1, "advertises localhost:9093"),
-        ({"listeners": "CONTROLLER://0.0.0.0:9093"}, 1, "listens on 0.0.0.0:9093"),
-        ({"listeners": "CONTROLLER://:9093"}, 1, "CONTROLLER://c2:9093 in advertised.listeners"),
-        ({"advertised.listeners": Unknown("a placeholder", inherent=True)}, 1, "static despite --dynamic-quorum"),
-        ({VOTERS: Unknown("a placeholder", inherent=True)}, 1, "a placeholder"),
+        ({"advertised.listeners": "CONTROLLER://localhost:9093"}, "advertises localhost:9093"),
+        ({"listeners": "CONTROLLER://0.0.0.0:9093"}, "listens on 0.0.0.0:9093"),
+        ({"listeners": "CONTROLLER://:9093"}, "CONTROLLER://c2:9093 in advertised.listeners"),
+        ({"advertised.listeners": Unknown("a placeholder", inherent=True)}, "static despite --dynamic-quorum"),
+        ({VOTERS: Unknown("a placeholder", inherent=True)}, "a placeholder"),
     ],
 )
-def test_an_unverified_endpoint_prevents_the_conversion(values, exit_code, named):
+def test_unverified_endpoint_prevents_the_conversion(values, message):
     assessment = plan(configure(build_cluster(dynamic=False), 2, values), dynamic_quorum=True)
     assert "kraft.version" not in list_features(assessment)
-    assert assessment.exit_code == exit_code
-    assert named in render_text(assessment)
+    assert assessment.exit_code == BLOCKED
+    assert message in render_text(assessment)
 
 
-def test_a_corrected_file_does_not_help_until_the_voter_has_restarted():
+def test_corrected_file_does_not_help_until_the_voter_has_restarted():
     facts = build_cluster("4.2", level="4.1", dynamic=False)
     facts = change_controller(facts, 2, endpoints=(Endpoint("CONTROLLER", "localhost", 9093),))
     assert list_failed_rules(plan(facts, dynamic_quorum=True)) == {"conversion_is_safe"}
@@ -219,28 +233,29 @@ def test_nothing_is_planned_while_no_leader_is_reached():
     assert assessment.steps[0].needs_decision is True
 
 
-def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
+def test_voter_whose_list_is_unknown_drops_what_the_others_do():
     unread = Unknown("it is down", inherent=True)
     facts = stop(build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2")), 3, 9)
     facts = configure(facts, 2, {VOTERS: format_voter_list((1, 2, 3, 9))})
     facts = facts.with_static_configs({3: StaticConfig(unread, unread)})
-    assert [(each.node_id, each.drop_voters) for each in plan(facts).steps[0].restarts] == [(3, (9,)), (2, (9,))]
+    drops = [(restart.node_id, restart.drop_voters) for restart in plan(facts).steps[0].restarts]
+    assert drops == [(3, (9,)), (2, (9,))]
     assert plan(facts).steps[-1].is_safe is None
 
 
 @pytest.mark.parametrize(("roles", "is_decommissioned"), [("broker,controller", False), ("broker", True)])
-def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
+def test_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
     facts = stop(build_cluster(brokers=(7,)).with_controllers(build_controller(7, "4.1")), 7)
     assessment = plan(configure(facts, 7, {"process.roles": roles}))
     assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
     assert not assessment.steps[-1].obstacles
 
 
-def test_the_leader_of_a_growing_static_quorum_can_restart_last():
+def test_leader_of_a_growing_static_quorum_can_restart_last():
     facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False)
     facts = configure(facts, 1, {VOTERS: format_voter_list((1, 2, 3))})
     facts = replace(facts, quorum=replace(facts.quorum, voters=facts.quorum.voters[:3]))
-    assert check_stop(facts, 1).exit_code == 0
+    assert check_stop(facts, node_id=1).exit_code == PASSED
 
 
 def build_copy(voters, *, dynamic):
@@ -254,7 +269,7 @@ def build_copy(voters, *, dynamic):
 
 @pytest.mark.parametrize("dynamic", [False, True])
 @pytest.mark.parametrize("voters", [(1,), (1, 2)])
-def test_a_copy_does_not_suggest_gone_for_voters_that_the_majority_needs(voters, dynamic):
+def test_copy_does_not_suggest_gone_for_voters_that_the_majority_needs(voters, dynamic):
     facts = build_copy(voters, dynamic=dynamic)
     assert "--gone" not in render_text(plan(facts))
     with pytest.raises(GoalError, match="not a majority"):
@@ -262,12 +277,12 @@ def test_a_copy_does_not_suggest_gone_for_voters_that_the_majority_needs(voters,
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-def test_a_copy_does_not_suggest_all_voters_as_gone_at_once(dynamic):
+def test_copy_does_not_suggest_all_voters_as_gone_at_once(dynamic):
     report = render_text(plan(build_copy((1, 2, 3), dynamic=dynamic)))
     assert set(re.findall(r"--gone (\w[\w,]*)", report)) == {"ID"}
 
 
-def test_a_copy_does_not_suggest_gone_for_the_only_voter_whose_file_lists_others():
+def test_copy_does_not_suggest_gone_for_the_only_voter_whose_file_lists_others():
     facts = configure(build_copy((1,), dynamic=False), 1, {VOTERS: format_voter_list((1, 2, 3))})
     assert "--gone 1" not in render_text(plan(facts))
     with pytest.raises(GoalError, match="not a majority"):

@@ -1,4 +1,4 @@
-"""The order of the restarts in a static quorum, whose voters each count by their own list."""
+"""Tests the order of the restarts in a static quorum, whose voters each count by their own list."""
 
 from dataclasses import replace
 
@@ -8,6 +8,8 @@ from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import Unknown
 from mockcontroller.upgrade.transitions import change_log
 from tests.unit.upgrade.clusters import (
+    AVOIDABLE,
+    Topic,
     build_static_cluster,
     change_controller,
     list_outages,
@@ -31,66 +33,69 @@ def fence_broker(facts, node_id):
 
 
 def hide_activity(facts):
-    """As in a copy of the files, which cannot show what runs."""
+    """Make it unknown which controllers run, as it is in a copy of the files."""
     unseen = Unknown("not in a copy", inherent=True)
     for node_id in facts.controllers:
         facts = change_controller(facts, node_id, running=unseen, caught_up=unseen)
     return replace(facts, quorum=replace(facts.quorum, has_leader=unseen))
 
 
-def test_the_only_voter_that_can_win_outlasts_the_first_restart():
+def test_only_voter_that_can_win_outlasts_the_first_restart():
     assessment = plan(build_static_cluster(ONLY_2_CAN_WIN), gone={9})
     assert summarize(assessment)[0] == [3, 2, 1]
     assert list_outages(assessment) == set()
 
 
-def test_a_voter_that_lists_fewer_gone_ids_can_be_the_only_one_to_win():
+def test_voter_that_lists_fewer_gone_ids_can_be_the_only_one_to_win():
     lists = {node_id: {1, 2, 3, 4, 5, 9} for node_id in (3, 4, 5)} | {1: {1, 2, 3, 4, 5}}
     assessment = plan(build_static_cluster(lists, leader_id=4), gone={2, 9})
     assert summarize(assessment)[0] == [3, 1, 5, 4]
     assert list_outages(assessment) == set()
 
 
-def test_the_leader_restarts_first_if_only_that_keeps_the_majority():
+def test_leader_restarts_first_if_only_that_keeps_the_majority():
     lists = {1: {1, 2, 3, 8}, 2: {1, 2, 3, 7}, 3: {1, 3}}
     assessment = plan(build_static_cluster(lists, leader_id=2), gone={7, 8})
     assert summarize(assessment)[0] == [2, 1, 3]
     assert list_outages(assessment) == set()
 
 
-def test_the_leader_restarts_last_if_every_order_keeps_the_majority():
+def test_leader_restarts_last_if_every_order_keeps_the_majority():
     lists = {node_id: {1, 2, 3, 4, 5, 9} for node_id in (2, 3, 4, 5)} | {1: {1, 2, 3, 4, 5, 8, 9}}
     assert summarize(plan(build_static_cluster(lists), gone={8, 9}))[0] == [2, 3, 4, 5, 1]
 
 
-def test_a_combined_node_whose_broker_is_down_waits_while_the_majority_needs_it():
+def test_combined_node_whose_broker_is_down_waits_while_the_majority_needs_it():
     facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
     assessment = plan(facts, gone={9})
     assert summarize(assessment)[0] == [3, 2, 1]
     assert list_outages(assessment) == set()
 
 
-def test_the_voter_that_restarts_instead_is_one_that_no_partition_needs():
+def test_voter_that_restarts_instead_is_one_that_no_partition_needs():
     facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
-    assessment = plan(with_topics(facts, orders=((2, 3), 1)), gone={9})
+    assessment = plan(with_topics(facts, orders=Topic((2, 3), min_isr=1)), gone={9})
     assert summarize(assessment)[0] == [1, 2, 3]
     assert list_outages(assessment) == set()
 
 
-def test_a_doubt_about_a_voter_does_not_postpone_a_broker_that_is_down():
+def test_doubt_about_a_voter_does_not_postpone_a_broker_that_is_down():
     facts = build_static_cluster({node_id: {1, 2, 3} for node_id in (1, 2, 3)}, brokers=(1, 2, 3))
     facts = change_controller(fence_broker(facts, 2), 3, caught_up=Unknown("hidden"))
-    assessment = plan(with_topics(facts, orders=((1, 2, 3), 2)))
+    assessment = plan(with_topics(facts, orders=Topic((1, 2, 3), min_isr=2)))
     assert summarize(assessment)[0] == [2, 3, 1]
     assert list_outages(assessment) == set()
 
 
-def test_a_copy_does_not_count_on_the_vote_of_a_gone_voter():
-    assert summarize(plan(hide_activity(build_static_cluster(ONLY_2_CAN_WIN)), gone={9}))[0] == [3, 2, 1]
-    assert list_outages(plan(hide_activity(build_static_cluster(ALL_LIST_9)), gone={9})) == {(2, "quorum", False)}
+def test_copy_does_not_count_on_the_vote_of_a_gone_voter():
+    facts = hide_activity(build_static_cluster(ONLY_2_CAN_WIN))
+    assert summarize(plan(facts, gone={9}))[0] == [3, 2, 1]
+
+    facts = hide_activity(build_static_cluster(ALL_LIST_9))
+    assert list_outages(plan(facts, gone={9})) == {(2, "quorum", AVOIDABLE)}
 
 
-def test_the_lists_decide_the_order_if_the_voter_set_is_unknown():
+def test_lists_decide_the_order_if_the_voter_set_is_unknown():
     facts = build_static_cluster(ONLY_2_CAN_WIN)
     facts = replace(facts, quorum=replace(facts.quorum, voters=Unknown("hidden")))
     assert summarize(plan(facts, gone={9}))[0] == [3, 2, 1]
@@ -112,13 +117,13 @@ def test_kafka_3_7_keeps_its_list_until_it_gets_new_binaries(log):
     assert set(list_drops(rolling).values()) == {(9,)}
 
 
-def test_a_voter_that_is_started_without_the_gone_ones_can_win_during_later_restarts():
+def test_voter_that_is_started_without_the_gone_ones_can_win_during_later_restarts():
     facts = stop(build_static_cluster({**ALL_LIST_9, 1: {1, 2, 3}}, "3.9"), 3)
     assessment = plan(change_log(facts, has_legacy_level=True), gone={9})
     assert list_drops(assessment.steps[0]) == {3: (9,)}
     assert list_outages(assessment) == set()
 
 
-def test_a_downgrade_starts_a_voter_with_its_list_unchanged():
+def test_downgrade_starts_a_voter_with_its_list_unchanged():
     facts = stop(build_static_cluster({**ALL_LIST_9, 1: {1, 2, 3}}, "4.2"), 3)
     assert list_drops(plan(facts, "4.1", downgrade=True, gone={9}).steps[0]) == {3: ()}

@@ -1,4 +1,4 @@
-"""Whether each node can start after a step, downgrades, and how unknown facts are reported."""
+"""Tests whether each node can start after a step, downgrades, and how unknown facts are reported."""
 
 from dataclasses import replace
 
@@ -9,7 +9,10 @@ from mockcontroller.upgrade.check import list_all_rules
 from mockcontroller.upgrade.facts import Gap, StaticConfig
 from mockcontroller.upgrade.members import find_release_ranges
 from tests.unit.upgrade.clusters import (
+    BLOCKED,
     CLUSTER_ID,
+    PASSED,
+    Topic,
     build_cluster,
     change_controller,
     configure,
@@ -21,7 +24,7 @@ from tests.unit.upgrade.clusters import (
     with_topics,
 )
 
-HEALTHY = with_topics(build_cluster(brokers=(4, 5, 6)), orders=((4, 5, 6), 2))
+HEALTHY = with_topics(build_cluster(brokers=(4, 5, 6)), orders=Topic((4, 5, 6), min_isr=2))
 PLACEHOLDER = Unknown("a placeholder", inherent=True)
 
 
@@ -29,12 +32,12 @@ def change_log(facts, **changes):
     return replace(facts, log=replace(facts.log, **changes))
 
 
-@pytest.mark.parametrize("version", [None, "4.1", "4.2"])
-def test_a_healthy_cluster_gets_a_complete_report_on_one_screen(version):
+@pytest.mark.parametrize(("version", "exit_code"), [(None, PASSED), ("4.1", PASSED), ("4.2", BLOCKED)])
+def test_healthy_cluster_gets_a_complete_report_on_one_screen(version, exit_code):
     assessment = check_cluster(HEALTHY, Goal(release_version=version))
     assert assessment.is_complete is True
     assert assessment.warnings == []
-    assert assessment.exit_code == int(version == "4.2")
+    assert assessment.exit_code == exit_code
     assert len(render_text(assessment).splitlines()) <= 24
 
 
@@ -47,24 +50,26 @@ def test_every_command_pins_the_cluster_id():
 
 
 def test_every_rule_has_a_reason_and_a_source():
-    assert [rule.name for rule in list_all_rules() if not rule.reason.endswith(".") or not rule.source] == []
+    for rule in list_all_rules():
+        assert rule.reason.endswith("."), rule.name
+        assert rule.source, rule.name
 
 
-def test_an_unknown_fact_has_no_truth_value():
+def test_unknown_fact_has_no_truth_value():
     with pytest.raises(TypeError, match="hidden"):
         bool(Unknown("hidden"))
 
 
 @pytest.mark.parametrize(("value", "is_fatal"), [("0", True), ("1", False)])
-def test_a_config_at_its_minimum_is_accepted(value, is_fatal):
+def test_config_at_its_minimum_is_accepted(value, is_fatal):
     assessment = plan(configure(HEALTHY, 4, {"num.replica.fetchers": value}))
     assert ("static_configs_are_accepted" in list_failed_rules(assessment)) == is_fatal
     assert all(step.is_safe for step in assessment.steps)
 
 
-def test_an_invalid_file_of_a_running_node_blocks_its_next_start():
+def test_invalid_file_of_a_running_node_blocks_its_next_start():
     facts = configure(HEALTHY, 4, {"log.segment.bytes": "1000"}, only_in_file=True)
-    assessment = plan(facts, None)
+    assessment = plan(facts, version=None)
     assert list_failed_rules(assessment) == {"static_configs_are_accepted"}
     assert assessment.steps[0].restarts[0].properties == {"log.segment.bytes": "1048576"}
 
@@ -79,7 +84,7 @@ def test_an_invalid_file_of_a_running_node_blocks_its_next_start():
         (4, "ssl.key.password", False),
     ],
 )
-def test_a_placeholder_is_not_checked_where_a_rule_needs_its_value(node_id, name, is_relevant):
+def test_placeholder_is_not_checked_where_a_rule_needs_its_value(node_id, name, is_relevant):
     report = render_json(plan(configure(HEALTHY, node_id, {name: PLACEHOLDER})))
     assert report["complete"] != is_relevant
 
@@ -103,55 +108,54 @@ def test_other_nodes_snapshots_are_not_checked_when_crossing_4_0(dynamic, has_sn
     assert plan(facts, "3.9").is_complete
 
 
-def test_a_node_that_is_down_keeps_its_binaries_until_it_has_a_snapshot():
+def test_node_that_is_down_keeps_its_binaries_until_it_has_a_snapshot():
     facts = change_log(stop(build_cluster("3.9", dynamic=False), 3), has_legacy_level=True)
     start, snapshots, rolling, _ = plan(facts, "4.0").steps
-    assert [[restart.release for restart in step.restarts] for step in (start, snapshots, rolling)] == [
-        [None],
-        [None, None, None],
-        ["4.0", "4.0", "4.0"],
-    ]
+    assert [restart.release for restart in start.restarts] == [None]
+    assert [restart.release for restart in snapshots.restarts] == [None, None, None]
+    assert [restart.release for restart in rolling.restarts] == ["4.0", "4.0", "4.0"]
     assert all(step.is_safe and not step.outages for step in (start, snapshots, rolling))
-    waits = [{restart["waitForSnapshot"] for restart in step.as_json()["restarts"]} for step in (snapshots, rolling)]
-    assert waits == [{True}, {False}]
+    assert {restart["waitForSnapshot"] for restart in snapshots.as_json()["restarts"]} == {True}
+    assert {restart["waitForSnapshot"] for restart in rolling.as_json()["restarts"]} == {False}
 
 
-def test_a_node_below_the_finalized_level_cannot_start():
+def test_node_below_the_finalized_level_cannot_start():
     facts = change_controller(stop(HEALTHY, 3), 3, ranges=find_release_ranges("4.0"))
     assert list_failed_rules(check_cluster(facts)) == {"nodes_support_finalized_levels"}
-    assert plan(facts, None).steps[0].is_safe is False
+    assert plan(facts, version=None).steps[0].is_safe is False
     assert plan(facts, "4.1").steps[0].is_safe
 
 
 @pytest.mark.parametrize(("target", "lowest"), [("3.9", "3.9.1"), ("4.1", "4.1.0"), ("4.2", "4.2.1")])
-def test_a_plan_names_the_lowest_suitable_patch_release(target, lowest):
+def test_plan_names_the_lowest_suitable_patch_release(target, lowest):
     step = plan(build_cluster("3.8", dynamic=False), target).steps[0]
     assert {(restart.release, restart.minimum_version) for restart in step.restarts} == {(target, lowest)}
     assert f"Kafka {lowest} or a later" in step.about
 
 
 @pytest.mark.parametrize(("target", "is_deleted"), [("4.2", True), ("4.3", False)])
-def test_a_removed_topic_config_is_deleted_for_every_release_that_may_reject_it(target, is_deleted):
+def test_removed_topic_config_is_deleted_for_every_release_that_may_reject_it(target, is_deleted):
     facts = with_topic_configs(build_cluster("3.9"), legacy={"message.format.version": "2.8"})
     assert ("--delete-config message.format.version" in plan(facts, target).steps[0].command) == is_deleted
 
 
-def test_a_downgrade_gets_its_command_only_on_request():
+def test_downgrade_gets_its_command_only_on_request():
     facts = build_cluster("3.9", dynamic=False)
     unrequested = plan(facts, "3.8")
-    assert unrequested.exit_code == 1
+    assert unrequested.exit_code == BLOCKED
     assert summarize(unrequested) == ["operator"]
     assert "is a downgrade, which Kafka allows" in unrequested.blockers[0].text
+
     requested = plan(facts, "3.8", downgrade=True)
-    assert requested.exit_code == 0
+    assert requested.exit_code == PASSED
     assert summarize(requested) == ["downgrade"]
     assert requested.steps[0].command.endswith("downgrade --feature metadata.version=20")
     assert "Kafka 3.8 cannot start until each node has its own snapshot" in requested.warnings[0].text
 
 
-def test_a_downgrade_that_loses_metadata_gets_no_command():
+def test_downgrade_that_loses_metadata_gets_no_command():
     assessment = plan(HEALTHY, "3.9", downgrade=True)
-    assert assessment.exit_code == 1
+    assert assessment.exit_code == BLOCKED
     assert summarize(assessment) == ["operator"]
     assert "which Kafka does not allow" in assessment.blockers[0].text
 

@@ -1,4 +1,4 @@
-"""The value of a removed config moves to its successors only if that keeps its effect."""
+"""Tests that the value of a removed config moves to its successors only if that keeps its effect."""
 
 from dataclasses import replace
 
@@ -19,25 +19,26 @@ BEFORE = "message.timestamp.before.max.ms"
 
 
 def set_configs(facts, levels):
+    """Set configs by owner, which is a config resource or ``FILE``."""
     dynamic = {owner: values for owner, values in levels.items() if owner != FILE}
     return replace(configure(facts, 4, levels.get(FILE, {})), dynamic_configs=DynamicConfigs(dynamic))
 
 
 def describe_changes(facts):
-    """The commands of a plan to 4.1, and its edits of files."""
+    """Return the commands and file edits of a plan to 4.1 as one string. Check that it warns of the removal."""
     assessment = plan(facts, "4.1")
     assert any(REMOVED in warning.text for warning in assessment.warnings)
     edits = [restart.properties for step in assessment.steps for restart in step.restarts]
     return str([*(step.command for step in assessment.steps), *map(dict, edits)])
 
 
-def test_a_topics_value_moves_if_the_brokers_set_none():
+def test_topics_value_moves_if_the_brokers_set_none():
     assert f"{BEFORE}=5000" in describe_changes(set_configs(CLUSTER, {TOPIC: {REMOVED: "5000"}}))
 
 
 @pytest.mark.parametrize("level", [FILE, ALL_BROKERS, BROKER])
 @pytest.mark.parametrize("name", [BEFORE, REMOVED])
-def test_a_topic_is_unchanged_if_an_inherited_value_may_take_precedence(level, name):
+def test_topic_is_unchanged_if_an_inherited_value_may_take_precedence(level, name):
     facts = set_configs(CLUSTER, {TOPIC: {REMOVED: "5000"}, level: {f"log.{name}": "9"}})
     assert TOPIC.name not in describe_changes(facts)
 
@@ -52,13 +53,13 @@ def test_a_topic_is_unchanged_if_an_inherited_value_may_take_precedence(level, n
         (FILE, ALL_BROKERS, True),
     ],
 )
-def test_a_brokers_value_moves_unless_it_inherits_a_successor(owner, successor_level, moves):
+def test_brokers_value_moves_unless_it_inherits_a_successor(owner, successor_level, moves):
     facts = set_configs(CLUSTER, {owner: {f"log.{REMOVED}": "5000"}, successor_level: {f"log.{BEFORE}": "9"}})
     assert (BEFORE in describe_changes(facts)) == moves
 
 
 @pytest.mark.parametrize("levels", [{TOPIC: {REMOVED: "-5"}}, {ALL_BROKERS: {f"log.{REMOVED}": "-5"}}])
-def test_a_value_that_the_successors_reject_does_not_move(levels):
+def test_value_that_the_successors_reject_does_not_move(levels):
     assert BEFORE not in describe_changes(set_configs(CLUSTER, levels))
 
 
@@ -70,13 +71,13 @@ def test_a_value_that_the_successors_reject_does_not_move(levels):
     ],
     ids=["unknown release", "release without the successors"],
 )
-def test_a_value_that_may_be_in_effect_but_cannot_move_is_not_deleted(facts):
+def test_value_that_may_be_in_effect_but_cannot_move_is_not_deleted(facts):
     assert TOPIC.name not in describe_changes(set_configs(facts, {TOPIC: {REMOVED: "5000"}}))
 
 
 @pytest.mark.parametrize("static", [Unknown("hidden"), {"num.io.threads": "8"}], ids=["unknown", "excerpt"])
 @pytest.mark.parametrize(("owner", "prefix"), [(TOPIC, ""), (ALL_BROKERS, "log."), (BROKER, "log.")])
-def test_a_dynamic_value_does_not_move_unless_the_brokers_static_configs_are_known(static, owner, prefix):
+def test_dynamic_value_does_not_move_unless_the_brokers_static_configs_are_known(static, owner, prefix):
     facts = set_configs(CLUSTER, {owner: {prefix + REMOVED: "5000"}})
     facts = facts.with_static_configs({4: StaticConfig(static, static, is_from_file=True)})
     assert REMOVED not in describe_changes(facts)
