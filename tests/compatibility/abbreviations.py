@@ -13,7 +13,7 @@ class _OptionSelectedError(Exception):
 
 
 def resolve_option(parser, arguments):
-    """All spellings of the option that the parser selects. Empty if it rejects the arguments."""
+    """Return all spellings of the option that the parser selects. Empty if it rejects the arguments."""
     get_values = argparse.ArgumentParser._get_values
 
     def intercept(self, action, values):
@@ -34,7 +34,7 @@ def resolve_option(parser, arguments):
 
 
 def record_abbreviations():
-    """The prefixes that select each option, by command.
+    """Return the prefixes that select each option, by command.
 
     Parsing starts at the outermost parser, since that one rejects an ambiguous prefix even after a subcommand.
     """

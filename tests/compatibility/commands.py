@@ -20,20 +20,20 @@ SCRIPTS = read_scripts(ROOT)
 
 @contextmanager
 def reserve_address():
-    """A loopback address where nothing listens, for a stale registration that a command may probe."""
+    """Yield a loopback address where nothing listens, for a stale registration that a command may probe."""
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
         yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def split_command(line, variables):
-    """The entry point and arguments of a command line, with each ``$NAME`` substituted."""
+    """Return the entry point and arguments of a command line, with each ``$NAME`` substituted."""
     script, *arguments = shlex.split(Template(line).substitute(variables))
     return SCRIPTS[script], arguments
 
 
 def parse_json_stream(text):
-    """The values of one JSON document, or of JSON lines."""
+    """Parse one JSON document, or of JSON lines."""
     try:
         return [json.loads(text)]
     except json.JSONDecodeError:

@@ -1,6 +1,7 @@
 """Status codes and JSON of every route of the control port."""
 
 import re
+from http import HTTPStatus
 
 from tests.compatibility.commands import CLUSTER_ID
 from tests.compatibility.inspection_tools import EXPLANATION_PROSE
@@ -21,7 +22,7 @@ OPTIONS = {
 
 
 def select_unstable_keys(request, status):
-    if status >= 400:
+    if status >= HTTPStatus.BAD_REQUEST:
         return ("error",)
     if "/faults" in request:
         # Faults are numbered per process, so their ids depend on earlier tests.
@@ -34,6 +35,7 @@ def record_control_port():
     with control_port() as port:
 
         def call(request, body=None, note=""):
+            """Send a request and record its result. ``note`` distinguishes repeated requests."""
             route = re.sub(r"/faults/\d+", "/faults/ID", request)
             name = f"{route} {note}".strip()
             assert name not in results, name

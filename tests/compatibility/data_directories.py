@@ -12,6 +12,11 @@ import kafkaproto
 from kafkaproto import messages
 from kafkaproto.messages import broker_registration_request, create_acls_request, create_topics_request
 
+# Not imported, because this module also runs in checkouts of early releases.
+TOPIC_RESOURCE = 2
+READ_OPERATION = 3
+ALLOW_PERMISSION = 3
+
 VARIANTS = {
     "marker": {"release": "4.2"},
     "deleted": {"behaviour": "vanilla"},
@@ -21,22 +26,22 @@ VARIANTS = {
 
 
 def dump_records(mock):
-    """The committed image, without the mock's own registration, which each start replaces."""
+    """Return the committed image, without the mock's own registration, which each start replaces."""
     records = mock._node.controller.state.committed.records()
     return [repr(record) for record in records if getattr(record, "controller_id", None) != mock.node_id]
 
 
 def populate(mock):
+    """Register a broker, create ten topics with an ACL each, and unregister the stale controller."""
     with socket.create_connection((mock.host, mock.port)) as connection, connection.makefile("rb") as stream:
 
         def send(request, version):
             connection.sendall(kafkaproto.encode_request(request, version))
             size = stream.read(4)
-            return kafkaproto.decode_response(
-                size + stream.read(int.from_bytes(size)), request.schema().api_key, version
-            ).body
+            frame = size + stream.read(int.from_bytes(size))
+            return kafkaproto.decode_response(frame, request.schema().api_key, version).body
 
-        versions = send(messages.ApiVersionsRequest(client_software_name="a", client_software_version="1"), 4)
+        versions = send(messages.ApiVersionsRequest(client_software_name="a", client_software_version="1"), version=4)
         features = [
             broker_registration_request.Feature(name=feature.name, max_supported_version=feature.max_version)
             for feature in versions.supported_features
@@ -44,19 +49,24 @@ def populate(mock):
         registration = messages.BrokerRegistrationRequest(
             broker_id=1, cluster_id=mock.cluster_id, features=features, log_dirs=[uuid.uuid4()]
         )
-        epoch = send(registration, 4).broker_epoch
-        send(messages.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=epoch), 1)
+        epoch = send(registration, version=4).broker_epoch
+        send(messages.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=epoch), version=1)
         for name in "abcdefghij":
             configs = [create_topics_request.CreatableTopicConfig(name="retention.ms", value="1000")]
             topic = create_topics_request.CreatableTopic(
                 name=name, num_partitions=2, replication_factor=1, configs=configs
             )
-            send(messages.CreateTopicsRequest(topics=[topic]), 7)
+            send(messages.CreateTopicsRequest(topics=[topic]), version=7)
             acl = create_acls_request.AclCreation(
-                resource_type=2, resource_name=name, principal="User:a", host="*", operation=3, permission_type=3
+                resource_type=TOPIC_RESOURCE,
+                resource_name=name,
+                principal="User:a",
+                host="*",
+                operation=READ_OPERATION,
+                permission_type=ALLOW_PERMISSION,
             )
-            send(messages.CreateAclsRequest(creations=[acl]), 3)
-        send(messages.UnregisterControllerRequest(controller_id=9990), 0)
+            send(messages.CreateAclsRequest(creations=[acl]), version=3)
+        send(messages.UnregisterControllerRequest(controller_id=9990), version=0)
 
 
 if __name__ == "__main__":

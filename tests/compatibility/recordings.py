@@ -9,7 +9,7 @@ RANDOM_RECORD_FIELDS = ("incarnationId", "topicId", "port")
 
 
 def load_recordings(kind):
-    """The recordings of one kind, by release."""
+    """Load the recordings of one kind, by release."""
     paths = sorted(RECORDINGS.glob(f"*/{kind}.json"))
     assert paths, f"no release has recorded {kind}"
     return {path.parent.name: json.loads(path.read_text()) for path in paths}
@@ -22,7 +22,7 @@ def mask_text(text):
 
 
 def mask(value, unstable_keys=()):
-    """A copy of a JSON value in which the values of ``unstable_keys`` are reduced to their types."""
+    """Return a copy of a JSON value in which the values of ``unstable_keys`` are reduced to their types."""
     if isinstance(value, str):
         return mask_text(value)
     if isinstance(value, list):

@@ -12,6 +12,7 @@ from typing import TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
+CLASSES_WITH_PINNED_MEMBERS = ("AdminClient", "MockController", "KafkaTools")
 
 
 def list_parameters(value):
@@ -22,13 +23,14 @@ def list_parameters(value):
         parameters = inspect.signature(value).parameters.values()
     except (TypeError, ValueError):
         return None
-    return " ".join(
-        "*" * (parameter.kind is parameter.KEYWORD_ONLY)
-        + parameter.name
-        + "=" * (parameter.default is not parameter.empty)
-        for parameter in parameters
-        if parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
-    )
+    names = []
+    for parameter in parameters:
+        if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
+            continue
+        prefix = "*" if parameter.kind is parameter.KEYWORD_ONLY else ""
+        suffix = "" if parameter.default is parameter.empty else "="
+        names.append(f"{prefix}{parameter.name}{suffix}")
+    return " ".join(names)
 
 
 def iter_modules(root):
@@ -63,21 +65,35 @@ def list_exports(modules):
     return {name: " ".join(names) for name, names in declared.items() if names is not None}
 
 
+def iter_defined_names(module):
+    """The public classes and functions that a module defines, without imports and aliases."""
+    for name, value in vars(module).items():
+        has_own_name = getattr(value, "__qualname__", None) == name
+        if has_own_name and value.__module__ == module.__name__ and not name.startswith("_"):
+            yield name
+
+
+def list_class_members(cls):
+    """The public members of a class, including those that it inherits within this project."""
+    names = set()
+    for base in cls.__mro__:
+        if base.__module__.startswith(PACKAGES):
+            names.update(name for name in vars(base) if not name.startswith("_"))
+    return sorted(names)
+
+
 def list_definitions(modules):
     """Every public class and function by module, and the members of the classes that a package exports."""
     definitions = {}
     for name, _ in modules:
         module = import_module(name)
         exported = vars(module).get("__all__", ())
-        defined = [key for key, value in vars(module).items() if getattr(value, "__qualname__", None) == key
-                   and value.__module__ == name and not key.startswith("_")]  # fmt: skip
         members = definitions[name] = {}
-        for key in sorted({*exported, *defined}):
+        for key in sorted({*exported, *iter_defined_names(module)}):
             value = getattr(module, key)
             members[key] = list_parameters(value)
-            if inspect.isclass(value) and (name in PACKAGES or key in ("AdminClient", "MockController", "KafkaTools")):
-                bases = [base for base in value.__mro__ if base.__module__.startswith(PACKAGES)]
-                for member in sorted({member for base in bases for member in vars(base) if member[0] != "_"}):
+            if inspect.isclass(value) and (name in PACKAGES or key in CLASSES_WITH_PINNED_MEMBERS):
+                for member in list_class_members(value):
                     members[f"{key}.{member}"] = list_parameters(getattr(value, member))
     return definitions
 
@@ -116,13 +132,11 @@ def list_flags(root):
 def list_http(root):
     """The parameters of each route, and the keys of each JSON object. The options of a mock are among the keys."""
     description = json.loads((root / "server/mockcontroller/control/openapi.json").read_text())
-    routes = {
-        f"{method} {path} {operation['operationId']}": " ".join(
-            item["name"] for item in operation.get("parameters", ())
-        )
-        for path, methods in description["paths"].items()
-        for method, operation in methods.items()
-    }
+    routes = {}
+    for path, methods in description["paths"].items():
+        for method, operation in methods.items():
+            parameters = [parameter["name"] for parameter in operation.get("parameters", ())]
+            routes[f"{method} {path} {operation['operationId']}"] = " ".join(parameters)
     schemas = description["components"]["schemas"]
     return routes | {name: " ".join(schema["properties"]) for name, schema in schemas.items()}
 

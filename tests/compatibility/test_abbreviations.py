@@ -26,7 +26,7 @@ def test_abbreviations_select_the_same_options(release):
     assert not broken, "\n".join(broken)
 
 
-def test_an_ambiguous_abbreviation_selects_nothing():
+def test_ambiguous_abbreviation_selects_nothing():
     parser = argparse.ArgumentParser()
     parser.add_argument("--count")
     assert resolve_option(parser, ["--co", "1"]) == ("--count",)

@@ -18,15 +18,31 @@ from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataResponse
 from mockcontroller import running
 
+# Plain integers, as callers may pass them instead of enum members.
+CONTROLLER_ENDPOINTS = 2
+TOPIC_TYPE = 2
+SET_OPERATION = 0
+UPGRADE_TYPE = 1
+NOT_CONTROLLER = 41
+
 TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
-DESCRIBE = DescribeClusterRequest(endpoint_type=2)
+DESCRIBE = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
 RELEASED_SETTINGS = {
     name: getattr(ClientConfig(), name)
     for name in (
-        "client_id", "request_timeout_ms", "default_api_timeout_ms", "retry_backoff_ms", "retry_backoff_max_ms",
-        "connection_setup_timeout_ms", "retries", "max_frame_bytes", "tls", "login", "unknown_settings",
+        "client_id",
+        "request_timeout_ms",
+        "default_api_timeout_ms",
+        "retry_backoff_ms",
+        "retry_backoff_max_ms",
+        "connection_setup_timeout_ms",
+        "retries",
+        "max_frame_bytes",
+        "tls",
+        "login",
+        "unknown_settings",
     )
-}  # fmt: skip
+}
 
 
 def build_tuple(**fields):
@@ -39,17 +55,17 @@ class OwnType(enum.IntEnum):
 
 class OwnResource(Resource):
     def __init__(self, name):
-        super().__init__(2, name)
+        super().__init__(TOPIC_TYPE, name)
 
 
 class OwnChange(ConfigChange):
     def __init__(self, value):
-        super().__init__("retention.ms", value, 0)
+        super().__init__("retention.ms", value, SET_OPERATION)
 
 
 class OwnUpdate(FeatureUpdate):
     def __init__(self, level):
-        super().__init__("metadata.version", level, 1)
+        super().__init__("metadata.version", level, UPGRADE_TYPE)
 
 
 class OwnConfig(ClientConfig):
@@ -122,7 +138,7 @@ async def test_any_iterable_of_addresses_is_accepted(mock, wrap):
         ("schema_set", KeyedSet()),
     ],
 )
-async def test_the_constructor_accepts_any_value_that_works(mock, name, value):
+async def test_constructor_accepts_any_value_that_works(mock, name, value):
     assert await list_node_ids(bootstrap_controllers=mock.bootstrap, **{name: value}) == [3000]
 
 
@@ -135,7 +151,7 @@ async def test_the_constructor_accepts_any_value_that_works(mock, name, value):
         OwnResource("orders"),
     ],
 )
-async def test_a_resource_is_anything_with_its_attributes(admin, resource):
+async def test_resource_is_anything_with_its_attributes(admin, resource):
     assert await admin.describe_configs(resource) == await admin.describe_configs(TOPIC)
 
 
@@ -150,24 +166,25 @@ async def test_a_resource_is_anything_with_its_attributes(admin, resource):
 )
 async def test_changes_are_any_iterable_of_objects_with_their_attributes(admin, changes, value):
     await admin.alter_configs(TOPIC, changes)
-    assert {entry.name: entry.value for entry in await admin.describe_configs(TOPIC)}["retention.ms"] == value
+    configs = {entry.name: entry.value for entry in await admin.describe_configs(TOPIC)}
+    assert configs["retention.ms"] == value
 
 
-async def test_a_feature_update_may_have_its_own_constructor(admin):
+async def test_feature_update_may_have_its_own_constructor(admin):
     assert await admin.update_features([OwnUpdate(31)], validate_only=True) == {"metadata.version": None}
 
 
-async def test_a_node_is_anything_with_its_attributes(mock, admin):
+async def test_node_is_anything_with_its_attributes(mock, admin):
     (address,) = parse_addresses(mock.bootstrap)
     lookalike = SimpleNamespace(id=3000, address=address, host=address.host, port=address.port)
     assert await admin.api_versions(lookalike) == await admin.api_versions(Node(3000, *address))
 
 
-async def test_a_password_may_be_like_a_string(mock, admin):
+async def test_password_may_be_like_a_string(mock, admin):
     assert await admin.set_scram_credential("alice", "SCRAM-SHA-256", UserString("wonderland")) is None
 
 
-async def test_a_flag_is_any_true_value(admin, monkeypatch):
+async def test_flag_is_any_true_value(admin, monkeypatch):
     async def run(self, controller_id, *, dry_run, **_):
         return dry_run
 
@@ -175,17 +192,17 @@ async def test_a_flag_is_any_true_value(admin, monkeypatch):
     assert await admin.decommission_controller(9990, reregister="yes", dry_run="1") == "1"
 
 
-@pytest.mark.parametrize("answer", [object, Struct, DescribeClusterResponse | MetadataResponse])
-async def test_the_response_class_is_anything_that_isinstance_accepts(admin, answer):
-    assert type(await admin.request(DESCRIBE, answer)) is DescribeClusterResponse
+@pytest.mark.parametrize("response_class", [object, Struct, DescribeClusterResponse | MetadataResponse])
+async def test_response_class_is_anything_that_isinstance_accepts(admin, response_class):
+    assert type(await admin.request(DESCRIBE, response_class)) is DescribeClusterResponse
 
 
-@pytest.mark.parametrize("final", [None, {41: "NOT_CONTROLLER"}, frozenset({41})])
+@pytest.mark.parametrize("final", [None, {NOT_CONTROLLER: "NOT_CONTROLLER"}, frozenset({NOT_CONTROLLER})])
 async def test_final_codes_are_not_read_without_an_error(admin, final):
     assert (await admin.request(DESCRIBE, DescribeClusterResponse, final=final)).controller_id == 3000
 
 
-async def test_a_patch_of_a_connections_request_sees_the_request(admin, monkeypatch):
+async def test_patch_of_a_connections_request_sees_the_request(admin, monkeypatch):
     request = Connection.request
     sent = []
 

@@ -16,7 +16,7 @@ def test_results_match_each_release(kind):
     assert not differences, "\n".join(differences)
 
 
-def test_a_new_key_is_compatible():
+def test_new_key_is_compatible():
     assert not list(find_differences([{"id": 1}], [{"id": 1, "rack": "a"}]))
 
 

@@ -6,7 +6,7 @@ from types import ModuleType
 import pytest
 
 from tests.compatibility.released_surfaces import SURFACES
-from tests.unit.codec.loaded_modules import loaded_after
+from tests.unit.codec.loaded_modules import list_loaded_modules
 
 
 def import_star(module):
@@ -16,7 +16,7 @@ def import_star(module):
 
 
 def list_released_names(surface, module):
-    """Its ``__all__`` if it had one, and otherwise all that it defined."""
+    """Return the module's released ``__all__`` if it had one, and otherwise all names that it defined."""
     names = {*surface["definitions"].get(module, ()), *surface["constants"].get(module, "").split()}
     if module in surface["exports"]:
         return names.intersection(surface["exports"][module].split())
@@ -25,7 +25,7 @@ def list_released_names(surface, module):
 
 
 @pytest.mark.parametrize("release", sorted(SURFACES))
-def test_a_star_import_provides_the_released_names(release):
+def test_star_import_provides_the_released_names(release):
     surface = SURFACES[release]
     missing = []
     for module in sorted({*surface["definitions"], *surface["constants"]}):
@@ -34,7 +34,7 @@ def test_a_star_import_provides_the_released_names(release):
     assert not missing
 
 
-def test_a_star_import_provides_old_and_new_names_of_one_object():
+def test_star_import_provides_old_and_new_names_of_one_object():
     provided = import_star("kafkaproto.client.logins")
     assert provided["LoginError"] is provided["SaslError"]
 
@@ -54,6 +54,6 @@ def test_no_submodule_hides_a_released_class_or_function():
         ("mockcontroller.decisions.features", "mockcontroller.decisions.features.validation"),
     ],
 )
-def test_a_module_that_became_a_package_loads_its_members_on_demand(package, target):
-    assert target not in loaded_after(f"import {package}")
-    assert target in loaded_after(f"from {package} import *")
+def test_module_that_became_a_package_loads_its_members_on_demand(package, target):
+    assert target not in list_loaded_modules(f"import {package}")
+    assert target in list_loaded_modules(f"from {package} import *")

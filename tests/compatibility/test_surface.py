@@ -4,6 +4,7 @@ import subprocess
 import sys
 from importlib import import_module
 from operator import attrgetter
+from typing import NamedTuple
 
 import pytest
 
@@ -16,17 +17,32 @@ from tests.compatibility.released_surfaces import SURFACES
 from tests.compatibility.surface import ROOT, list_flags, list_http, list_parameters
 
 
+class Signature(NamedTuple):
+    names: set[str]
+    positional: list[str]
+    required: set[str]
+
+
+def parse_signature(text):
+    """Parse the result of ``list_parameters``, without private parameters."""
+    signature = Signature(names=set(), positional=[], required=set())
+    for parameter in text.split():
+        name = parameter.strip("*=")
+        if name.startswith("_"):
+            continue
+        signature.names.add(name)
+        if not parameter.startswith("*"):
+            signature.positional.append(name)
+        if not parameter.endswith("="):
+            signature.required.add(name)
+    return signature
+
+
 def accepts_same_calls(released, current):
-    old, new = (
-        [name for name in names.split() if not name.lstrip("*").startswith("_")] for names in (released, current)
-    )
-    positional = [[name.rstrip("=") for name in names if name[0] != "*"] for names in (old, new)]
-    required = [{name.strip("*") for name in names if name[-1] != "="} for names in (old, new)]
-    return (
-        positional[1][: len(positional[0])] == positional[0]
-        and required[1] <= required[0]
-        and {name.strip("*=") for name in old} <= {name.strip("*=") for name in new}
-    )
+    old = parse_signature(released)
+    new = parse_signature(current)
+    keeps_positions = new.positional[: len(old.positional)] == old.positional
+    return keeps_positions and new.required <= old.required and old.names <= new.names
 
 
 @pytest.mark.parametrize("release", sorted(SURFACES))
@@ -88,8 +104,8 @@ def test_each_alias_is_the_object_that_it_stands_for(aliases):
             assert module is import_module(new) or hasattr(module, "__path__"), old
     for module, names in aliases.NAMES.items():
         for old, target in names.items():
-            home, _, new = target.rpartition(":")
-            assert getattr(import_module(module), old) is getattr(import_module(home or module), new)
+            target_module, _, new = target.rpartition(":")
+            assert getattr(import_module(module), old) is getattr(import_module(target_module or module), new)
 
 
 @pytest.mark.parametrize(
@@ -111,16 +127,21 @@ def test_old_names_work_in_a_fresh_interpreter(arguments):
 def test_decode_request_takes_its_frame_by_keyword():
     frame = kafkaproto.encode_request(ApiVersionsRequest(), 0)
     assert kafkaproto.decode_request(frame=frame) == kafkaproto.decode_request(frame)
-    for arguments, keywords in (((), {}), ((), {"data": frame}), ((frame,), {"frame": frame}), ((frame, frame), {})):
-        with pytest.raises(TypeError):
-            kafkaproto.decode_request(*arguments, **keywords)
+    with pytest.raises(TypeError):
+        kafkaproto.decode_request()
+    with pytest.raises(TypeError):
+        kafkaproto.decode_request(data=frame)
+    with pytest.raises(TypeError):
+        kafkaproto.decode_request(frame, frame=frame)
+    with pytest.raises(TypeError):
+        kafkaproto.decode_request(frame, frame)
 
 
 def test_dump_log_accepts_the_released_abbreviation_of_show_secrets():
     assert dump_log.build_parser().parse_args(["--sh", "segment.log"]).show_secrets
 
 
-def test_the_leader_id_of_an_observer_can_be_assigned():
+def test_leader_id_of_an_observer_can_be_assigned():
     observer = MetadataObserver("127.0.0.1:1")
     observer.leader_id = 2
     assert observer.leader_id == 2

@@ -1,6 +1,6 @@
-"""L1: what clients asked a real 4.4.0 broker, sent to a broker's listener of the mock. It answers the same.
+"""Replays requests recorded at a real 4.4.0 broker against the mock's broker listener, and compares responses (L1).
 
-Message texts, addresses, epochs and the order of what a hash table holds may differ, and topic ids are each side's own.
+Error texts, addresses, epochs, topic ids and the order of lists may differ.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ import trio.testing
 import kafkaproto
 from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.controller.controller import Controller
@@ -32,16 +33,15 @@ from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft
 
-_FOLDER = Path(__file__).parent / "sessions"
+_SESSIONS = Path(__file__).parent / "sessions"
 _CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 _CLOSED = "closed"
-_CREATE_TOPICS = 19
-_SESSION_S = 9
+_SESSION_TIMEOUT_S = 9
 _LISTENER = ListenerConfig("PLAINTEXT", "broker", Address("127.0.0.1", 9092))
 
 
-def _rows(name: str) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in gzip.decompress((_FOLDER / name).read_bytes()).splitlines()]
+def _load_rows(name: str) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in gzip.decompress((_SESSIONS / name).read_bytes()).splitlines()]
 
 
 class _Broker:
@@ -50,44 +50,48 @@ class _Broker:
     def __init__(self, controller: Controller) -> None:
         self.controller = controller
         self._server = Server(controller)
-        self._ids: dict[uuid.UUID, uuid.UUID] = {}
+        self._topic_ids: dict[uuid.UUID, uuid.UUID] = {}
 
-    async def answer(self, frame: bytes, key: int, version: int) -> Any:
-        """The answer as JSON, or that the connection was closed without one."""
-        for theirs, ours in self._ids.items():
-            frame = frame.replace(theirs.bytes, ours.bytes)
-        client, served = trio.testing.memory_stream_pair()
+    async def send(self, frame: bytes, key: int, version: int) -> Any:
+        """Send a recorded frame, and return the response as JSON, or ``_CLOSED`` if there is none."""
+        for recorded_id, mock_id in self._topic_ids.items():
+            frame = frame.replace(recorded_id.bytes, mock_id.bytes)
+        client, server_stream = trio.testing.memory_stream_pair()
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._server.serve_stream, served, "127.0.0.1:1", _LISTENER)
+            nursery.start_soon(self._server.serve_stream, server_stream, "127.0.0.1:1", _LISTENER)
             await client.send_all(frame)
-            answer = await client.receive_some()
+            response = await client.receive_some()
             nursery.cancel_scope.cancel()
-        if not answer:
+        if not response:
             return _CLOSED
-        return kafkaproto.to_json(kafkaproto.decode_response(bytes(answer), key, version).body, version)
+        return kafkaproto.to_json(kafkaproto.decode_response(bytes(response), key, version).body, version)
 
-    async def lose(self, broker_id: int) -> None:
-        """That broker is not heard of any more, until its session is over."""
+    async def expire_broker(self, broker_id: int) -> None:
+        """Stop a broker, and wait until its session has expired."""
         raft = self.controller.state.raft
         del raft.broker_state.endpoints[broker_id]
         raft.dead.add(broker_id)
         await self.controller.append(PendingBatch.data(NoOpRecord()))
-        await trio.sleep(_SESSION_S)
+        await trio.sleep(_SESSION_TIMEOUT_S)
         await trio.testing.wait_all_tasks_blocked()
 
-    def learn(self, expected: Any, found: Any) -> None:
-        """Remember which topics are the same."""
-        ours = {one["name"]: one for one in found["topics"]}
-        for one in expected["topics"]:
-            if "topicId" in one:
-                self._ids[uuid_from_text(one["topicId"])] = uuid_from_text(ours[one["name"]]["topicId"])
+    def map_topic_ids(self, expected: Any, actual: Any) -> None:
+        """Map the topic ids of a recorded CreateTopics response to the mock's, for later requests."""
+        mock_topics = {topic["name"]: topic for topic in actual["topics"]}
+        for topic in expected["topics"]:
+            if "topicId" in topic:
+                self._topic_ids[uuid_from_text(topic["topicId"])] = uuid_from_text(
+                    mock_topics[topic["name"]]["topicId"]
+                )
 
 
 @asynccontextmanager
-async def _broker(*others: int) -> AsyncIterator[_Broker]:
-    """``others`` are brokers too, of which nothing but their registration is needed."""
+async def _run_broker(*other_ids: int) -> AsyncIterator[_Broker]:
+    """Run node 1. The brokers in ``other_ids`` are only registered."""
     raft = Raft()
-    raft.broker_state.endpoints = {one: (Endpoint("PLAINTEXT", "127.0.0.1", 9092),) for one in (1, *others)}
+    raft.broker_state.endpoints = {
+        broker_id: (Endpoint("PLAINTEXT", "127.0.0.1", 9092),) for broker_id in (1, *other_ids)
+    }
     config = NodeConfig.of(node_id=1, cluster_id=_CLUSTER_ID)
     controller = Controller(config, clock=lambda: 1_800_000_000.0, random=random.Random(1), raft=raft)
     async with trio.open_nursery() as nursery:
@@ -98,29 +102,54 @@ async def _broker(*others: int) -> AsyncIterator[_Broker]:
         nursery.cancel_scope.cancel()
 
 
-_DATA_PLANE = {0, 11, 14, 24, 78, 79, 88, 93}
+_DATA_PLANE = {
+    ApiKey.PRODUCE,
+    ApiKey.JOIN_GROUP,
+    ApiKey.SYNC_GROUP,
+    ApiKey.ADD_PARTITIONS_TO_TXN,
+    ApiKey.SHARE_FETCH,
+    ApiKey.SHARE_ACKNOWLEDGE,
+    ApiKey.STREAMS_GROUP_HEARTBEAT,
+    ApiKey.STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
+}
 """APIs that need records or group members, which the mock rejects without validating the request."""
-_COORDINATOR_APIS = {8, 9, 10, 13, 15, 42, 47, 65, 69, 77, 89, 90, 92}
-"""The recorded broker was not a coordinator yet (errors 15 and 16), while the mock is one from the start.
+_COORDINATOR_APIS = {
+    ApiKey.OFFSET_COMMIT,
+    ApiKey.OFFSET_FETCH,
+    ApiKey.FIND_COORDINATOR,
+    ApiKey.LEAVE_GROUP,
+    ApiKey.DESCRIBE_GROUPS,
+    ApiKey.DELETE_GROUPS,
+    ApiKey.OFFSET_DELETE,
+    ApiKey.DESCRIBE_TRANSACTIONS,
+    ApiKey.CONSUMER_GROUP_DESCRIBE,
+    ApiKey.SHARE_GROUP_DESCRIBE,
+    ApiKey.STREAMS_GROUP_DESCRIBE,
+    ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS,
+    ApiKey.DELETE_SHARE_GROUP_OFFSETS,
+}
+"""The recorded broker was not a coordinator yet at that time, while the mock is one from the start.
 
-The broker differential test compares these with a loaded coordinator, except 90 and 92. Their measured responses are in
-``tests/unit/broker_role/test_releases.py``.
+The broker differential test compares these with a loaded coordinator, except the two for share group offsets.
+Their measured responses are in ``tests/unit/broker_role/test_releases.py``.
 """
 _VARYING = {"sessionId", "host", "port", "topicId", "leaderEpoch", "finalizedFeaturesEpoch"}
-_OWN_WORDS = {"errorMessage", "documentation"}
+_FREE_TEXT = {"errorMessage", "documentation"}
 
 
-def _plain(value: Any, name: str = "") -> Any:
+def _normalize(value: Any, name: str = "") -> Any:
     if isinstance(value, dict):
-        return {key: _plain(one, key) for key, one in value.items() if key not in _OWN_WORDS}
+        return {key: _normalize(item, key) for key, item in value.items() if key not in _FREE_TEXT}
     if isinstance(value, list):
-        return sorted((_plain(one) for one in value), key=lambda one: json.dumps(one, sort_keys=True))
+        return sorted((_normalize(item) for item in value), key=lambda item: json.dumps(item, sort_keys=True))
     return "<varies>" if name in _VARYING else value
 
 
-def _ours(answer: Any) -> Any:
-    """A real broker names any broker as the one to ask for changes."""
-    return answer if answer == _CLOSED else _plain({**answer, "controllerId": 0})
+def _normalize_response(response: Any) -> Any:
+    if response == _CLOSED:
+        return response
+    # A real broker reports a random broker as the controller.
+    return _normalize({**response, "controllerId": 0})
 
 
 def _list_error_codes(value: Any) -> list[int]:
@@ -143,57 +172,69 @@ def _find_reason_to_skip(row: dict[str, Any]) -> str | None:
     return None
 
 
-async def test_answers(autojump_clock: trio.testing.MockClock) -> None:
-    """One broker, alone; the same with a second one that dies and is unregistered; and users with credentials."""
-    rows = _rows("broker-answers.jsonl.gz")
+async def test_responses_match_a_real_broker(autojump_clock: trio.testing.MockClock) -> None:
+    """The parts are a sole broker, a second broker that dies and is unregistered, and users with credentials."""
+    rows = _load_rows("broker-answers.jsonl.gz")
     skip_reasons: Counter[str | None] = Counter()
-    for part, others in {"1": (), "2": (2,), "3": ()}.items():
-        async with _broker(*others) as broker:
+    for part, other_ids in {"1": (), "2": (2,), "3": ()}.items():
+        async with _run_broker(*other_ids) as broker:
             dead = False
-            for row in (one for one in rows if one["case"].split("-")[0] == part):
+            rows_of_part = [row for row in rows if row["case"].split("-")[0] == part]
+            for row in rows_of_part:
                 if "-dead-" in row["case"] and not dead:
                     dead = True
-                    await broker.lose(2)
-                found = await broker.answer(bytes.fromhex(row["request"]), row["api"], row["version"])
-                if row["api"] == _CREATE_TOPICS:
-                    broker.learn(row["answer"], found)
+                    await broker.expire_broker(2)
+                actual = await broker.send(bytes.fromhex(row["request"]), row["api"], row["version"])
+                if row["api"] == ApiKey.CREATE_TOPICS:
+                    broker.map_topic_ids(row["answer"], actual)
                 skip_reason = _find_reason_to_skip(row)
                 skip_reasons[skip_reason] += 1
                 if skip_reason is None:
-                    assert _ours(found) == _ours(row["answer"]), row["case"]
-                # What a broker does beside its answer, such as to create a topic, is done before the next request.
+                    assert _normalize_response(actual) == _normalize_response(row["answer"]), row["case"]
+                # Let side effects, such as the creation of a topic, finish before the next request.
                 await trio.testing.wait_all_tasks_blocked()
     assert skip_reasons == {None: 192, "data plane": 15, "no coordinator yet": 24}
 
 
-_LATE = ("b44-confluent-kafka-2.16.2", 5)
-"""The real broker had not heard of the new topic yet."""
-_OF_ITS_CONTROLLER = 55
-"""DescribeQuorum: the real controller was a node of its own."""
+_STALE_RESPONSE = ("b44-confluent-kafka-2.16.2", 5)
+"""The scenario and correlation id of a response that the real broker sent before it knew of a new topic."""
 
 
-@pytest.mark.parametrize("second", [False, True], ids=["first broker", "second broker"])
-async def test_sessions_of_client_programs(second: bool, autojump_clock: trio.testing.MockClock) -> None:
-    rows = _rows("broker-sessions.jsonl.gz")
-    start = next(place for place, row in enumerate(rows) if row["scenario"] == "b44-franz-go")
-    rows = rows[start:] if second else rows[:start]
+def _is_comparable(request: dict[str, Any]) -> bool:
+    # The quorum differs, because the real controller was a separate node.
+    if request["api_key"] == ApiKey.DESCRIBE_QUORUM:
+        return False
+    return (request["scenario"], request["correlation_id"]) != _STALE_RESPONSE
+
+
+def _find_response(request: dict[str, Any], later_rows: list[dict[str, Any]]) -> bytes | None:
+    for row in later_rows:
+        is_same_exchange = row["conn"] == request["conn"] and row["correlation_id"] == request["correlation_id"]
+        if is_same_exchange and row["direction"] == "response":
+            return bytes.fromhex(row["hex"])
+    return None
+
+
+@pytest.mark.parametrize("is_second_broker", [False, True], ids=["first broker", "second broker"])
+async def test_client_sessions_get_the_recorded_responses(
+    is_second_broker: bool, autojump_clock: trio.testing.MockClock
+) -> None:
+    rows = _load_rows("broker-sessions.jsonl.gz")
+    second_start = [row["scenario"] for row in rows].index("b44-franz-go")
+    rows = rows[second_start:] if is_second_broker else rows[:second_start]
     compared = 0
-    async with _broker() as broker:
-        for place, row in enumerate(rows):
-            one = [row[name] for name in ("conn", "correlation_id")]
-            answers = (it for it in rows[place:] if it["direction"] == "response")
-            expected = next((it for it in answers if [it["conn"], it["correlation_id"]] == one), None)
-            if row["direction"] != "request" or expected is None:
+    async with _run_broker() as broker:
+        for index, row in enumerate(rows):
+            recorded_frame = _find_response(row, rows[index:])
+            if row["direction"] != "request" or recorded_frame is None:
                 continue
             key = row["api_key"]
             version = row["api_version"]
-            recorded = kafkaproto.to_json(
-                kafkaproto.decode_response(bytes.fromhex(expected["hex"]), key, version).body, version
-            )
-            found = await broker.answer(bytes.fromhex(row["hex"]), key, version)
-            if key == _CREATE_TOPICS:
-                broker.learn(recorded, found)
-            if (row["scenario"], row["correlation_id"]) != _LATE and key != _OF_ITS_CONTROLLER:
-                assert _ours(found) == _ours(recorded), row["scenario"]
+            recorded = kafkaproto.to_json(kafkaproto.decode_response(recorded_frame, key, version).body, version)
+            actual = await broker.send(bytes.fromhex(row["hex"]), key, version)
+            if key == ApiKey.CREATE_TOPICS:
+                broker.map_topic_ids(recorded, actual)
+            if _is_comparable(row):
+                assert _normalize_response(actual) == _normalize_response(recorded), row["scenario"]
                 compared += 1
     assert compared > 50

@@ -1,4 +1,4 @@
-"""The tools on a registration as the fork marks it: with its test features, and with the marker not at the end."""
+"""Tests the tools on a registration as the fork marks it: with test features, and with the marker in the middle."""
 
 import json
 import uuid
@@ -19,28 +19,31 @@ from tests.written_log import write_log
 TEST_FEATURES = ["test.feature.version", *(f"unit.test.feature.version.{number}" for number in range(8))]
 
 
-def register(controller_id, release):
+def build_registration(controller_id, release):
     features = tuple(FeatureRange(name, *levels) for name, levels in registered_features(release).items())
     endpoints = (Endpoint("CONTROLLER", "127.0.0.1", 9093),)
     return ControllerRegistration(controller_id, uuid.UUID(int=controller_id), False, endpoints, features)
 
 
 def mark_as_the_fork(registration):
-    *real, _ = mark_decommissioned(registration, "A+G", release_facts("4.2")).features
-    tests = [FeatureRange(name, 0, PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
-    return registration._replace(features=(*tests[:4], *real[1:], MARKER, *tests[4:], real[0]))
+    metadata_version, *other_features, _marker = mark_decommissioned(registration, "A+G", release_facts("4.2")).features
+    test_features = [FeatureRange(name, 0, PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
+    features = (*test_features[:4], *other_features, MARKER, *test_features[4:], metadata_version)
+    return registration._replace(features=features)
 
 
 @pytest.fixture
 def directory(tmp_path):
-    stale = register(9990, "3.7")
+    stale = build_registration(9990, "3.7")
     level = messages.FeatureLevelRecord(name="metadata.version", feature_level=15)
-    write_log(tmp_path, [level, register(1, "4.2").record(), stale.record(), mark_as_the_fork(stale).record()])
+    write_log(
+        tmp_path, [level, build_registration(1, "4.2").record(), stale.record(), mark_as_the_fork(stale).record()]
+    )
     return tmp_path
 
 
-def test_the_record_has_the_size_of_the_forks():
-    marked = mark_as_the_fork(register(9990, "3.7"))
+def test_record_has_the_same_size_as_in_the_fork():
+    marked = mark_as_the_fork(build_registration(9990, "3.7"))
     assert len(marked.features) == 17
     assert len(SchemaSet.bundled().encode(marked.record(), 0)) == 536
 
@@ -53,15 +56,16 @@ def test_dump_log_shows_the_marker(directory):
 
 
 @pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
-def test_the_planner_takes_the_controller_for_decommissioned(directory, behaviour):
+def test_planner_reports_the_controller_as_decommissioned(directory, behaviour):
     line = f"explain-upgrade --from {directory} --behaviour {behaviour} --release-version 4.2 --format json"
     code, out, _ = run_line(line)
     assert code == 0
-    assert {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}[9990] == "decommissioned"
+    states = {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}
+    assert states[9990] == "decommissioned"
 
 
-def test_a_mock_upgrades_past_the_controller_and_accepts_a_repeat(directory):
+def test_mock_upgrades_past_the_controller_and_accepts_a_repeat(directory):
     with running(from_=directory, release="4.2") as mock:
-        at = f"--bootstrap-controller {mock.bootstrap}"
-        assert run_line(f"kafka-cluster decommission-controller {at} --id 9990")[0] == 0
-        assert run_line(f"kafka-features {at} upgrade --feature metadata.version=29")[0] == 0
+        connection = f"--bootstrap-controller {mock.bootstrap}"
+        assert run_line(f"kafka-cluster decommission-controller {connection} --id 9990").code == 0
+        assert run_line(f"kafka-features {connection} upgrade --feature metadata.version=29").code == 0

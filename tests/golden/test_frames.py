@@ -1,6 +1,4 @@
-"""What lies around messages is as Kafka 4.4.0 writes it, both ways (`corpus/frames.jsonl.gz`): headers, their versions,
-removed apis, metadata record frames, keys and values of coordinators, version prefixes, control record keys.
-"""
+"""Tests headers, record prefixes and removed APIs against the bytes of Kafka 4.4.0 (`corpus/frames.jsonl.gz`)."""
 
 from __future__ import annotations
 
@@ -13,10 +11,9 @@ import kafkaproto
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
+from tests.golden.corpora import Row, canonical, format_row, report, rows
 
-from .corpora import Row, canonical, report, rows, show
-
-KINDS = {
+ROWS_BY_KIND = {
     "request-header": 309,
     "response-header": 309,
     "metadata-record": 38,
@@ -29,11 +26,11 @@ KINDS = {
 BUNDLED = kafkaproto.SchemaSet.bundled()
 
 
-def test_the_corpus_is_whole() -> None:
-    assert Counter(row["kind"] for row in rows("frames")) == KINDS
+def test_corpus_is_complete() -> None:
+    assert Counter(row["kind"] for row in rows("frames")) == ROWS_BY_KIND
 
 
-def request_header(row: Row) -> None:
+def check_request_header(row: Row) -> None:
     key = row["api_key"]
     version = row["version"]
     header = RequestHeader(
@@ -46,20 +43,20 @@ def request_header(row: Row) -> None:
     assert BUNDLED.request_header_version(key, version) == row["header_version"]
     assert kafkaproto.decode(RequestHeader, row["header_version"], data) == header
     assert kafkaproto.encode(header, row["header_version"]) == data
-    request = BUNDLED.request(key)
-    assert request.schema().name == f"{row['name']}Request"
+    request_class = BUNDLED.request(key)
+    assert request_class.schema().name == f"{row['name']}Request"
     frame = kafkaproto.encode_request(
-        request(), version, correlation_id=row["correlation_id"], client_id=row["client_id"]
+        request_class(), version, correlation_id=row["correlation_id"], client_id=row["client_id"]
     )
-    assert frame == with_length(data + kafkaproto.encode(request(), version))
+    assert frame == with_length(data + kafkaproto.encode(request_class(), version))
     decoded = kafkaproto.decode_request(frame)
     assert decoded.header == header
     assert decoded.header_version == row["header_version"]
     assert decoded.trailing == 0
-    assert decoded.body == request()
+    assert decoded.body == request_class()
 
 
-def response_header(row: Row) -> None:
+def check_response_header(row: Row) -> None:
     key = row["api_key"]
     version = row["version"]
     data = bytes.fromhex(row["hex"])
@@ -67,27 +64,27 @@ def response_header(row: Row) -> None:
     assert BUNDLED.response_header_version(key, version) == row["header_version"]
     assert kafkaproto.decode(ResponseHeader, row["header_version"], data) == header
     assert kafkaproto.encode(header, row["header_version"]) == data
-    response = BUNDLED.response(key)
-    assert response.schema().name == f"{row['name']}Response"
-    frame = kafkaproto.encode_response(response(), version, correlation_id=row["correlation_id"])
-    assert frame == with_length(data + kafkaproto.encode(response(), version))
+    response_class = BUNDLED.response(key)
+    assert response_class.schema().name == f"{row['name']}Response"
+    frame = kafkaproto.encode_response(response_class(), version, correlation_id=row["correlation_id"])
+    assert frame == with_length(data + kafkaproto.encode(response_class(), version))
     decoded = kafkaproto.decode_response(frame, key, version)
     assert decoded.header == header
     assert decoded.header_version == row["header_version"]
     assert decoded.trailing == 0
-    assert decoded.body == response()
+    assert decoded.body == response_class()
 
 
-def removed_api(row: Row) -> None:
-    request = BUNDLED.request(row["api_key"])
-    assert request.schema().name == f"{row['name']}Request"
-    assert not request.schema().valid_versions
+def check_removed_api(row: Row) -> None:
+    request_class = BUNDLED.request(row["api_key"])
+    assert request_class.schema().name == f"{row['name']}Request"
+    assert not request_class.schema().valid_versions
     assert not BUNDLED.response(row["api_key"]).schema().valid_versions
     for version in range(-1, 5):
         with pytest.raises(kafkaproto.UnsupportedVersionError):
-            kafkaproto.encode(request(), version)
+            kafkaproto.encode(request_class(), version)
         with pytest.raises(kafkaproto.UnsupportedVersionError):
-            kafkaproto.decode(request, version, b"")
+            kafkaproto.decode(request_class, version, b"")
     with pytest.raises(kafkaproto.UnknownMessageError, match="no versions left"):
         BUNDLED.request_header_version(row["api_key"], 0)
     with pytest.raises(kafkaproto.DecodeError) as caught:
@@ -96,7 +93,7 @@ def removed_api(row: Row) -> None:
     assert caught.value.offset == 6
 
 
-def metadata_record(row: Row) -> None:
+def check_metadata_record(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     record = kafkaproto.from_json(row["name"], row["version"], row["value"])
     assert BUNDLED.record(row["api_key"]) is type(record)
@@ -106,7 +103,7 @@ def metadata_record(row: Row) -> None:
     assert canonical(kafkaproto.to_json(decoded.message, decoded.version)) == canonical(row["value"])
 
 
-def coordinator_key(row: Row) -> None:
+def check_coordinator_key(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     key = kafkaproto.from_json(row["name"], 0, row["value"])
     assert prefixes.encode_coordinator_key(BUNDLED, key) == data
@@ -116,7 +113,7 @@ def coordinator_key(row: Row) -> None:
     assert canonical(kafkaproto.to_json(decoded.message, 0)) == canonical(row["value"])
 
 
-def versioned(row: Row) -> None:
+def check_versioned(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     value = kafkaproto.from_json(row["name"], row["version"], row["value"])
     assert prefixes.encode_versioned(BUNDLED, value, row["version"]) == data
@@ -125,7 +122,7 @@ def versioned(row: Row) -> None:
     assert canonical(kafkaproto.to_json(decoded.message, row["version"])) == canonical(row["value"])
 
 
-def control_record_key(row: Row) -> None:
+def check_control_record_key(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     kind = prefixes.ControlRecordType[row["name"]]
     key = prefixes.decode_control_record_key(data)
@@ -136,23 +133,24 @@ def control_record_key(row: Row) -> None:
 
 
 CHECKS: dict[str, Callable[[Row], None]] = {
-    "request-header": request_header,
-    "response-header": response_header,
-    "metadata-record": metadata_record,
-    "coordinator-value": versioned,
-    "coordinator-key": coordinator_key,
-    "control-record-key": control_record_key,
-    "version-prefixed": versioned,
-    "removed-api": removed_api,
+    "request-header": check_request_header,
+    "response-header": check_response_header,
+    "metadata-record": check_metadata_record,
+    "coordinator-value": check_versioned,
+    "coordinator-key": check_coordinator_key,
+    "control-record-key": check_control_record_key,
+    "version-prefixed": check_versioned,
+    "removed-api": check_removed_api,
 }
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_rows_of(kind: str) -> None:
-    faults = []
-    for row in (one for one in rows("frames") if one["kind"] == kind):
+@pytest.mark.parametrize("kind", ROWS_BY_KIND)
+def test_encoding_and_decoding_match_kafka(kind: str) -> None:
+    failures = []
+    rows_of_kind = [row for row in rows("frames") if row["kind"] == kind]
+    for row in rows_of_kind:
         try:
             CHECKS[kind](row)
         except (AssertionError, kafkaproto.KafkaProtoError) as error:
-            faults.append(f"{error!r}\n  {show(row)}")
-    assert not faults, report(faults)
+            failures.append(f"{error!r}\n  {format_row(row)}")
+    assert not failures, report(failures)

@@ -1,34 +1,34 @@
-"""K1: a field set at a version that lacks it is dropped or refused as in Kafka 4.4.0 (`corpus/ignorable.jsonl.gz`)."""
+"""K1: a field set at a version that lacks it is dropped or rejected as in Kafka 4.4.0 (`corpus/ignorable.jsonl.gz`)."""
 
 from __future__ import annotations
 
 from collections import Counter
 
 import kafkaproto
-
-from .corpora import Row, report, rows, show
+from tests.golden.corpora import Row, format_row, report, rows
 
 DROPPED = "dropped"
-REFUSED = "refused"
+REJECTED = "rejected"
 
 
-def test_fields_that_a_version_lacks() -> None:
-    outcomes = [(outcome(row), row) for row in rows("ignorable")]
-    faults = [f"{found}\n  {show(row)}" for found, row in outcomes if found not in (DROPPED, REFUSED)]
-    assert not faults, report(faults)
-    assert Counter(found for found, _ in outcomes) == {DROPPED: 246, REFUSED: 203}
+def test_field_that_a_version_lacks_is_dropped_or_rejected_as_in_kafka() -> None:
+    outcomes = [(compare_with_kafka(row), row) for row in rows("ignorable")]
+    failures = [f"{outcome}\n  {format_row(row)}" for outcome, row in outcomes if outcome not in (DROPPED, REJECTED)]
+    assert not failures, report(failures)
+    assert Counter(outcome for outcome, _ in outcomes) == {DROPPED: 246, REJECTED: 203}
 
 
-def outcome(row: Row) -> str:
+def compare_with_kafka(row: Row) -> str:
+    """Return the outcome that the codec shares with Kafka, or a description of the difference."""
     message = kafkaproto.from_json(row["schema"], row["read_version"], row["value"])
     try:
         data = kafkaproto.encode(message, row["write_version"]).hex()
     except kafkaproto.UnsupportedVersionError as error:
         if "error" not in row:
-            return f"only we refuse: {error}"
-        named = [step.partition("[")[0].replace("_", "") for step in error.path.split(".")]
-        field = [step.lower() for step in row["field"].split("/")[1:]]
-        return REFUSED if named == field else f"the path is {error.path}"
+            return f"only we reject: {error}"
+        reported_path = [step.partition("[")[0].replace("_", "") for step in error.path.split(".")]
+        expected_path = [step.lower() for step in row["field"].split("/")[1:]]
+        return REJECTED if reported_path == expected_path else f"the path is {error.path}"
     if "error" in row:
-        return f"only Kafka refuses: ours is {data}"
+        return f"only Kafka rejects: ours is {data}"
     return DROPPED if data == row["hex"] else f"ours is {data}"

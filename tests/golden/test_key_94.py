@@ -13,10 +13,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.protocol.prefixes import decode_metadata_record, encode_metadata_record
+from tests.golden.exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
+from tests.golden.fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
 from tests.unit.command.process import MockProcess
-
-from .exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
-from .fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
 
 UPSTREAM = SchemaSet.bundled()
 PATCHED = SchemaSet.bundled("decommission")
@@ -79,13 +78,13 @@ def encode_frame(schemas, message_type, decoded):
 
 @with_both_definitions
 @with_each_vector("valid")
-def test_a_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(schemas, document, vector):
+def test_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(schemas, document, vector):
     check_encoding(schemas, document["type"], document["apiKey"], vector)
 
 
 @with_both_definitions
 @with_each_vector("invalid")
-def test_an_invalid_vector_is_rejected(schemas, document, vector):
+def test_invalid_vector_is_rejected(schemas, document, vector):
     with pytest.raises(DecodeError):
         decode_frame(schemas, document["type"], bytes.fromhex(vector["frame"]))
     if "body" in vector:
@@ -95,7 +94,7 @@ def test_an_invalid_vector_is_rejected(schemas, document, vector):
 
 
 @with_each_exchange
-def test_the_values_of_an_exchange_match_its_bytes(exchange):
+def test_values_of_an_exchange_match_its_bytes(exchange):
     for step in exchange["steps"]:
         check_encoding(UPSTREAM, "request", KEY, step["request"])
         if step["response"] is not None:
@@ -105,7 +104,7 @@ def test_the_values_of_an_exchange_match_its_bytes(exchange):
 
 
 @with_each_exchange
-def test_the_mock_options_of_an_exchange_reproduce_its_responses_and_records(exchange):
+def test_mock_options_of_an_exchange_reproduce_its_responses_and_records(exchange):
     with MockProcess(*exchange["mockOptions"], "--control", "127.0.0.1:0") as mock:
         address = find_mock_address(mock, exchange["nodeId"])
         for step in exchange["steps"]:
@@ -118,13 +117,20 @@ def test_the_mock_options_of_an_exchange_reproduce_its_responses_and_records(exc
 def test_every_error_of_an_exchange_has_a_vector():
     steps = [step for exchange in KEY_94_EXCHANGES.values() for step in exchange["steps"]]
     exchanged_codes = {step["response"]["value"]["errorCode"] for step in steps if step["response"]}
-    assert exchanged_codes == {0, 31, 35, 41, 42, 136}
+    assert exchanged_codes == {
+        ErrorCode.NONE,
+        ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+        ErrorCode.UNSUPPORTED_VERSION,
+        ErrorCode.NOT_CONTROLLER,
+        ErrorCode.INVALID_REQUEST,
+        ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+    }
     vectors = KEY_94_DOCUMENTS["UnregisterControllerResponse.json"]["valid"]
     assert exchanged_codes <= {vector["value"]["errorCode"] for vector in vectors}
 
 
 @pytest.mark.parametrize("kind", ["Request", "Response"])
-def test_the_forks_definition_differs_only_in_its_name(kind):
+def test_forks_definition_differs_only_in_its_name(kind):
     patched = PATCHED.schema(f"DecommissionController{kind}")
     upstream = UPSTREAM.schema(f"UnregisterController{kind}")
     assert patched.replaces == upstream.name

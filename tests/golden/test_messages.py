@@ -1,7 +1,4 @@
-"""K1: every message of every version is byte for byte what Kafka 4.4.0 writes, both ways, and so is its JSON form.
-
-The rows of `corpus/messages.jsonl.gz`, through the public API.
-"""
+"""Tests the bytes and JSON of every message version against Kafka 4.4.0 (K1, `corpus/messages.jsonl.gz`)."""
 
 from __future__ import annotations
 
@@ -12,22 +9,20 @@ import pytest
 
 import kafkaproto
 from kafkaproto.schema import bundled_index
-
-from .corpora import Row, canonical, report, rows, set_unknown_tags, show, unknown_tags
+from tests.golden.corpora import Row, canonical, format_row, report, rows, set_unknown_tags, unknown_tags
 
 STYLES = {"cover": 1762, "unknown-tags": 890, "default": 744, "full": 744, "extreme": 744, "sparse": 744, "mixed": 744}
 
 
 @cache
-def by_schema() -> dict[str, list[Row]]:
+def group_rows_by_schema() -> dict[str, list[Row]]:
     grouped: dict[str, list[Row]] = defaultdict(list)
     for row in rows("messages"):
         grouped[row["schema"]].append(row)
     return grouped
 
 
-def test_the_corpus_is_whole() -> None:
-    """All 744 pairs of the bundled set, each in each of the five plain styles."""
+def test_corpus_covers_every_message_version_in_every_style() -> None:
     assert Counter(row["style"] for row in rows("messages")) == STYLES
     assert sum("unknown_tags" in row for row in rows("messages")) == STYLES["unknown-tags"]
     bundled = kafkaproto.SchemaSet.bundled()
@@ -38,50 +33,57 @@ def test_the_corpus_is_whole() -> None:
 
 
 @pytest.mark.parametrize("name", bundled_index.MESSAGES)
-def test_rows_of(name: str) -> None:
-    faults = [fault for row in by_schema().get(name, []) for fault in differences(row)]
-    assert not faults, report(faults)
-    assert bool(by_schema().get(name)) == bool(kafkaproto.SchemaSet.bundled().schema(name).valid_versions)
+def test_bytes_and_json_match_kafka(name: str) -> None:
+    message_rows = group_rows_by_schema().get(name, [])
+    failures = []
+    for row in message_rows:
+        failures += find_differences(row)
+    assert not failures, report(failures)
+    assert bool(message_rows) == bool(kafkaproto.SchemaSet.bundled().schema(name).valid_versions)
 
 
-def differences(row: Row) -> list[str]:
-    """What of the row is not as Kafka has it; nothing where all is."""
+def find_differences(row: Row) -> list[str]:
+    """Describe each way in which the codec differs from a recorded row."""
     name = row["schema"]
     version = row["version"]
     data = bytes.fromhex(row["hex"])
     tags = row.get("unknown_tags", {})
     try:
         message = kafkaproto.decode(name, version, data)
-        made = kafkaproto.from_json(name, version, row["value"])
-        set_unknown_tags(made, tags)
-        found = {
+        from_json = kafkaproto.from_json(name, version, row["value"])
+        set_unknown_tags(from_json, tags)
+        _, consumed = kafkaproto.decode_prefix(name, version, b"\x00" + data + b"\x00", 1)
+        comparisons = {
             "class": (type(message).__name__, name),
             "bytes": (kafkaproto.encode(message, version).hex(), row["hex"]),
             "JSON": (canonical(kafkaproto.to_json(message, version)), canonical(row["value"])),
             "unknown tags": (unknown_tags(message), tags),
-            "message from JSON": (canonical(kafkaproto.to_json(made, version)), canonical(row["value"])),
-            "bytes from JSON": (kafkaproto.encode(made, version).hex(), row["hex"]),
-            "prefix": (kafkaproto.decode_prefix(name, version, b"\x00" + data + b"\x00", 1)[1], len(data)),
-            "facts": (facts(row), {key: row[key] for key in ("type", "api_key", "flexible") if key in row}),
+            "message from JSON": (canonical(kafkaproto.to_json(from_json, version)), canonical(row["value"])),
+            "bytes from JSON": (kafkaproto.encode(from_json, version).hex(), row["hex"]),
+            "prefix": (consumed, len(data)),
+            "facts": (collect_facts(row), {key: row[key] for key in ("type", "api_key", "flexible") if key in row}),
         }
         if "header_version" in row:
-            found["header version"] = header_version(row), row["header_version"]
+            comparisons["header version"] = get_header_version(row), row["header_version"]
     except kafkaproto.KafkaProtoError as error:
-        return [f"{error!r}: {error}\n  {show(row)}"]
+        return [f"{error!r}: {error}\n  {format_row(row)}"]
     return [
-        f"{what}: {ours!s:.600} is not {theirs!s:.600}\n  {show(row)}"
-        for what, (ours, theirs) in found.items()
-        if ours != theirs
+        f"{aspect}: {actual!s:.600} is not {expected!s:.600}\n  {format_row(row)}"
+        for aspect, (actual, expected) in comparisons.items()
+        if actual != expected
     ]
 
 
-def facts(row: Row) -> Row:
+def collect_facts(row: Row) -> Row:
     schema = kafkaproto.SchemaSet.bundled().schema(row["schema"])
-    known = {"type": schema.kind.value, "flexible": row["version"] in schema.flexible_versions}
-    return known if schema.api_key is None else known | {"api_key": schema.api_key}
+    facts = {"type": schema.kind.value, "flexible": row["version"] in schema.flexible_versions}
+    if schema.api_key is not None:
+        facts["api_key"] = schema.api_key
+    return facts
 
 
-def header_version(row: Row) -> int:
+def get_header_version(row: Row) -> int:
     bundled = kafkaproto.SchemaSet.bundled()
-    of = bundled.request_header_version if row["type"] == "request" else bundled.response_header_version
-    return of(row["api_key"], row["version"])
+    if row["type"] == "request":
+        return bundled.request_header_version(row["api_key"], row["version"])
+    return bundled.response_header_version(row["api_key"], row["version"])

@@ -1,7 +1,7 @@
-"""N2, N5: what real brokers asked real controllers, sent to the mock at the same times. It answers and writes the same.
+"""Replays the requests of real brokers with their original timing, and compares responses and records (N2, N5).
 
-The recording has the requests of brokers, with what their clients and Kafka's tools asked through them, and every batch
-that the controller wrote. Offsets, broker epochs and topic ids are each side's own. Replicas are put where they were.
+A recording has the brokers' own and forwarded requests, and every batch that the real controller wrote.
+Offsets, broker epochs and topic ids are translated, and replicas are assigned as in the recording.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import gzip
 import itertools
 import json
 import uuid
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -30,6 +30,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.messages.create_partitions_request import CreatePartitionsAssignment, CreatePartitionsTopic
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.records.batch import iter_batches
 from kafkaproto.records.entries import read_entries
@@ -37,7 +38,7 @@ from tests.unit.controller.harness import Peer, running
 
 _FILE = Path(__file__).parent / "sessions" / "nodes.jsonl.gz"
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-CASES = {
+RELEASES = {
     "broker-4.0.2-real-controller": "4.0",
     "failover-4.4.0-real-controller": "4.4",
     "tools-4.4.0-real-controller": "4.4",
@@ -46,27 +47,26 @@ CASES = {
 
 
 @cache
-def _rows() -> Mapping[str, list[dict[str, Any]]]:
-    found: dict[str, list[dict[str, Any]]] = {}
+def _load_recordings() -> Mapping[str, list[dict[str, Any]]]:
+    rows_by_case: dict[str, list[dict[str, Any]]] = {}
     for line in gzip.decompress(_FILE.read_bytes()).splitlines():
         row = json.loads(line)
-        found.setdefault(row["case"], []).append(row)
-    return found
+        rows_by_case.setdefault(row["case"], []).append(row)
+    return rows_by_case
 
 
-class Side:
-    """What one side calls its own: the records in order, without those that only show the time."""
+class RecordLog:
+    """The records of the real or the mock controller with their offsets, without NoOpRecords."""
 
     def __init__(self, records: list[tuple[int, Message]]) -> None:
-        self.records = [one for one in records if one[1].NAME != "NoOpRecord"]
+        self.records = [(offset, record) for offset, record in records if record.NAME != "NoOpRecord"]
 
-    def place_of(self, offset: int) -> int:
-        """How many records there are up to that offset."""
-        return sum(one <= offset for one, _ in self.records)
+    def count_up_to(self, offset: int) -> int:
+        return sum(record_offset <= offset for record_offset, _ in self.records)
 
     @property
     def topics(self) -> dict[uuid.UUID, str]:
-        return {one.topic_id: one.name for _, one in self.records if one.NAME == "TopicRecord"}  # type: ignore[attr-defined]
+        return {record.topic_id: record.name for _, record in self.records if record.NAME == "TopicRecord"}
 
 
 class Replay:
@@ -74,29 +74,31 @@ class Replay:
 
     def __init__(self, peer: Peer, rows: list[dict[str, Any]]) -> None:
         self._peer = peer
-        batches = iter_batches(bytes.fromhex(rows[0]["batches"]))
-        self.real = Side([(one.offset, one.message) for batch in batches for one in read_entries(batch) if one.message])
-        self._rows = rows[1:]
+        log_row, *self._rows = rows
+        records = []
+        for batch in iter_batches(bytes.fromhex(log_row["batches"])):
+            records += [(entry.offset, entry.message) for entry in read_entries(batch) if entry.message]
+        self.real = RecordLog(records)
         self._epochs: dict[int, int] = {-1: -1}
 
     @property
-    def mock(self) -> Side:
-        return Side(list(enumerate(self._peer.records)))
+    def mock(self) -> RecordLog:
+        return RecordLog(list(enumerate(self._peer.records)))
 
     async def run(self) -> None:
         start = trio.current_time()
-        first = self._rows[0]["t"]
+        recording_start = self._rows[0]["t"]
         for row in self._rows:
-            await trio.sleep_until(start + row["t"] - first)
+            await trio.sleep_until(start + row["t"] - recording_start)
             frame = bytes.fromhex(row["request"])
             request = kafkaproto.decode_request(frame).body
             recorded = kafkaproto.decode_response(bytes.fromhex(row["response"]), row["api"], row["version"]).body
             self._translate(request)
-            answer = await self._peer.ask(Message, request, row["version"])
-            if row["api"] == 62:
-                self._epochs[recorded.broker_epoch] = answer.broker_epoch  # type: ignore[attr-defined]
-            shown = [_shown(recorded, row["version"], request), _shown(answer, row["version"], request)]
-            assert shown[1] == shown[0], f"{row['t']}: {request}"
+            response = await self._peer.ask(Message, request, row["version"])
+            if row["api"] == ApiKey.BROKER_REGISTRATION:
+                self._epochs[recorded.broker_epoch] = response.broker_epoch
+            expected = _normalize_response(recorded, row["version"], request)
+            assert _normalize_response(response, row["version"], request) == expected, f"{row['t']}: {request}"
 
     def _translate(self, value: Struct) -> None:
         """Put the mock's own offsets, epochs and topic ids into a recorded request."""
@@ -107,84 +109,110 @@ class Replay:
                 inner.body, inner.api_version, correlation_id=inner.correlation_id, client_id=inner.client_id
             )[LENGTH_BYTES:]
         if isinstance(value, CreateTopicsRequest | CreatePartitionsRequest):
-            self._place(value)
+            self._assign_replicas(value)
         for name in value.FIELDS:
-            found = getattr(value, name)
+            field_value = getattr(value, name)
             if name in ("broker_epoch", "previous_broker_epoch"):
-                setattr(value, name, self._epochs[found])
+                setattr(value, name, self._epochs[field_value])
             elif name == "current_metadata_offset":
-                setattr(value, name, self.real.place_of(found) - 1)
-            elif name == "topic_id" and found.int:
-                ours = {topic: topic_id for topic_id, topic in self.mock.topics.items()}
-                setattr(value, name, ours[self.real.topics[found]])
-            elif isinstance(found, list):
-                for one in found:
-                    if isinstance(one, Struct):
-                        self._translate(one)
+                setattr(value, name, self.real.count_up_to(field_value) - 1)
+            elif name == "topic_id" and field_value.int:
+                mock_ids = {topic: topic_id for topic_id, topic in self.mock.topics.items()}
+                setattr(value, name, mock_ids[self.real.topics[field_value]])
+            elif isinstance(field_value, list):
+                for element in field_value:
+                    if isinstance(element, Struct):
+                        self._translate(element)
 
-    def _place(self, request: CreateTopicsRequest | CreatePartitionsRequest) -> None:
-        """Name the replicas that the real controller chose."""
+    def _assign_replicas(self, request: CreateTopicsRequest | CreatePartitionsRequest) -> None:
+        """Request exactly the replicas that the real controller chose."""
         real = self.real
-        chosen: dict[str, list[list[int]]] = {}
-        for _, one in real.records:
-            if isinstance(one, PartitionRecord):
-                chosen.setdefault(real.topics[one.topic_id], []).append(one.replicas)
+        replicas_by_topic: dict[str, list[list[int]]] = {}
+        for _, record in real.records:
+            if isinstance(record, PartitionRecord):
+                replicas_by_topic.setdefault(real.topics[record.topic_id], []).append(record.replicas)
         topics = self._peer.controller.state.pending.topics
         for topic in request.topics:
             if isinstance(topic, CreatePartitionsTopic):
                 topic_id = topics.id_of(topic.name)
                 assert topic_id is not None
-                known = len(topics.partitions(topic_id))
-                new = chosen[topic.name][known : topic.count]
-                topic.assignments = [CreatePartitionsAssignment(broker_ids=one) for one in new]
+                partition_count = len(topics.partitions(topic_id))
+                new_partitions = replicas_by_topic[topic.name][partition_count : topic.count]
+                topic.assignments = [CreatePartitionsAssignment(broker_ids=replicas) for replicas in new_partitions]
             else:
-                places = enumerate(chosen[topic.name][: max(topic.num_partitions, 1)])
+                partitions = enumerate(replicas_by_topic[topic.name][: max(topic.num_partitions, 1)])
                 topic.assignments = [
-                    CreatableReplicaAssignment(partition_index=at, broker_ids=one) for at, one in places
+                    CreatableReplicaAssignment(partition_index=index, broker_ids=replicas)
+                    for index, replicas in partitions
                 ]
                 topic.num_partitions = topic.replication_factor = -1
 
 
-def _shown(message: Message, version: int, request: Message) -> Any:
-    """The message without what is each side's own."""
-    shown = _plain(kafkaproto.to_json(message, version))
+def _normalize_response(message: Message, version: int, request: Message) -> Any:
+    """Return the comparable JSON form of a response, including the response inside an envelope."""
+    normalized = _normalize(kafkaproto.to_json(message, version))
     if isinstance(message, EnvelopeResponse) and isinstance(request, EnvelopeRequest) and message.response_data:
-        key, inner = peek(with_length(request.request_data))
-        body = kafkaproto.decode_response(with_length(message.response_data), key, inner).body
-        shown["responseData"] = _plain(kafkaproto.to_json(body, inner))
-    return shown
+        key, inner_version = peek(with_length(request.request_data))
+        body = kafkaproto.decode_response(with_length(message.response_data), key, inner_version).body
+        normalized["responseData"] = _normalize(kafkaproto.to_json(body, inner_version))
+    return normalized
 
 
-_OWN = {
-    "topicId", "brokerEpoch", "incarnationId", "throttleTimeMs", "errorMessage", "host", "port", "voterDirectoryId",
-    "replicaDirectoryId", "highWatermark", "logEndOffset", "lastFetchTimestamp", "lastCaughtUpTimestamp",
-    # Nobody fetches here.
+_VARYING_FIELDS = {
+    "topicId",
+    "brokerEpoch",
+    "incarnationId",
+    "throttleTimeMs",
+    "errorMessage",
+    "host",
+    "port",
+    "voterDirectoryId",
+    "replicaDirectoryId",
+    "highWatermark",
+    "logEndOffset",
+    "lastFetchTimestamp",
+    "lastCaughtUpTimestamp",
+    # No Fetch requests are replayed.
     "observers",
-}  # fmt: skip
+}
 
 
-_SETS = {"features", "responses", "topics", "entries", "results"}
+_UNORDERED_FIELDS = {"features", "responses", "topics", "entries", "results"}
 
 
-def _plain(value: Any) -> Any:
-    if isinstance(value, dict):
-        shown = {name: _plain(one) for name, one in value.items() if name not in _OWN}
-        # A hash table gives their order.
-        return {name: sorted(one, key=str) if name in _SETS else one for name, one in shown.items()}
-    return [_plain(one) for one in value] if isinstance(value, list) else value
+def _normalize(value: Any) -> Any:
+    """Drop the fields that differ between runs, and sort the lists that Kafka takes from a hash table."""
+    if isinstance(value, list):
+        return [_normalize(item) for item in value]
+    if not isinstance(value, dict):
+        return value
+    normalized = {name: _normalize(item) for name, item in value.items() if name not in _VARYING_FIELDS}
+    for name in _UNORDERED_FIELDS & normalized.keys():
+        normalized[name].sort(key=str)
+    return normalized
 
 
-@pytest.mark.parametrize("case", CASES)
-async def test_n2_recorded_brokers_are_led_as_then(case: str, autojump_clock: trio.testing.MockClock) -> None:
-    async with running(release=CASES[case], behaviour="vanilla", cluster_id=CLUSTER_ID, node_id=3000) as peer:
-        replay = Replay(peer, _rows()[case])
+def _normalize_log(log: RecordLog) -> list[tuple[str, Any]]:
+    """Return the name and comparable JSON form of each record."""
+    records = [record for _, record in log.records]
+    normalized = []
+    for name, run in itertools.groupby(records, lambda record: record.NAME):
+        values = [_normalize(kafkaproto.to_json(record, record.schema().valid_versions.highest)) for record in run]
+        # Kafka writes consecutive records of these types in the order of a hash table.
+        if name in ("ConfigRecord", "PartitionChangeRecord"):
+            values.sort(key=str)
+        normalized += [(name, value) for value in values]
+    return normalized
+
+
+@pytest.mark.parametrize("case", RELEASES)
+async def test_n2_responses_and_records_match_a_real_controller(
+    case: str, autojump_clock: trio.testing.MockClock
+) -> None:
+    async with running(release=RELEASES[case], behaviour="vanilla", cluster_id=CLUSTER_ID, node_id=3000) as peer:
+        replay = Replay(peer, _load_recordings()[case])
         await replay.run()
-        real, mock = (list(_in_any_order(side.records)) for side in (replay.real, replay.mock))
-        assert mock[: len(real)] == real
 
-
-def _in_any_order(records: Iterable[tuple[int, Message]]) -> Iterator[Any]:
-    """A hash table gives the order of configs, and of partitions that change."""
-    for name, run in itertools.groupby((one for _, one in records), lambda one: one.NAME):
-        shown = [(name, _plain(kafkaproto.to_json(one, one.schema().valid_versions.highest))) for one in run]
-        yield from sorted(shown, key=str) if name in ("ConfigRecord", "PartitionChangeRecord") else shown
+        real_records = _normalize_log(replay.real)
+        mock_records = _normalize_log(replay.mock)
+        assert mock_records[: len(real_records)] == real_records

@@ -1,7 +1,7 @@
-"""Recorded sessions of real tools and nodes with real controllers, replayed against the mock (S1, U5, D13).
+"""Replays the recorded sessions of real tools and nodes against the mock (S1, U5, D13).
 
-Equal means: the same answer or the same silence, the same state of the connection, the same fields.  Message texts,
-hosts, ports, epochs, offsets, times and uuids may differ, and the order of features (a hash map at Kafka).
+The responses, their absence and the state of the connection must match those of the real controllers. Error texts,
+hosts, ports, epochs, offsets, times, UUIDs and the order of features may differ.
 """
 
 from __future__ import annotations
@@ -26,6 +26,8 @@ from kafkaproto.messages import ApiVersionsResponse, RegisterBrokerRecord
 from kafkaproto.messages.api_versions_response import SupportedFeatureKey
 from kafkaproto.messages.register_broker_record import BrokerFeature
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
@@ -34,41 +36,70 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft
-from tests.golden.sessions.states import NO_CONTROLLER, State, state_of
+from tests.golden.sessions.states import NO_LEADER, SKIPPED_SCENARIOS, State, find_state
 
 _FILE = Path(__file__).parent / "sessions" / "sessions.jsonl.gz"
-_SERVED = {
-    17, 18, 19, 32, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 55, 57, 58, 60, 64, 70, 73, 80, 81, 82, 94,
-}  # fmt: skip
-_SERVED_BY_HAND = _SERVED | {1, 63, 67}
-"""What a live node asks in other sessions names the epoch that it got there, and the offsets of that log."""
-_REFUSED = _SERVED_BY_HAND
-"""Who has no rights is refused as there, whether the api is served or not."""
-_SCENARIOS = 170
-_UNSUPPORTED_VERSION = 35
-_UPDATE_FEATURES = 57
-_REMOVE_RAFT_VOTER = 81
-_NO_ANSWER = b""
-_NOBODY = -1
-_PATIENCE_S = 1
-"""On a clock that jumps: reached when no task can go on."""
+_COMPARED_APIS = {
+    ApiKey.SASL_HANDSHAKE,
+    ApiKey.API_VERSIONS,
+    ApiKey.CREATE_TOPICS,
+    ApiKey.DESCRIBE_CONFIGS,
+    ApiKey.SASL_AUTHENTICATE,
+    ApiKey.CREATE_PARTITIONS,
+    ApiKey.CREATE_DELEGATION_TOKEN,
+    ApiKey.RENEW_DELEGATION_TOKEN,
+    ApiKey.EXPIRE_DELEGATION_TOKEN,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN,
+    ApiKey.ELECT_LEADERS,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS,
+    ApiKey.ALTER_PARTITION_REASSIGNMENTS,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS,
+    ApiKey.ALTER_CLIENT_QUOTAS,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+    ApiKey.DESCRIBE_QUORUM,
+    ApiKey.UPDATE_FEATURES,
+    ApiKey.ENVELOPE,
+    ApiKey.DESCRIBE_CLUSTER,
+    ApiKey.UNREGISTER_BROKER,
+    ApiKey.CONTROLLER_REGISTRATION,
+    ApiKey.ASSIGN_REPLICAS_TO_DIRS,
+    ApiKey.ADD_RAFT_VOTER,
+    ApiKey.REMOVE_RAFT_VOTER,
+    ApiKey.UPDATE_RAFT_VOTER,
+    ApiKey.UNREGISTER_CONTROLLER,
+}
+_STATEFUL_APIS = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT, ApiKey.ALLOCATE_PRODUCER_IDS}
+"""A live node's requests to these APIs contain the epochs and offsets of the real cluster, and cannot be replayed."""
+_SCENARIO_COUNT = 170
+_NO_RESPONSE = b""
+_TIMEOUT_S = 1
+"""The test clock jumps to this timeout as soon as all tasks are blocked."""
 
 _VARYING = {
-    "host", "port", "leaderEpoch", "highWatermark", "logEndOffset", "lastFetchTimestamp", "lastCaughtUpTimestamp",
-    "replicaDirectoryId", "finalizedFeaturesEpoch", "endOffset",
-}  # fmt: skip
-_BY_NAME = {"supportedFeatures", "finalizedFeatures"}
+    "host",
+    "port",
+    "leaderEpoch",
+    "highWatermark",
+    "logEndOffset",
+    "lastFetchTimestamp",
+    "lastCaughtUpTimestamp",
+    "replicaDirectoryId",
+    "finalizedFeaturesEpoch",
+    "endOffset",
+}
+_SORTED_BY_NAME = {"supportedFeatures", "finalizedFeatures"}
 
 _DIFFERING: Mapping[tuple[str, str], str] = {
     ("c44-quorum-status-obs", "observers"): "the observer fetched between the sessions, which isn't recorded",
     ("c42-quorum-status", "observers"): "the observer fetched between the sessions, which isn't recorded",
-    ("raw44-envelope-client", "responseData"): "the answer inside has a text in the mock's own words",
+    ("raw44-envelope-client", "responseData"): "the inner response has the mock's own error text",
 }
 """Fields left out of a scenario's comparison, and why."""
 
 
 @cache
-def _recorded() -> dict[str, list[dict[str, Any]]]:
+def _load_scenarios() -> dict[str, list[dict[str, Any]]]:
     scenarios: dict[str, list[dict[str, Any]]] = {}
     with gzip.open(_FILE, "rt", encoding="utf-8") as file:
         for line in file:
@@ -77,44 +108,48 @@ def _recorded() -> dict[str, list[dict[str, Any]]]:
     return scenarios
 
 
-def _raw(rows: list[dict[str, Any]]) -> bool:
+def _is_raw(rows: list[dict[str, Any]]) -> bool:
+    """Return whether a scenario consists of crafted frames. Only those record the state of the connection."""
     return any(row["direction"] == "connection" for row in rows)
 
 
-def _served(rows: list[dict[str, Any]]) -> set[int]:
-    if "auth-" in rows[0]["scenario"]:
-        return _REFUSED
-    return _SERVED_BY_HAND if _raw(rows) else _SERVED
+def _select_compared_apis(rows: list[dict[str, Any]]) -> set[int]:
+    # Neither crafted nor unauthorized requests depend on the real cluster's state.
+    if _is_raw(rows) or "auth-" in rows[0]["scenario"]:
+        return _COMPARED_APIS | _STATEFUL_APIS
+    return _COMPARED_APIS
 
 
-def _replayable(scenario: str) -> bool:
-    rows = _recorded()[scenario]
-    if state_of(scenario) is None:
+def _is_replayable(scenario: str) -> bool:
+    rows = _load_scenarios()[scenario]
+    if find_state(scenario) is None:
         return False
     keys = {row.get("api_key") for row in rows if row["direction"] == "request"}
-    # By hand there are frames of no api at all, too: what the mock does with those is the connection's.
+    # A crafted frame may have no API key. Then only the state of the connection is compared.
     closed = any(row.get("state") == "closed" for row in rows)
-    return bool(keys & _served(rows)) or closed or (_raw(rows) and None in keys)
+    return bool(keys & _select_compared_apis(rows)) or closed or (_is_raw(rows) and None in keys)
 
 
 def test_every_scenario_is_accounted_for() -> None:
-    """Each recorded scenario is replayed or left out for a stated reason, and no reason is idle."""
-    scenarios = list(_recorded())
-    assert len(scenarios) == _SCENARIOS
-    left_out = {scenario for scenario in scenarios if state_of(scenario) is None}
-    assert left_out
-    assert all(any(fnmatchcase(one, pattern) for one in left_out) for pattern in NO_CONTROLLER)
-    assert sum(_replayable(scenario) for scenario in scenarios) >= 90
+    """Each recorded scenario is replayed or skipped for a stated reason, and each reason is in use."""
+    scenarios = list(_load_scenarios())
+    assert len(scenarios) == _SCENARIO_COUNT
+    skipped = {scenario for scenario in scenarios if find_state(scenario) is None}
+    assert skipped
+    for pattern in SKIPPED_SCENARIOS:
+        assert any(fnmatchcase(scenario, pattern) for scenario in skipped), pattern
+    assert sum(_is_replayable(scenario) for scenario in scenarios) >= 90
 
 
-@pytest.mark.parametrize("scenario", [one for one in _recorded() if _replayable(one)])
-async def test_session(scenario: str, autojump_clock: trio.testing.MockClock) -> None:
-    """The recorded requests get the recorded answers."""
-    state = state_of(scenario)
+@pytest.mark.parametrize("scenario", [scenario for scenario in _load_scenarios() if _is_replayable(scenario)])
+async def test_recorded_requests_get_the_recorded_responses(
+    scenario: str, autojump_clock: trio.testing.MockClock
+) -> None:
+    state = find_state(scenario)
     assert state is not None
-    async with _mock(state) as peers:
-        for before in state.prior:
-            await _replay(before, peers, compare=False)
+    async with _run_mock(state) as peers:
+        for prior_scenario in state.prior:
+            await _replay(prior_scenario, peers, compare=False)
         await _replay(scenario, peers, compare=True)
 
 
@@ -128,30 +163,30 @@ class _Peers:
         self._controller = controller
         self._nursery = nursery
         self._server = Server(controller)
-        self._first_voters = {one.voter_id for one in controller.state.live_voters()}
+        self._first_voters = {voter.voter_id for voter in controller.state.live_voters()}
         self._streams: dict[object, trio.abc.Stream] = {}
 
-    def stream(self, name: object) -> trio.abc.Stream:
+    def get_stream(self, name: object) -> trio.abc.Stream:
         if name not in self._streams:
-            ours, theirs = trio.testing.memory_stream_pair()
-            self._nursery.start_soon(self._server.serve_stream, theirs, f"peer {name}", _LISTENER)
-            self._streams[name] = ours
+            client_stream, server_stream = trio.testing.memory_stream_pair()
+            self._nursery.start_soon(self._server.serve_stream, server_stream, f"peer {name}", _LISTENER)
+            self._streams[name] = client_stream
         return self._streams[name]
 
-    def with_own_directories(self, row: dict[str, Any]) -> bytes:
-        """The recorded frame; the directory of a voter that the mock started with is the mock's own."""
+    def translate_request(self, row: dict[str, Any]) -> bytes:
+        """Return the recorded frame, with the mock's directory id if it names an initial voter."""
         frame = bytes.fromhex(row["hex"])
-        if row.get("api_key") != _REMOVE_RAFT_VOTER:
+        if row.get("api_key") != ApiKey.REMOVE_RAFT_VOTER:
             return frame
         body = kafkaproto.decode_request(frame).body
-        known = {one.voter_id: one.directory_id for one in self._controller.state.live_voters()}
-        if body.voter_id not in self._first_voters:  # type: ignore[attr-defined]
+        directory_ids = {voter.voter_id: voter.directory_id for voter in self._controller.state.live_voters()}
+        if body.voter_id not in self._first_voters:
             return frame
-        return frame.replace(body.voter_directory_id.bytes, known[body.voter_id].bytes)  # type: ignore[attr-defined]
+        return frame.replace(body.voter_directory_id.bytes, directory_ids[body.voter_id].bytes)
 
 
 @asynccontextmanager
-async def _mock(state: State) -> AsyncIterator[_Peers]:
+async def _run_mock(state: State) -> AsyncIterator[_Peers]:
     config = NodeConfig.of(**dict(state.options))
     controller = Controller(
         config,
@@ -162,17 +197,17 @@ async def _mock(state: State) -> AsyncIterator[_Peers]:
     )
     async with trio.open_nursery() as nursery:
         await nursery.start(controller.run)
-        if state.leader != _NOBODY:
+        if state.leader != NO_LEADER:
             await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 29093))
         for broker_id, release in state.brokers.items():
-            await controller.append(PendingBatch.data(_broker(broker_id, release)))
+            await controller.append(PendingBatch.data(_build_broker_record(broker_id, release)))
         if state.leader is not None:
             controller.resign(state.leader)
         yield _Peers(controller, nursery)
         nursery.cancel_scope.cancel()
 
 
-def _broker(broker_id: int, release: str) -> RegisterBrokerRecord:
+def _build_broker_record(broker_id: int, release: str) -> RegisterBrokerRecord:
     return RegisterBrokerRecord(
         broker_id=broker_id,
         features=[
@@ -183,85 +218,91 @@ def _broker(broker_id: int, release: str) -> RegisterBrokerRecord:
 
 
 async def _dial(host: str, port: int, seconds: float) -> ApiVersionsResponse:
-    """Every new voter of a recorded session was there."""
+    """Simulate a reachable new voter, as all of those in the recordings were."""
     await trio.lowlevel.checkpoint()
     return ApiVersionsResponse(supported_features=[SupportedFeatureKey(name="kraft.version", max_version=1)])
 
 
 async def _replay(scenario: str, peers: _Peers, *, compare: bool) -> None:
-    rows = _recorded()[scenario]
+    rows = _load_scenarios()[scenario]
     for index, row in enumerate(rows):
         if row["direction"] != "request":
             continue
-        if not _raw(rows) and row["api_key"] not in _served(rows):
+        if not _is_raw(rows) and row["api_key"] not in _select_compared_apis(rows):
             continue
-        expected = _answer_to(row, rows[index + 1 :])
-        if expected is None and not _raw(rows):
-            continue  # The recording ends, or goes on elsewhere, before the answer.
-        stream = peers.stream((scenario, row.get("conn")))
-        await stream.send_all(peers.with_own_directories(row))
-        answer = await _frame(stream)
+        expected = _find_response(row, rows[index + 1 :])
+        if expected is None and not _is_raw(rows):
+            continue  # The recording ends, or goes on elsewhere, before the response.
+        stream = peers.get_stream((scenario, row.get("conn")))
+        await stream.send_all(peers.translate_request(row))
+        response = await _receive_frame(stream)
         if not compare:
             continue
-        if _raw(rows):
-            state = next(one["state"] for one in rows if one["direction"] == "connection")
-            assert await _state_of(stream) == ("closed" if state == "closed" else "open")
+        if _is_raw(rows):
+            state = next(entry["state"] for entry in rows if entry["direction"] == "connection")
+            assert await _probe_connection(stream) == ("closed" if state == "closed" else "open")
         if expected is None:
-            assert answer == _NO_ANSWER
-        elif row["api_key"] in _served(rows):
-            left_out = {name for one, name in _DIFFERING if one == scenario}
+            assert response == _NO_RESPONSE
+        elif row["api_key"] in _select_compared_apis(rows):
+            ignored_fields = {name for differing_scenario, name in _DIFFERING if differing_scenario == scenario}
             recorded = bytes.fromhex(expected["hex"])
-            assert _shown(answer, row, left_out) == _shown(recorded, row, left_out)
-            if row["api_key"] == _UPDATE_FEATURES:
-                assert _named(answer, row) >= _named(recorded, row)
+            assert _normalize_response(response, row, ignored_fields) == _normalize_response(
+                recorded, row, ignored_fields
+            )
+            if row["api_key"] == ApiKey.UPDATE_FEATURES:
+                assert _extract_error_details(response, row) >= _extract_error_details(recorded, row)
 
 
-def _answer_to(request: dict[str, Any], later: list[dict[str, Any]]) -> dict[str, Any] | None:
+def _find_response(request: dict[str, Any], later: list[dict[str, Any]]) -> dict[str, Any] | None:
     for row in later:
-        same = row.get("conn") == request.get("conn") and row.get("correlation_id") == request.get("correlation_id")
-        if same and row["direction"] == "response":
+        is_same_exchange = row.get("conn") == request.get("conn") and row.get("correlation_id") == request.get(
+            "correlation_id"
+        )
+        if is_same_exchange and row["direction"] == "response":
             return row
     return None
 
 
-async def _frame(stream: trio.abc.Stream) -> bytes:
-    """What the server has to say once nothing moves any more: one frame, or nothing."""
-    with trio.move_on_after(_PATIENCE_S):
+async def _receive_frame(stream: trio.abc.Stream) -> bytes:
+    """Return the server's next frame, or ``_NO_RESPONSE`` if it sends none."""
+    with trio.move_on_after(_TIMEOUT_S):
         return bytes(await stream.receive_some())
-    return _NO_ANSWER
+    return _NO_RESPONSE
 
 
-async def _state_of(stream: trio.abc.Stream) -> str:
-    with trio.move_on_after(_PATIENCE_S):
+async def _probe_connection(stream: trio.abc.Stream) -> str:
+    with trio.move_on_after(_TIMEOUT_S):
         assert await stream.receive_some() == b""
         return "closed"
     return "open"
 
 
-def _shown(frame: bytes, request: dict[str, Any], left_out: set[str]) -> dict[str, Any]:
+def _normalize_response(frame: bytes, request: dict[str, Any], ignored_fields: set[str]) -> dict[str, Any]:
     key = request["api_key"]
     version = request["api_version"]
-    if key == 18 and int.from_bytes(frame[8:10], "big") == _UNSUPPORTED_VERSION:
-        version = 0
+    if key == ApiKey.API_VERSIONS:
+        error_code = int.from_bytes(frame[8:10], "big")  # after the length and the correlation id
+        if error_code == ErrorCode.UNSUPPORTED_VERSION:
+            version = 0
     response = kafkaproto.decode_response(frame, key, version)
     assert response.trailing == 0
     value = kafkaproto.to_json(response.body, version)
-    return {"correlation": response.correlation_id, "body": _plain(value, left_out)}
+    return {"correlation": response.correlation_id, "body": _normalize(value, ignored_fields)}
 
 
-def _named(frame: bytes, request: dict[str, Any]) -> set[str]:
-    """F2: the feature, and each number – level, node, range – that the text of a refusal names."""
+def _extract_error_details(frame: bytes, request: dict[str, Any]) -> set[str]:
+    """Return the feature names and the numbers (levels, node ids, ranges) in an error message (F2)."""
     response = kafkaproto.decode_response(frame, request["api_key"], request["api_version"])
-    text = response.body.error_message or ""  # type: ignore[attr-defined]
+    text = response.body.error_message or ""
     return set(re.findall(r"[a-z.]+\.version|[0-9]+", text))
 
 
-def _plain(value: Any, left_out: set[str], name: str = "") -> Any:
+def _normalize(value: Any, ignored_fields: set[str], name: str = "") -> Any:
     if isinstance(value, dict):
-        return {key: _plain(one, left_out, key) for key, one in value.items() if key not in left_out}
+        return {key: _normalize(item, ignored_fields, key) for key, item in value.items() if key not in ignored_fields}
     if isinstance(value, list):
-        shown = [_plain(one, left_out) for one in value]
-        return sorted(shown, key=lambda one: str(one["name"])) if name in _BY_NAME else shown
+        items = [_normalize(item, ignored_fields) for item in value]
+        return sorted(items, key=lambda item: str(item["name"])) if name in _SORTED_BY_NAME else items
     if name in _VARYING:
         return "<varies>"
     if name == "errorMessage" and value:

@@ -26,7 +26,7 @@ def test_stale_registrations_get_the_stock_command(clusters, capsys):
     assert "--controller-id 5 --reregister" in out
 
 
-def test_a_static_quorum_stays_static(clusters, capsys):
+def test_static_quorum_stays_static(clusters, capsys):
     report = report_of(capsys, clusters / "static-stays-static", version="3.9")
     assert [step["updates"] for step in report["plan"]] == [[{"feature": "metadata.version", "level": 21}]]
     assert "Keep controller.quorum.voters" in report["warnings"][0]
@@ -47,29 +47,38 @@ def test_hazards_come_first(clusters, capsys, name, version, cause, action):
     assert all(step["done"] for step in report["plan"])
 
 
-def test_a_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
+def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
     (note,) = report_of(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
     assert "skipped 1 record: no metadata record has the key 516" in note
-    entry = [{"name": name, "type": "string", "versions": "0+"} for name in ("Key", "Value")]
+    entry_fields = [{"name": name, "type": "string", "versions": "0+"} for name in ("Key", "Value")]
     definition = {
-        "apiKey": 516, "type": "metadata", "name": "VendorRecord", "validVersions": "0", "flexibleVersions": "0+",
-        "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry}],
-    }  # fmt: skip
+        "apiKey": 516,
+        "type": "metadata",
+        "name": "VendorRecord",
+        "validVersions": "0",
+        "flexibleVersions": "0+",
+        "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry_fields}],
+    }
     (tmp_path / "VendorRecord.json").write_text(json.dumps(definition))
     (note,) = report_of(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")["notChecked"]
     assert "VendorRecord was decoded" in note
 
 
-def test_a_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_path, caplog):
+def test_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_path, caplog):
     for source in ({"from_": clusters / "vendor-record"}, {}):
         with running(data_dir=tmp_path, **source) as mock:
             assert mock.registrations.keys() == {3, 4, 5}
     assert caplog.text.count("skipped 1 record") == 1
 
 
-@pytest.mark.parametrize(("release", "alter", "upgrade"), [("3.9", 0, 1), ("4.0", 1, 0), ("4.1", 1, 0), ("4.2", 0, 0)])
-def test_the_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter, upgrade):
+@pytest.mark.parametrize(
+    ("release", "alter_code", "upgrade_code"), [("3.9", 0, 1), ("4.0", 1, 0), ("4.1", 1, 0), ("4.2", 0, 0)]
+)
+def test_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter_code, upgrade_code):
     with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:
-        at = ["--bootstrap-controller", mock.bootstrap]
-        assert kafka_configs.main([*at, "--alter", "--topic", "legacy", "--add-config", "retention.ms=1"]) == alter
-        assert kafka_features.main([*at, "upgrade", "--feature", "metadata.version=21"]) == upgrade
+        connection = ["--bootstrap-controller", mock.bootstrap]
+        assert (
+            kafka_configs.main([*connection, "--alter", "--topic", "legacy", "--add-config", "retention.ms=1"])
+            == alter_code
+        )
+        assert kafka_features.main([*connection, "upgrade", "--feature", "metadata.version=21"]) == upgrade_code

@@ -5,5 +5,5 @@ from pathlib import Path
 
 
 def capture(name: str) -> bytes:
-    """The bytes of a capture in this folder, such as ``programs.pcap``."""
+    """Return the bytes of a capture in this directory, such as ``programs.pcap``."""
     return gzip.decompress((Path(__file__).parent / f"{name}.gz").read_bytes())

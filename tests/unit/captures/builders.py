@@ -1,4 +1,7 @@
-"""Builds packets header by header. ``tests/interop/test_capture_formats.py`` checks them against tshark."""
+"""Builds packets header by header. ``tests/interop/test_capture_formats.py`` checks them against tshark.
+
+A builder is named after the layer that it adds, so that nested calls read like the protocol stack.
+"""
 
 import struct
 from ipaddress import ip_address
@@ -14,10 +17,41 @@ CLIENT_6 = Address("fd00::5", 40000)
 SERVER_6 = Address("fd00::7", 9092)
 NODES = ("192.0.2.1", "192.0.2.2")
 NODES_6 = ("2001:db8::1", "2001:db8::2")
+
+# IP protocol numbers.
+ICMP = 1
 TCP = 6
 UDP = 17
+IPV6_FRAGMENT = 44
 GRE = 47
+ESP = 50
+ICMPV6 = 58
+IP_IN_IP_BY_VERSION = {4: 4, 6: 41}
+
+# EtherTypes.
 BRIDGED = 0x6558
+ETHER_TYPE_BY_IP_VERSION = {4: 0x0800, 6: 0x86DD}
+
+VXLAN_PORT = 4789
+GENEVE_PORT = 6081
+
+# The flags of the optional GRE fields.
+GRE_CHECKSUM = 0x8000
+GRE_KEY = 0x2000
+GRE_SEQUENCE = 0x1000
+
+# Version 2 of the PROXY protocol.
+LOCAL_COMMAND = 0x20
+PROXY_COMMAND = 0x21
+TCP4_FAMILY = 0x11
+TCP6_FAMILY = 0x21
+UNIX_FAMILY = 0x31
+
+# Indexes of the packets of a connection whose frames each fit into one segment, which is followed by its ACK.
+FIRST_REQUEST = 3
+FIRST_RESPONSE = 5
+SECOND_REQUEST = 7
+FIRST_FIN = -2
 
 
 def ip(protocol, payload, hosts=NODES, fragment=0):
@@ -29,36 +63,49 @@ def ip(protocol, payload, hosts=NODES, fragment=0):
     return header + source.packed + target.packed + payload
 
 
-def ether_type_of(packet):
-    return {4: 0x0800, 6: 0x86DD}[packet[0] >> 4]
+def _get_ip_version(packet):
+    return packet[0] >> 4
+
+
+def get_ether_type(packet):
+    return ETHER_TYPE_BY_IP_VERSION[_get_ip_version(packet)]
+
+
+def _encapsulate(packet, is_bridged):
+    """Return the EtherType and payload of a tunnel that carries the IP packet with or without an Ethernet header."""
+    if is_bridged:
+        return BRIDGED, ethernet(packet)
+    return get_ether_type(packet), packet
 
 
 def ethernet(payload, ether_type=None):
-    return bytes.fromhex("020000000002 020000000001") + (ether_type or ether_type_of(payload)).to_bytes(2) + payload
+    return bytes.fromhex("020000000002 020000000001") + (ether_type or get_ether_type(payload)).to_bytes(2) + payload
 
 
 def udp(port, payload, hosts=NODES):
     return ip(UDP, struct.pack(">HHHxx", 55555, port, 8 + len(payload)) + payload, hosts)
 
 
-def vxlan(packet, hosts=NODES, vni=42, port=4789):
+def vxlan(packet, hosts=NODES, vni=42, port=VXLAN_PORT):
     return udp(port, struct.pack(">II", 0x08 << 24, vni << 8) + ethernet(packet), hosts)
 
 
 def geneve(packet, hosts=NODES, vni=42, options=b"", is_bridged=True):
-    ether_type, payload = (BRIDGED, ethernet(packet)) if is_bridged else (ether_type_of(packet), packet)
-    return udp(6081, struct.pack(">BxHI", len(options) // 4, ether_type, vni << 8) + options + payload, hosts)
+    ether_type, payload = _encapsulate(packet, is_bridged)
+    return udp(GENEVE_PORT, struct.pack(">BxHI", len(options) // 4, ether_type, vni << 8) + options + payload, hosts)
 
 
 def gre(packet, hosts=NODES, flags=0, is_bridged=False):
     """Each optional field that ``flags`` announces has its position, from 1, as its value."""
-    ether_type, payload = (BRIDGED, ethernet(packet)) if is_bridged else (ether_type_of(packet), packet)
-    fields = [number.to_bytes(4) for number, flag in enumerate((0x8000, 0x2000, 0x1000), 1) if flags & flag]
+    ether_type, payload = _encapsulate(packet, is_bridged)
+    fields = [
+        number.to_bytes(4) for number, flag in enumerate((GRE_CHECKSUM, GRE_KEY, GRE_SEQUENCE), 1) if flags & flag
+    ]
     return ip(GRE, struct.pack(">HH", flags, ether_type) + b"".join(fields) + payload, hosts)
 
 
 def ip_in_ip(packet, hosts=NODES):
-    return ip({4: 4, 6: 41}[packet[0] >> 4], packet, hosts)
+    return ip(IP_IN_IP_BY_VERSION[_get_ip_version(packet)], packet, hosts)
 
 
 def pktap(payload, link=ETHERNET, size=156):
@@ -78,8 +125,8 @@ TUNNELS = {
     ),
     "geneve without Ethernet": (lambda *args: geneve(*args, is_bridged=False), "Geneve 42", "udp:geneve"),
     "gre": (gre, "GRE", "gre"),
-    "gre with a key": (lambda *args: gre(*args, flags=0x2000), "GRE 2", "gre"),
-    "gre with all fields": (lambda *args: gre(*args, flags=0xB000), "GRE 2", "gre"),
+    "gre with a key": (lambda *args: gre(*args, flags=GRE_KEY), "GRE 2", "gre"),
+    "gre with all fields": (lambda *args: gre(*args, flags=GRE_CHECKSUM | GRE_KEY | GRE_SEQUENCE), "GRE 2", "gre"),
     "gre with Ethernet": (lambda *args: gre(*args, is_bridged=True), "GRE", "gre:eth:ethertype"),
     "ip in ip": (ip_in_ip, "IP-in-IP", ""),
 }
@@ -93,7 +140,12 @@ def tcp(source, target, sequence, acknowledgement, flags, data=b""):
 
 
 def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), most=1400, syn_data=b""):
-    """The IP packets of a connection in which client and server send the frames in turn, and acknowledge each."""
+    """Return the IP packets of a connection in which client and server send the frames in turn, and acknowledge each.
+
+    ``numbers`` are the initial sequence numbers, and ``most`` is the maximum payload of a packet.
+    """
+    client_side = 0
+    server_side = 1
     addresses = (client, server)
     positions = list(numbers)
     packets = []
@@ -101,26 +153,29 @@ def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E37
     def send(side, flags, data=b""):
         acknowledgement = positions[1 - side] if flags & ACK else 0
         packets.append(tcp(addresses[side], addresses[1 - side], positions[side], acknowledgement, flags, data))
-        positions[side] += len(data) + bool(flags & (SYN | FIN))
+        positions[side] += len(data)
+        if flags & (SYN | FIN):
+            positions[side] += 1
 
-    send(0, SYN, syn_data)
-    send(1, SYN | ACK)
-    send(0, ACK)
+    send(client_side, SYN, syn_data)
+    send(server_side, SYN | ACK)
+    send(client_side, ACK)
     for number, frame in enumerate(frames):
         for start in range(0, len(frame), most):
             send(number % 2, PSH | ACK, frame[start : start + most])
         send(1 - number % 2, ACK)
-    send(0, FIN | ACK)
-    send(1, FIN | ACK)
+    send(client_side, FIN | ACK)
+    send(server_side, FIN | ACK)
     return packets
 
 
 def interleave(*routes):
-    """Each packet on every route, as a capture of several interfaces has them."""
+    """Alternate the packets of the routes, as in a capture of several interfaces."""
     return [packet for copies in zip(*routes, strict=True) for packet in copies]
 
 
 def captured(packets, link=RAW):
+    """Number and timestamp the packets, as the capture reader returns them."""
     return [Packet(number, number / 1000, link, data, len(data)) for number, data in enumerate(packets, 1)]
 
 
@@ -134,29 +189,29 @@ def proxy_v1(client, server):
     return f"PROXY {family} {client.host} {server.host} {client.port} {server.port}\r\n".encode()
 
 
-def proxy_v2(body, command=0x21, family=0x11):
+def proxy_v2(body, command=PROXY_COMMAND, family=TCP4_FAMILY):
     return b"\r\n\r\n\0\r\nQUIT\n" + struct.pack(">BBH", command, family, len(body)) + body
 
 
-def proxy_v2_tcp(client, server, extensions=b"", command=0x21):
+def proxy_v2_tcp(client, server, extensions=b"", command=PROXY_COMMAND):
     hosts = ip_address(client.host).packed + ip_address(server.host).packed
-    family = 0x21 if ":" in client.host else 0x11
+    family = TCP6_FAMILY if ":" in client.host else TCP4_FAMILY
     return proxy_v2(hosts + struct.pack(">HH", client.port, server.port) + extensions, command, family)
 
 
-REAL = Address("203.0.113.9", 51234)
-REAL_6 = Address("2001:db8::9", 51234)
+ORIGINAL_CLIENT = Address("203.0.113.9", 51234)
+ORIGINAL_CLIENT_6 = Address("2001:db8::9", 51234)
 
 PROXY_HEADERS = {
-    "v1 TCP4": (proxy_v1(REAL, SERVER), REAL),
-    "v1 TCP6": (proxy_v1(REAL_6, SERVER_6), REAL_6),
+    "v1 TCP4": (proxy_v1(ORIGINAL_CLIENT, SERVER), ORIGINAL_CLIENT),
+    "v1 TCP6": (proxy_v1(ORIGINAL_CLIENT_6, SERVER_6), ORIGINAL_CLIENT_6),
     "v1 UNKNOWN": (b"PROXY UNKNOWN\r\n", None),
     "v1 UNKNOWN with addresses": (b"PROXY UNKNOWN ::1 ::2 1 2\r\n", None),
-    "v2 TCP4": (proxy_v2_tcp(REAL, SERVER), REAL),
-    "v2 TCP6": (proxy_v2_tcp(REAL_6, SERVER_6), REAL_6),
-    "v2 with extensions": (proxy_v2_tcp(REAL, SERVER, b"\x02\0\x05kafka"), REAL),
-    "v2 LOCAL": (proxy_v2(b"", command=0x20, family=0), None),
-    "v2 LOCAL with addresses": (proxy_v2_tcp(REAL, SERVER, command=0x20), None),
-    "v2 Unix socket": (proxy_v2(bytes(216), family=0x31), None),
+    "v2 TCP4": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER), ORIGINAL_CLIENT),
+    "v2 TCP6": (proxy_v2_tcp(ORIGINAL_CLIENT_6, SERVER_6), ORIGINAL_CLIENT_6),
+    "v2 with extensions": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER, b"\x02\0\x05kafka"), ORIGINAL_CLIENT),
+    "v2 LOCAL": (proxy_v2(b"", command=LOCAL_COMMAND, family=0), None),
+    "v2 LOCAL with addresses": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER, command=LOCAL_COMMAND), None),
+    "v2 Unix socket": (proxy_v2(bytes(216), family=UNIX_FAMILY), None),
 }
 """Each header, with the client that it names."""

@@ -21,17 +21,27 @@ BUNDLED = SchemaSet.bundled()
 CLIENT = Address("127.0.0.1", 40000)
 SERVER = Address("127.0.0.1", 9093)
 
+# The block types of pcapng.
+SECTION_BLOCK = 0x0A0D0D0A
+INTERFACE_BLOCK = 1
+OBSOLETE_PACKET_BLOCK = 2
+SIMPLE_PACKET_BLOCK = 3
+NAME_RESOLUTION_BLOCK = 4
+STATISTICS_BLOCK = 5
+ENHANCED_PACKET_BLOCK = 6
+BYTE_ORDER_MAGIC = 0x1A2B3C4D
 
-def request(message: Message, version: int, correlation_id: int) -> bytes:
+
+def encode_request(message: Message, version: int, correlation_id: int) -> bytes:
     return kafkaproto.encode_request(message, version, correlation_id=correlation_id, client_id="me")
 
 
-def answer(message: Message, version: int, correlation_id: int) -> bytes:
+def encode_response(message: Message, version: int, correlation_id: int) -> bytes:
     return kafkaproto.encode_response(message, version, correlation_id=correlation_id)
 
 
-def written(frames: Iterable[bytes], most: int = 65_000) -> bytes:
-    """A capture in which client and server sent the frames in turn, ``most`` bytes in a packet."""
+def build_pcap(frames: Iterable[bytes], most: int = 65_000) -> bytes:
+    """Return a pcap file in which client and server send the frames in turn."""
     file = io.BytesIO()
     connection = CaptureWriter(file).connection(CLIENT, SERVER, 0)
     for number, frame in enumerate(frames):
@@ -41,27 +51,36 @@ def written(frames: Iterable[bytes], most: int = 65_000) -> bytes:
     return file.getvalue()
 
 
-def packets(frames: Iterable[bytes], *, most: int = 65_000) -> list[Packet]:
-    """The packets of such a capture."""
-    return list(read_packets(written(frames, most)))
+def build_packets(frames: Iterable[bytes], *, most: int = 65_000) -> list[Packet]:
+    """Return the packets of a connection in which client and server send the frames in turn."""
+    return list(read_packets(build_pcap(frames, most)))
 
 
-def talk(number: int) -> list[bytes]:
-    """So many requests and their answers."""
-    return [
-        frame
-        for id_ in range(number)
-        for frame in (
-            request(UnregisterControllerRequest(controller_id=id_), 0, id_),
-            answer(UnregisterControllerResponse(error_message="x" * id_), 0, id_),
-        )
-    ]
+def talk(exchange_count: int) -> list[bytes]:
+    """Return alternating request and response frames, all of them different."""
+    frames = []
+    for index in range(exchange_count):
+        frames.append(encode_request(UnregisterControllerRequest(controller_id=index), 0, correlation_id=index))
+        frames.append(encode_response(UnregisterControllerResponse(error_message="x" * index), 0, correlation_id=index))
+    return frames
 
 
-def pairs(found: Capture) -> list[tuple[bytes | None, bytes | None]]:
-    return [(one.request and one.request.data, one.answer and one.answer.data) for _, one in found.exchanges]
+def pair_frames(frames: list[bytes]) -> list[tuple[bytes, bytes]]:
+    """Group alternating request and response frames into pairs."""
+    return list(zip(frames[::2], frames[1::2], strict=True))
 
 
-def block(kind: int, body: bytes, order: str) -> bytes:
+def pairs(capture: Capture) -> list[tuple[bytes | None, bytes | None]]:
+    """Return the request and response frame of each exchange, with ``None`` for a missing one."""
+    frame_pairs = []
+    for _, exchange in capture.exchanges:
+        request_frame = exchange.request.data if exchange.request else None
+        response_frame = exchange.answer.data if exchange.answer else None
+        frame_pairs.append((request_frame, response_frame))
+    return frame_pairs
+
+
+def build_block(kind: int, body: bytes, order: str) -> bytes:
+    """Build a pcapng block. ``order`` is the byte order in the notation of ``struct``."""
     size = len(body) + 12
     return struct.pack(f"{order}II", kind, size) + body + struct.pack(f"{order}I", size)

@@ -8,4 +8,4 @@ import tests.golden
 
 DUMPS = Path(tests.golden.__file__).parent / "dumps"
 REQUEST = bytes.fromhex("00000012005e00000000000700026d65000000270600")
-ANSWER = bytes.fromhex("0000000d00000007000000000000880100")
+RESPONSE = bytes.fromhex("0000000d00000007000000000000880100")

@@ -1,4 +1,4 @@
-"""K4: captures of any kind are read, and what is missing in them is told."""
+"""Tests reading captures: file formats, link types, TCP reassembly, and matching responses to requests (K4)."""
 
 from __future__ import annotations
 
@@ -21,49 +21,68 @@ from kafkaproto.messages import (
     SaslHandshakeRequest,
     SaslHandshakeResponse,
 )
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from tests.golden.captures import capture
 from tests.seeding import SEED
-from tests.unit.captures.conversations import BUNDLED, CLIENT, SERVER, answer, block, packets, pairs, request, talk
-from tests.unit.captures.dump_samples import ANSWER, REQUEST
-
-# -- Files and links
+from tests.unit.captures.builders import FIRST_REQUEST
+from tests.unit.captures.conversations import (
+    BUNDLED,
+    BYTE_ORDER_MAGIC,
+    CLIENT,
+    ENHANCED_PACKET_BLOCK,
+    INTERFACE_BLOCK,
+    OBSOLETE_PACKET_BLOCK,
+    SECTION_BLOCK,
+    SERVER,
+    SIMPLE_PACKET_BLOCK,
+    STATISTICS_BLOCK,
+    build_block,
+    build_packets,
+    encode_request,
+    encode_response,
+    pair_frames,
+    pairs,
+    talk,
+)
+from tests.unit.captures.dump_samples import REQUEST, RESPONSE
 
 
 @pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng", "ipv6.pcap", "cooked-1.pcap", "cooked-2.pcap"])
-def test_captures_of_tcpdump(name: str) -> None:
-    found = read_input(BUNDLED, [capture(name)])
-    assert pairs(found) == [(REQUEST, ANSWER)]
-    assert found.notes == []
+def test_tcpdump_captures_are_read(name: str) -> None:
+    result = read_input(BUNDLED, [capture(name)])
+    assert pairs(result) == [(REQUEST, RESPONSE)]
+    assert result.notes == []
 
 
-def ethernet(data: bytes, tags: bytes = b"") -> bytes:
+def add_ethernet_header(data: bytes, tags: bytes = b"") -> bytes:
     return bytes(12) + tags + b"\x08\x00" + data
 
 
 @pytest.mark.parametrize(
-    ("link", "wrapped"),
+    ("link", "wrap"),
     [
         (RAW, lambda data: data),
         (IPV4, lambda data: data),
         (NULL, lambda data: b"\x02\0\0\0" + data),
         (LOOP, lambda data: b"\0\0\0\x02" + data),
-        (ETHERNET, ethernet),
-        (ETHERNET, lambda data: ethernet(data, b"\x81\0\0\x07")),
-        (ETHERNET, lambda data: ethernet(data, b"\x88\xa8\0\x07\x81\0\0\x08")),
-        (ETHERNET, lambda data: ethernet(data) + bytes(6)),
+        (ETHERNET, add_ethernet_header),
+        (ETHERNET, lambda data: add_ethernet_header(data, b"\x81\0\0\x07")),
+        (ETHERNET, lambda data: add_ethernet_header(data, b"\x88\xa8\0\x07\x81\0\0\x08")),
+        (ETHERNET, lambda data: add_ethernet_header(data) + bytes(6)),
         (LINUX, lambda data: bytes(14) + b"\x08\0" + data),
         (LINUX_2, lambda data: b"\x08\0" + bytes(18) + data),
     ],
 )
-def test_links(link: int, wrapped: Callable[[bytes], bytes]) -> None:
-    sent = [one._replace(link=link, data=wrapped(one.data)) for one in packets([REQUEST, ANSWER])]
-    assert pairs(read_capture(BUNDLED, sent)) == [(REQUEST, ANSWER)]
+def test_every_supported_link_type_is_read(link: int, wrap: Callable[[bytes], bytes]) -> None:
+    sent = [packet._replace(link=link, data=wrap(packet.data)) for packet in build_packets([REQUEST, RESPONSE])]
+    assert pairs(read_capture(BUNDLED, sent)) == [(REQUEST, RESPONSE)]
 
 
 @pytest.mark.parametrize("order", "<>")
 @pytest.mark.parametrize(("magic", "unit"), [(0xA1B2C3D4, 1_000_000), (0xA1B23C4D, 1_000_000_000)])
-def test_byte_orders_and_units_of_time(order: str, magic: int, unit: int) -> None:
+def test_pcap_is_read_in_either_byte_order_and_time_unit(order: str, magic: int, unit: int) -> None:
     data = struct.pack(f"{order}IHHiIII", magic, 2, 4, 0, 0, 65535, RAW)
     data += struct.pack(f"{order}IIII", 7, unit // 2, 3, 9) + b"abc"
     assert is_capture(data)
@@ -71,163 +90,178 @@ def test_byte_orders_and_units_of_time(order: str, magic: int, unit: int) -> Non
 
 
 @pytest.mark.parametrize("order", "<>")
-def test_blocks_of_pcapng(order: str) -> None:
-    """Times in an interface's unit, the older and the simple kind of packet, and a section in another byte order."""
-    section = block(0x0A0D0D0A, struct.pack(f"{order}IHHq", 0x1A2B3C4D, 1, 0, -1), order)
-    unit = struct.pack(f"{order}HHBxxxHHqHH", 9, 1, 3, 14, 8, 100, 0, 0)
-    data = section + block(1, struct.pack(f"{order}HHI", RAW, 0, 0) + unit, order)
-    data += block(6, struct.pack(f"{order}IIIII", 0, 0, 1500, 4, 4) + b"abcd", order)
-    data += block(2, struct.pack(f"{order}HHIIII", 0, 0, 0, 2500, 4, 4) + b"abcd", order)
-    data += block(3, struct.pack(f"{order}I", 4) + b"abcd", order) + block(5, bytes(12), order)
+def test_every_pcapng_packet_block_is_read_in_the_interfaces_time_unit(order: str) -> None:
+    section = build_block(SECTION_BLOCK, struct.pack(f"{order}IHHq", BYTE_ORDER_MAGIC, 1, 0, -1), order)
+    # Timestamps are in milliseconds (if_tsresol), with an offset of 100 s (if_tsoffset).
+    options = struct.pack(f"{order}HHBxxxHHqHH", 9, 1, 3, 14, 8, 100, 0, 0)
+    data = section + build_block(INTERFACE_BLOCK, struct.pack(f"{order}HHI", RAW, 0, 0) + options, order)
+    data += build_block(ENHANCED_PACKET_BLOCK, struct.pack(f"{order}IIIII", 0, 0, 1500, 4, 4) + b"abcd", order)
+    data += build_block(OBSOLETE_PACKET_BLOCK, struct.pack(f"{order}HHIIII", 0, 0, 0, 2500, 4, 4) + b"abcd", order)
+    data += build_block(SIMPLE_PACKET_BLOCK, struct.pack(f"{order}I", 4) + b"abcd", order)
+    data += build_block(STATISTICS_BLOCK, bytes(12), order)
     assert is_capture(data)
-    assert [(one.number, one.time) for one in read_packets(data + data)] == [
-        (1, 101.5), (2, 102.5), (3, 0), (4, 101.5), (5, 102.5), (6, 0),
-    ]  # fmt: skip
+    two_sections = list(read_packets(data + data))
+    assert [packet.number for packet in two_sections] == [1, 2, 3, 4, 5, 6]
+    assert [packet.time for packet in two_sections] == [101.5, 102.5, 0] * 2
 
 
 @pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng"])
-def test_a_file_that_was_cut_short_keeps_what_it_has(name: str) -> None:
-    whole = capture(name)
-    all_packets = list(read_packets(whole))
-    for size in range(4, len(whole)):
-        found: list[Packet] = []
+def test_truncated_file_yields_its_complete_packets(name: str) -> None:
+    data = capture(name)
+    all_packets = list(read_packets(data))
+    for size in range(4, len(data)):
+        readable: list[Packet] = []
         with contextlib.suppress(CaptureError):
-            found += read_packets(whole[:size])
-        assert found == all_packets[: len(found)]
-    assert "the file ends in" in read_input(BUNDLED, [whole[:-1]]).notes[0]
+            readable += read_packets(data[:size])
+        assert readable == all_packets[: len(readable)]
+    assert "the file ends in" in read_input(BUNDLED, [data[:-1]]).notes[0]
 
 
-# -- Connections
-
-
-def test_packets_in_any_order_sent_again_and_cut_into_pieces() -> None:
-    source = random.Random(SEED)
+def test_reordered_and_retransmitted_segments_are_reassembled() -> None:
+    rng = random.Random(SEED)
     frames = talk(20)
-    sent = packets(frames, most=7)
-    sent += source.sample(sent, 30)
-    start = sent[:3]
-    rest = sent[3:]
-    source.shuffle(rest)
-    found = read_capture(BUNDLED, start + rest)
-    assert sorted(pairs(found)) == sorted(zip(frames[::2], frames[1::2], strict=True)), SEED
-    assert found.notes == ["connection 1: some packets were retransmitted"], SEED
+    sent = build_packets(frames, most=7)
+    sent += rng.sample(sent, 30)
+    handshake = sent[:FIRST_REQUEST]
+    rest = sent[FIRST_REQUEST:]
+    rng.shuffle(rest)
+    result = read_capture(BUNDLED, handshake + rest)
+    assert sorted(pairs(result)) == sorted(pair_frames(frames)), SEED
+    assert result.notes == ["connection 1: some packets were retransmitted"], SEED
 
 
-def test_sequence_numbers_begin_again_after_4_gib() -> None:
+def shift_sequence_number(packet: Packet, shift: int) -> Packet:
+    sequence_at = 24  # after the IPv4 header and the ports
+    data = bytearray(packet.data)
+    (sequence,) = struct.unpack_from(">I", data, sequence_at)
+    struct.pack_into(">I", data, sequence_at, (sequence + shift) % 2**32)
+    return packet._replace(data=bytes(data))
+
+
+def test_sequence_numbers_may_wrap_around() -> None:
     frames = talk(3)
-    sent = [
-        one._replace(data=one.data[:24] + ((number + 2**32 - 30) % 2**32).to_bytes(4, "big") + one.data[28:])
-        for one in packets(frames)
-        for number in [int.from_bytes(one.data[24:28], "big")]
-    ]
-    assert pairs(read_capture(BUNDLED, sent)) == list(zip(frames[::2], frames[1::2], strict=True))
+    sent = [shift_sequence_number(packet, -30) for packet in build_packets(frames)]
+    assert pairs(read_capture(BUNDLED, sent)) == pair_frames(frames)
 
 
-def test_a_capture_that_begins_in_the_middle() -> None:
-    """The first packet has the end of a request; the answer of another request is the first thing that came back."""
+def test_capture_may_begin_in_the_middle_of_a_connection() -> None:
     frames = talk(6)
-    middle = packets(frames, most=20)[6:]
-    found = read_capture(BUNDLED, middle)
-    assert pairs(found)[-4:] == list(zip(frames[4::2], frames[5::2], strict=True))
-    assert "connection 1: begins before the capture" in found.notes
+    middle = build_packets(frames, most=20)[6:]
+    result = read_capture(BUNDLED, middle)
+    assert pairs(result)[-4:] == pair_frames(frames)[-4:]
+    assert "connection 1: begins before the capture" in result.notes
 
 
-def test_missing_packets_cost_only_what_they_had() -> None:
-    """Whichever packet is missing, all others are read, and the notes say how much isn't there."""
+def test_missing_packet_loses_only_its_own_exchange_and_is_reported() -> None:
     frames = talk(8)
-    expected = set(zip(frames[::2], frames[1::2], strict=True))
-    sent = packets(frames)
-    for missing in range(3, len(sent) - 2):
-        found = read_capture(BUNDLED, sent[:missing] + sent[missing + 1 :])
-        assert len(expected - set(pairs(found))) == 1, missing
-        assert f"connection 1: {len(frames[missing - 3])} bytes weren't captured" in found.notes, missing
+    expected = set(pair_frames(frames))
+    sent = build_packets(frames)
+    for missing in range(FIRST_REQUEST, len(sent) - 2):
+        result = read_capture(BUNDLED, sent[:missing] + sent[missing + 1 :])
+        assert len(expected - set(pairs(result))) == 1, missing
+        assert f"connection 1: {len(frames[missing - FIRST_REQUEST])} bytes weren't captured" in result.notes, missing
 
 
-def test_packets_that_were_cut_short() -> None:
-    """As tcpdump -s 60 leaves them: how long the frames are is known, so that all are found."""
+def test_frames_are_found_in_truncated_packets() -> None:
+    """The packets of ``tcpdump -s 60`` still contain the length of each frame."""
     frames = talk(8)
-    sent = [one._replace(data=one.data[:60]) for one in packets(frames)]
-    found = [one for _, one in read_capture(BUNDLED, sent).exchanges]
-    assert [one.api_key for one in found] == [94] * 8
-    assert [one.request and one.request.size for one in found] == [len(frame) for frame in frames[::2]]
-    assert [one.answer and one.answer.size for one in found] == [len(frame) for frame in frames[1::2]]
+    sent = [packet._replace(data=packet.data[:60]) for packet in build_packets(frames)]
+    exchanges = [exchange for _, exchange in read_capture(BUNDLED, sent).exchanges]
+    assert [exchange.api_key for exchange in exchanges] == [ApiKey.UNREGISTER_CONTROLLER] * 8
+    assert [exchange.request and exchange.request.size for exchange in exchanges] == [
+        len(frame) for frame in frames[::2]
+    ]
+    assert [exchange.answer and exchange.answer.size for exchange in exchanges] == [
+        len(frame) for frame in frames[1::2]
+    ]
 
 
-def test_any_packets_are_read_without_an_error() -> None:
-    """K5, for captures: what is damaged or left out raises nothing."""
-    whole = list(read_packets(capture("programs.pcap")))
+def test_k5_corrupt_and_missing_packets_never_raise() -> None:
+    recorded = list(read_packets(capture("programs.pcap")))
     for number in range(150):
-        source = random.Random(f"{SEED} {number}")
-        at = source.randrange(len(whole) - 50)
-        chosen = [one for one in whole[at : at + 50] if source.random() < 0.9]
+        rng = random.Random(f"{SEED} {number}")
+        start = rng.randrange(len(recorded) - 50)
+        chosen = [packet for packet in recorded[start : start + 50] if rng.random() < 0.9]
         for index in range(0, len(chosen), 5):
             data = bytearray(chosen[index].data)
-            data[source.randrange(len(data))] = source.randrange(256)
-            chosen[index] = chosen[index]._replace(data=bytes(data[: source.randrange(20, len(data) + 1)]))
+            data[rng.randrange(len(data))] = rng.randrange(256)
+            chosen[index] = chosen[index]._replace(data=bytes(data[: rng.randrange(20, len(data) + 1)]))
         read_capture(BUNDLED, chosen)
 
 
 def test_every_request_of_real_programs_is_found() -> None:
-    found = read_input(BUNDLED, [capture("programs.pcap")])
-    assert found.notes == []
-    frames = [frame for pair in pairs(found) for frame in pair if frame is not None]
+    result = read_input(BUNDLED, [capture("programs.pcap")])
+    assert result.notes == []
+    frames = [frame for pair in pairs(result) for frame in pair if frame is not None]
     assert len(frames) == 2907
-    assert all(one.api_key is not None for _, one in found.exchanges)
+    assert all(exchange.api_key is not None for _, exchange in result.exchanges)
 
 
-def test_tls_is_told() -> None:
+def test_tls_is_reported() -> None:
     hello = bytes.fromhex("16030100050100000100")
-    found = read_capture(BUNDLED, packets([hello]))
-    assert found.exchanges == []
-    assert found.notes == [f"skipped 1 packet: TLS, which cannot be read ({CLIENT} to {SERVER})"]
+    result = read_capture(BUNDLED, build_packets([hello]))
+    assert result.exchanges == []
+    assert result.notes == [f"skipped 1 packet: TLS, which cannot be read ({CLIENT} to {SERVER})"]
 
 
-def test_another_protocol_is_told() -> None:
-    found = read_capture(BUNDLED, packets([b"GET / HTTP/1.1\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n"]))
-    assert found.exchanges == []
-    assert found.notes == [f"skipped 2 packets: TCP without a recognizable Kafka request ({CLIENT} to {SERVER})"]
+def test_other_protocol_is_reported() -> None:
+    result = read_capture(BUNDLED, build_packets([b"GET / HTTP/1.1\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n"]))
+    assert result.exchanges == []
+    assert result.notes == [f"skipped 2 packets: TCP without a recognizable Kafka request ({CLIENT} to {SERVER})"]
 
 
-# -- Which answer belongs to which request
+def test_responses_are_matched_by_correlation_id() -> None:
+    """Produce with acks=0 has no response, and the response to an unsupported ApiVersions version has version 0."""
+    produce_request = encode_request(ProduceRequest(acks=0), 9, correlation_id=1)
+    metadata_request = encode_request(MetadataRequest(), 12, correlation_id=2)
+    metadata_response = encode_response(MetadataResponse(), 12, correlation_id=2)
+    versions_request = encode_request(ApiVersionsRequest(), 4, correlation_id=3)
+    versions_rejection = encode_response(
+        ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), 0, correlation_id=3
+    )
+    result = read_capture(
+        BUNDLED,
+        build_packets([produce_request + metadata_request + versions_request, versions_rejection + metadata_response]),
+    )
+    assert pairs(result) == [
+        (produce_request, None),
+        (metadata_request, metadata_response),
+        (versions_request, versions_rejection),
+    ]
+    assert [exchange.answered_version for _, exchange in result.exchanges] == [None, 12, 0]
 
 
-def test_answers_are_found_by_their_correlation_ids() -> None:
-    """Produce with acks 0 has no answer, and an unknown version of ApiVersions is answered in version 0."""
-    silent = request(ProduceRequest(acks=0), 9, 1)
-    asked = request(MetadataRequest(), 12, 2)
-    came = answer(MetadataResponse(), 12, 2)
-    newer = request(ApiVersionsRequest(), 4, 3)
-    refused = answer(ApiVersionsResponse(error_code=35), 0, 3)
-    found = read_capture(BUNDLED, packets([silent + asked + newer, refused + came]))
-    assert pairs(found) == [(silent, None), (asked, came), (newer, refused)]
-    assert [one.answered_version for _, one in found.exchanges] == [None, 12, 0]
-
-
-def test_tokens_of_sasl_have_no_header() -> None:
-    hand = request(SaslHandshakeRequest(mechanism="PLAIN"), 0, 1)
-    shake = answer(SaslHandshakeResponse(mechanisms=["PLAIN"]), 0, 1)
+def test_raw_sasl_tokens_are_matched_without_a_header() -> None:
+    handshake_request = encode_request(SaslHandshakeRequest(mechanism="PLAIN"), 0, correlation_id=1)
+    handshake_response = encode_response(SaslHandshakeResponse(mechanisms=["PLAIN"]), 0, correlation_id=1)
     token = with_length(b"\0alice\0secret")
-    done = with_length(b"")
-    asked = request(MetadataRequest(), 12, 2)
-    came = answer(MetadataResponse(), 12, 2)
-    found = read_capture(BUNDLED, packets([hand, shake, token, done, asked, came]))
-    assert pairs(found) == [(hand, shake), (token, done), (asked, came)]
-    assert [one.api_key for _, one in found.exchanges] == [17, None, 3]
+    token_response = with_length(b"")
+    metadata_request = encode_request(MetadataRequest(), 12, correlation_id=2)
+    metadata_response = encode_response(MetadataResponse(), 12, correlation_id=2)
+    result = read_capture(
+        BUNDLED,
+        build_packets(
+            [handshake_request, handshake_response, token, token_response, metadata_request, metadata_response]
+        ),
+    )
+    assert pairs(result) == [
+        (handshake_request, handshake_response),
+        (token, token_response),
+        (metadata_request, metadata_response),
+    ]
+    assert [exchange.api_key for _, exchange in result.exchanges] == [ApiKey.SASL_HANDSHAKE, None, ApiKey.METADATA]
 
 
-# -- Bytes without packets
-
-
-def test_frames_alone() -> None:
-    second = request(MetadataRequest(), 12, 8)
+def test_frames_are_read_without_packets() -> None:
+    second = encode_request(MetadataRequest(), 12, 8)
     assert pairs(read_input(BUNDLED, [REQUEST])) == [(REQUEST, None)]
     assert pairs(read_input(BUNDLED, [REQUEST + second])) == [(REQUEST, None), (second, None)]
-    assert pairs(read_input(BUNDLED, [ANSWER])) == [(None, ANSWER)]
-    assert pairs(read_input(BUNDLED, [ANSWER, REQUEST])) == [(REQUEST, ANSWER)]
+    assert pairs(read_input(BUNDLED, [RESPONSE])) == [(None, RESPONSE)]
+    assert pairs(read_input(BUNDLED, [RESPONSE, REQUEST])) == [(REQUEST, RESPONSE)]
 
 
-@pytest.mark.parametrize(("frame", "pair"), [(REQUEST, (REQUEST, None)), (ANSWER, (None, ANSWER))])
-def test_a_length_that_is_not_there_is_worked_out(frame: bytes, pair: tuple[bytes | None, bytes | None]) -> None:
-    found = read_input(BUNDLED, [frame[4:]])
-    assert pairs(found) == [pair]
-    assert found.notes == ["added the missing length prefix"]
+@pytest.mark.parametrize(("frame", "pair"), [(REQUEST, (REQUEST, None)), (RESPONSE, (None, RESPONSE))])
+def test_missing_length_prefix_is_added(frame: bytes, pair: tuple[bytes | None, bytes | None]) -> None:
+    result = read_input(BUNDLED, [frame[4:]])
+    assert pairs(result) == [pair]
+    assert result.notes == ["added the missing length prefix"]

@@ -1,4 +1,4 @@
-"""K4: bytes are taken as programs print them."""
+"""Tests reading bytes from hex dumps and from the literals that programs print (K4)."""
 
 from __future__ import annotations
 
@@ -9,14 +9,16 @@ import pytest
 from kafkaproto.captures.dumps import DumpError, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.layout.text import text_in
-from tests.unit.captures.dump_samples import ANSWER, DUMPS, REQUEST
+from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
 
 
 @pytest.mark.parametrize("path", sorted(DUMPS.glob("*.txt")), ids=lambda path: path.stem)
-def test_what_programs_print(path: Path) -> None:
-    """One side alone, or both as packets or streams."""
-    found = [payload_of(data) for data in read_dump(path.read_text("utf-8"))]
-    assert found == ([REQUEST, ANSWER] if path.stem.startswith(("tcpdump", "tshark", "wireshark")) else [REQUEST])
+def test_output_of_dump_tools_is_read(path: Path) -> None:
+    payloads = [payload_of(data) for data in read_dump(path.read_text("utf-8"))]
+    if path.stem.startswith(("tcpdump", "tshark", "wireshark")):
+        assert payloads == [REQUEST, RESPONSE]
+    else:
+        assert payloads == [REQUEST]
 
 
 @pytest.mark.parametrize(
@@ -41,19 +43,19 @@ def test_what_programs_print(path: Path) -> None:
         "AAAAEgBeAAAAAAAH\nAAJtZQAAACcGAA",
     ],
 )
-def test_what_people_paste(text: str) -> None:
+def test_hex_escapes_lists_and_base64_are_read(text: str) -> None:
     assert read_dump(text) == [REQUEST]
 
 
-def test_rows_that_are_left_out_are_like_the_one_before() -> None:
+def test_folded_rows_repeat_the_previous_row() -> None:
     dump = "00000000  00 00 00 2e 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n"
     dump += "00000010  00 00 00 00 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n*\n"
     assert read_dump(f"{dump}00000050  ff  |.|\n00000051\n") == [b"\0\0\0\x2e" + bytes(76) + b"\xff"]
     assert read_dump(f"{dump}00000032\n") == [b"\0\0\0\x2e" + bytes(46)]
 
 
-def test_a_text_beside_the_bytes_that_looks_like_bytes_is_none() -> None:
-    """As xxd -c 8 -g 1 shows "abcdef01" and one byte more."""
+def test_text_column_is_ignored_even_if_it_looks_like_hex() -> None:
+    """The dump is that of ``xxd -c 8 -g 1``."""
     dump = "00000000: 61 62 63 64 65 66 30 31  abcdef01\n00000008: 32 33                    23\n"
     assert read_dump(dump) == [b"abcdef0123"]
 
@@ -71,12 +73,12 @@ def test_a_text_beside_the_bytes_that_looks_like_bytes_is_none() -> None:
         ("no dump at all!", "not a hexadecimal digit"),
     ],
 )
-def test_what_is_no_dump_is_told(text: str, reason: str) -> None:
+def test_invalid_dump_reports_reason(text: str, reason: str) -> None:
     with pytest.raises(DumpError, match=reason):
         read_dump(text)
 
 
-def test_text_is_told_from_bytes() -> None:
+def test_text_is_distinguished_from_binary_data() -> None:
     assert text_in(b"\xef\xbb\xbf00 01\r\n") == "00 01\r\n"
     assert text_in(REQUEST) is None
     assert text_in(b"\xff00") is None

@@ -1,4 +1,4 @@
-"""K4: a line says what a request asked for, and what came of it."""
+"""Tests the one-line summary of a request and its response (K4)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from kafkaproto import Message, SchemaSet
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.formatter import ExchangeFormatter
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.constants import METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.explanation.rows import Kind
 from kafkaproto.messages import (
     AlterConfigsRequest,
@@ -33,66 +33,82 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.create_topics_response import CreatableTopicResult
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import metadata_batch
 from tests.golden.captures import capture
-from tests.unit.captures.conversations import answer, packets, request
-from tests.unit.contents.rows import all_rows
+from tests.unit.captures.conversations import build_packets, encode_request, encode_response
+from tests.unit.contents.rows import walk_rows
 
 BUNDLED = SchemaSet.bundled()
-ORDERS = uuid.UUID(int=77)
+ORDERS_ID = uuid.UUID(int=77)
+LENGTH_PREFIX_BYTES = 4
 
 
-def told(*pairs: tuple[Message, Message, int]) -> list[str]:
-    """The lines of these requests and their answers, told in a row."""
-    frames = [
-        frame
-        for number, (asked, came, version) in enumerate(pairs)
-        for frame in (request(asked, version, number), answer(came, version, number))
-    ]
-    teller = ExchangeFormatter(BUNDLED)
+def format_exchanges(*pairs: tuple[Message, Message, int]) -> list[str]:
+    """Return the lines of consecutive exchanges, each given as a request, a response and their version."""
+    frames = []
+    for correlation_id, (request_body, response_body, version) in enumerate(pairs):
+        frames.append(encode_request(request_body, version, correlation_id))
+        frames.append(encode_response(response_body, version, correlation_id))
+    formatter = ExchangeFormatter(BUNDLED)
     return [
-        f"{teller.api(one)}: {teller.asked(one)} → {teller.came(one)}"
-        for _, one in read_capture(BUNDLED, packets(frames)).exchanges
+        f"{formatter.api(exchange)}: {formatter.asked(exchange)} → {formatter.came(exchange)}"
+        for _, exchange in read_capture(BUNDLED, build_packets(frames)).exchanges
     ]
 
 
-def fetch(topic_id: uuid.UUID, offset: int, records: bytes) -> tuple[Message, Message, int]:
+def build_fetch_exchange(topic_id: uuid.UUID, offset: int, records: bytes) -> tuple[Message, Message, int]:
     topic = FetchTopic(topic_id=topic_id, partitions=[FetchPartition(fetch_offset=offset)])
-    came = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
-    return FetchRequest(topics=[topic]), FetchResponse(responses=[came]), 17
+    response_topic = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
+    return FetchRequest(topics=[topic]), FetchResponse(responses=[response_topic]), 17
 
 
 @pytest.mark.parametrize(
-    ("asked", "came", "version", "line"),
+    ("request_body", "response_body", "version", "line"),
     [
         (
-            UnregisterControllerRequest(controller_id=9990), UnregisterControllerResponse(), 0,
+            UnregisterControllerRequest(controller_id=9990),
+            UnregisterControllerResponse(),
+            0,
             "UnregisterController: controller_id 9990 → done",
         ),
         (
-            UnregisterControllerRequest(controller_id=9990), UnregisterControllerResponse(error_code=136), 0,
+            UnregisterControllerRequest(controller_id=9990),
+            UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED),
+            0,
             "UnregisterController: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED",
         ),
         (ListGroupsRequest(), ListGroupsResponse(error_code=9999), 4, "ListGroups:  → error 9999"),
         (
             CreateTopicsRequest(topics=[CreatableTopic(name=name) for name in "abcde"]),
-            CreateTopicsResponse(topics=[CreatableTopicResult(name=name, error_code=36) for name in "abcde"]), 7,
-            ("CreateTopics: topics a, b, c and 2 more → "
-            "a TOPIC_ALREADY_EXISTS, b TOPIC_ALREADY_EXISTS, c TOPIC_ALREADY_EXISTS, …"),
+            CreateTopicsResponse(
+                topics=[CreatableTopicResult(name=name, error_code=ErrorCode.TOPIC_ALREADY_EXISTS) for name in "abcde"]
+            ),
+            7,
+            (
+                "CreateTopics: topics a, b, c and 2 more → "
+                "a TOPIC_ALREADY_EXISTS, b TOPIC_ALREADY_EXISTS, c TOPIC_ALREADY_EXISTS, …"
+            ),
         ),
     ],
-)  # fmt: skip
-def test_what_was_asked_and_what_came_of_it(asked: Message, came: Message, version: int, line: str) -> None:
-    assert told((asked, came, version)) == [line]
+)
+def test_line_summarizes_request_and_result(
+    request_body: Message, response_body: Message, version: int, line: str
+) -> None:
+    assert format_exchanges((request_body, response_body, version)) == [line]
 
 
-def test_records_are_counted_and_those_of_metadata_named() -> None:
-    """From these, later lines know the names of topics."""
-    records = [(TopicRecord(name="orders", topic_id=ORDERS), 0), (NoOpRecord(), 0), (NoOpRecord(), 0)]
+def test_records_are_counted_and_metadata_records_are_listed_by_type() -> None:
+    """A TopicRecord also supplies the name that later lines show for its topic id."""
+    records = [(TopicRecord(name="orders", topic_id=ORDERS_ID), 0), (NoOpRecord(), 0), (NoOpRecord(), 0)]
     metadata = metadata_batch(records, base_offset=5, leader_epoch=1, timestamp=0)
     batch = encode_batch([Record(b"a"), Record(b"b", offset=1)])
-    assert told(fetch(METADATA_TOPIC_ID, 5, metadata), fetch(ORDERS, 0, batch + batch), fetch(ORDERS, 4, b"")) == [
+    assert format_exchanges(
+        build_fetch_exchange(METADATA_TOPIC_ID, 5, metadata),
+        build_fetch_exchange(ORDERS_ID, 0, batch + batch),
+        build_fetch_exchange(ORDERS_ID, 4, b""),
+    ) == [
         (
             "Fetch: topics __cluster_metadata (0 (fetch_offset 5)) → "
             "responses __cluster_metadata (0 (1 TopicRecord, 2 NoOpRecord))"
@@ -102,49 +118,53 @@ def test_records_are_counted_and_those_of_metadata_named() -> None:
     ]
 
 
-def test_an_envelope_is_told_by_what_it_holds() -> None:
-    within = request(UnregisterControllerRequest(controller_id=9990), 0, 1)[4:]
-    came = answer(UnregisterControllerResponse(error_code=136), 0, 1)[4:]
-    assert told((EnvelopeRequest(request_data=within), EnvelopeResponse(response_data=came), 0)) == [
-        "Envelope: UnregisterController 0: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED"
-    ]
+def test_envelope_is_summarized_by_its_contents() -> None:
+    inner_request = encode_request(UnregisterControllerRequest(controller_id=9990), 0, 1)[LENGTH_PREFIX_BYTES:]
+    inner_response = encode_response(
+        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), 0, 1
+    )[LENGTH_PREFIX_BYTES:]
+    assert format_exchanges(
+        (EnvelopeRequest(request_data=inner_request), EnvelopeResponse(response_data=inner_response), 0)
+    ) == ["Envelope: UnregisterController 0: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED"]
 
 
-def test_no_secret_is_told() -> None:
-    """C8: neither in a line, nor in JSON."""
+def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
     config = AlterableConfig(name="ssl.key.password", value="hunter2")
-    asked = AlterConfigsRequest(resources=[AlterConfigsResource(resource_type=4, resource_name="1", configs=[config])])
-    assert "hunter2" not in told((asked, AlterConfigsResponse(), 2))[0]
-    ((_, exchange),) = read_capture(BUNDLED, packets([request(asked, 2, 1)])).exchanges
-    teller = ExchangeFormatter(BUNDLED)
-    assert "hunter2" not in str(teller.to_json(exchange))
-    assert teller.hidden == 1
+    request_body = AlterConfigsRequest(
+        resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=[config])]
+    )
+    assert "hunter2" not in format_exchanges((request_body, AlterConfigsResponse(), 2))[0]
+    ((_, exchange),) = read_capture(BUNDLED, build_packets([encode_request(request_body, 2, 1)])).exchanges
+    formatter = ExchangeFormatter(BUNDLED)
+    assert "hunter2" not in str(formatter.to_json(exchange))
+    assert formatter.hidden == 1
     assert "hunter2" in str(ExchangeFormatter(BUNDLED, show_secrets=True).to_json(exchange))
 
 
-def test_the_start_of_a_real_broker_is_told() -> None:
-    """Each request has a line that says what it did, and can be opened, with all records that came."""
-    exchanges = [one for _, one in read_input(BUNDLED, [capture("broker-start.pcap")]).exchanges]
-    teller = ExchangeFormatter(BUNDLED)
-    lines = [f"{teller.api(one)} {teller.asked(one)} → {teller.came(one)}" for one in exchanges]
+def test_every_exchange_of_a_real_broker_start_is_summarized_and_explained() -> None:
+    exchanges = [exchange for _, exchange in read_input(BUNDLED, [capture("broker-start.pcap")]).exchanges]
+    formatter = ExchangeFormatter(BUNDLED)
+    lines = [
+        f"{formatter.api(exchange)} {formatter.asked(exchange)} → {formatter.came(exchange)}" for exchange in exchanges
+    ]
     assert len(lines) == 27
-    story = [
+    expected_patterns = [
         "BrokerRegistration broker_id 1, .* → broker_epoch 43",
         "Fetch .* → .*1 RegisterBrokerRecord",
         "BrokerHeartbeat .*want_fence true → is_caught_up true",
         "Fetch .* → .*1 BrokerRegistrationChangeRecord",
         "BrokerHeartbeat .* → is_caught_up true, is_fenced false",
     ]
-    assert re.search(".*".join(story), "\n".join(lines), re.DOTALL)
-    # The capture ended within the answer to the last request.
+    assert re.search(".*".join(expected_patterns), "\n".join(lines), re.DOTALL)
+    # The capture ended within the response to the last request.
     assert lines[-1].endswith("178 bytes, 109 of them not captured")
     for exchange in exchanges[:-1]:
-        request_view, answer_view = teller.explain(exchange)
+        request_view, response_view = formatter.explain(exchange)
         assert request_view is not None
-        assert answer_view is not None
+        assert response_view is not None
         assert request_view.fault is None
-        assert answer_view.fault is None
-        rows = [*all_rows(answer_view.rows)]
-        assert sum(row.kind is Kind.RECORD for row in rows) == sum(
-            row.kind is Kind.MESSAGE and row.type in ("metadata", "data") for row in rows
-        )
+        assert response_view.fault is None
+        rows = [*walk_rows(response_view.rows)]
+        record_rows = [row for row in rows if row.kind is Kind.RECORD]
+        decoded_rows = [row for row in rows if row.kind is Kind.MESSAGE and row.type in ("metadata", "data")]
+        assert len(record_rows) == len(decoded_rows)

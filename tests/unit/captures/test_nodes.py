@@ -1,4 +1,4 @@
-"""Which structs of answers have the addresses of nodes."""
+"""Tests which responses are recognized as containing the addresses of Kafka nodes."""
 
 from __future__ import annotations
 
@@ -13,35 +13,51 @@ from kafkaproto.schema.model import MessageKind
 BUNDLED = SchemaSet.bundled()
 
 
-def filled(which: type[Struct], node: nodes.Struct, structs: dict[str, type[Struct]]) -> Struct:
-    """A struct with an address wherever one fits, and one element in each array of structs."""
-    tagged = () if node.tags is None else tuple(one.field for one in node.tags.fields)
-    made = which()
+def build_with_addresses(struct_class: type[Struct], node: nodes.Struct, structs: dict[str, type[Struct]]) -> Struct:
+    """Build a struct with an address wherever one fits, and one element in each array of structs."""
+    tagged = () if node.tags is None else tuple(entry.field for entry in node.tags.fields)
+    struct = struct_class()
     for field in (*node.fields, *tagged):
         inner = field.node.element if isinstance(field.node, nodes.Array) else field.node
         if isinstance(inner, nodes.NullableStruct):
             inner = inner.struct
         if isinstance(inner, nodes.Struct):
-            value = filled(structs[inner.name], inner, structs)
-            setattr(made, field.attribute, [value] if isinstance(field.node, nodes.Array) else value)
-        elif field.attribute in ("host", "port"):
-            setattr(made, field.attribute, "h" if field.attribute == "host" else 9)
-    return made
+            value = build_with_addresses(structs[inner.name], inner, structs)
+            setattr(struct, field.attribute, [value] if isinstance(field.node, nodes.Array) else value)
+        elif field.attribute == "host":
+            struct.host = "h"
+        elif field.attribute == "port":
+            struct.port = 9
+    return struct
 
 
-def answers() -> Iterator[Message]:
+def iter_responses() -> Iterator[Message]:
     for name in BUNDLED.names:
         schema = BUNDLED.schema(name)
         if schema.kind is MessageKind.RESPONSE and schema.valid_versions:
-            which = BUNDLED.message(name)
-            made = filled(which, resolve(schema, schema.valid_versions.highest).root, dict(which.STRUCTS))
-            assert isinstance(made, Message)
-            yield made
+            response_class = BUNDLED.message(name)
+            response = build_with_addresses(
+                response_class, resolve(schema, schema.valid_versions.highest).root, dict(response_class.STRUCTS)
+            )
+            assert isinstance(response, Message)
+            yield response
 
 
-def test_nodes_are_found_and_applications_are_not() -> None:
-    found = {type(answer).__name__.removesuffix("Response"): len(list(named_nodes(answer))) for answer in answers()}
-    assert {name for name, number in found.items() if number} == {
-        "BeginQuorumEpoch", "DescribeCluster", "DescribeQuorum", "EndQuorumEpoch", "Fetch", "FetchSnapshot",
-        "FindCoordinator", "Metadata", "Produce", "ShareAcknowledge", "ShareFetch", "UpdateRaftVoter", "Vote",
-    }  # fmt: skip
+def test_only_addresses_of_kafka_nodes_are_found() -> None:
+    """Other responses, such as those for Streams groups, contain the addresses of applications."""
+    apis = {response.NAME.removesuffix("Response") for response in iter_responses() if list(named_nodes(response))}
+    assert apis == {
+        "BeginQuorumEpoch",
+        "DescribeCluster",
+        "DescribeQuorum",
+        "EndQuorumEpoch",
+        "Fetch",
+        "FetchSnapshot",
+        "FindCoordinator",
+        "Metadata",
+        "Produce",
+        "ShareAcknowledge",
+        "ShareFetch",
+        "UpdateRaftVoter",
+        "Vote",
+    }

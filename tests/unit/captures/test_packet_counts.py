@@ -1,4 +1,4 @@
-"""Whatever may have hidden a request is counted in a note."""
+"""Tests that a note counts all skipped packets and bytes that may have contained a request."""
 
 import struct
 
@@ -14,19 +14,31 @@ from kafkaproto.captures.tcp_reassembly import reassemble
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.captures import builders
-from tests.unit.captures.builders import captured, connection, ip, udp
-from tests.unit.captures.conversations import BUNDLED, block, pairs, talk
-from tests.unit.captures.routes import FRAMES, PAIRS, read
+from tests.unit.captures.builders import ESP, FIRST_REQUEST, ICMP, captured, connection, ip, udp
+from tests.unit.captures.conversations import (
+    BUNDLED,
+    BYTE_ORDER_MAGIC,
+    INTERFACE_BLOCK,
+    NAME_RESOLUTION_BLOCK,
+    SECTION_BLOCK,
+    SIMPLE_PACKET_BLOCK,
+    STATISTICS_BLOCK,
+    build_block,
+    pairs,
+    talk,
+)
+from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
 
 
 def read_beside_kafka(*others):
+    """Return the notes of a capture with a Kafka connection and further packets, each a link type and its data."""
     packets = captured(connection(FRAMES))
     packets += [Packet(number, 1.0, link, data, len(data)) for number, (link, data) in enumerate(others, 100)]
-    found = read_capture(BUNDLED, packets)
-    assert pairs(found) == PAIRS
-    assert found.packets.total() == len(packets)
-    return found.notes
+    capture = read_capture(BUNDLED, packets)
+    assert pairs(capture) == PAIRS
+    assert capture.packets.total() == len(packets)
+    return capture.notes
 
 
 @pytest.mark.parametrize(("link", "data", "reason"), SKIPPED, ids=[reason for *_, reason in SKIPPED])
@@ -34,9 +46,9 @@ def test_skipped_packets_are_counted(link, data, reason):
     assert read_beside_kafka((link, data), (link, data)) == [f"skipped 2 packets: {reason}"]
 
 
-def test_a_flow_without_a_number_has_the_note_of_its_capture():
+def test_flow_without_a_number_has_the_note_of_its_capture():
     (unlisted,) = reassemble(map(segment_of, captured([PLAIN])))
-    (note,) = read([PLAIN]).notes
+    (note,) = read_ip_packets([PLAIN]).notes
     assert Flow(BUNDLED, unlisted).notes(None, is_whole=True) == [note]
 
 
@@ -44,7 +56,7 @@ def test_ordinary_packets_get_no_note():
     assert read_beside_kafka(*ORDINARY) == []
 
 
-def test_a_note_has_a_bounded_number_of_examples():
+def test_note_has_a_bounded_number_of_examples():
     assert read_beside_kafka(*((RAW, udp(port, b"")) for port in range(1, 1001))) == [
         "skipped 1000 packets: UDP that is not a supported tunnel (port 1, port 2, port 3, port 4, port 5 and others)"
     ]
@@ -53,57 +65,57 @@ def test_a_note_has_a_bounded_number_of_examples():
 @pytest.mark.parametrize("output_format", ["text", "json"])
 def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys):
     path = tmp_path / "mixed.pcap"
-    path.write_bytes(builders.pcap([ip(50, bytes(40)), *connection(FRAMES)]))
+    path.write_bytes(builders.pcap([ip(ESP, bytes(40)), *connection(FRAMES)]))
     assert main(["explain", "--format", output_format, "--file", str(path)]) == 0
     assert capsys.readouterr().err == "kafkaproto: skipped 1 packet: encrypted tunnel (ESP)\n"
 
 
 def test_segment_of_returns_none_for_another_protocol():
-    assert [segment_of(packet) for packet in captured([udp(53, b""), ip(1, bytes(8))])] == [None, None]
+    assert [segment_of(packet) for packet in captured([udp(53, b""), ip(ICMP, bytes(8))])] == [None, None]
 
 
 def start_pcapng(snapshot_length):
-    section = block(0x0A0D0D0A, struct.pack("<IHHq", 0x1A2B3C4D, 1, 0, -1), "<")
-    return section + block(1, struct.pack("<HHI", RAW, 0, snapshot_length), "<")
+    section = build_block(SECTION_BLOCK, struct.pack("<IHHq", BYTE_ORDER_MAGIC, 1, 0, -1), "<")
+    return section + build_block(INTERFACE_BLOCK, struct.pack("<HHI", RAW, 0, snapshot_length), "<")
 
 
 def test_unknown_pcapng_blocks_are_counted():
-    blocks = [block(kind, bytes(12), "<") for kind in (4, 5, 0xBAD)]
-    found = read_input(BUNDLED, [start_pcapng(0) + b"".join(blocks)])
-    assert found.notes == ["skipped 1 packet: unsupported pcapng block type (0x00000bad)"]
+    blocks = [build_block(kind, bytes(12), "<") for kind in (NAME_RESOLUTION_BLOCK, STATISTICS_BLOCK, 0xBAD)]
+    capture = read_input(BUNDLED, [start_pcapng(0) + b"".join(blocks)])
+    assert capture.notes == ["skipped 1 packet: unsupported pcapng block type (0x00000bad)"]
 
 
-def test_the_padding_of_a_truncated_simple_packet_is_not_data():
-    (packet,) = read_packets(start_pcapng(2) + block(3, struct.pack("<I", 9) + b"ab\0\0", "<"))
+def test_padding_of_a_truncated_simple_packet_is_not_data():
+    (packet,) = read_packets(start_pcapng(2) + build_block(SIMPLE_PACKET_BLOCK, struct.pack("<I", 9) + b"ab\0\0", "<"))
     assert packet.data == b"ab"
     assert packet.size == 9
 
 
 def test_pasted_blocks_that_are_not_packets_are_counted():
-    found = read_input(BUNDLED, [*connection(FRAMES), PLAIN[:-1]])
-    assert found.notes == ["skipped 1 packet: not recognized as a complete TCP packet"]
+    capture = read_input(BUNDLED, [*connection(FRAMES), PLAIN[:-1]])
+    assert capture.notes == ["skipped 1 packet: not recognized as a complete TCP packet"]
 
 
 @pytest.mark.parametrize("junk", [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"])
 def test_unrecognized_bytes_are_counted(junk):
     note = f"{len(junk)} bytes belong to no recognizable request or response"
-    assert read(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
+    assert read_ip_packets(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
     assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]
 
 
 @pytest.mark.parametrize("most", [1, 1400])
-def test_the_request_after_an_unrecognized_one_is_read(most):
-    found = read(connection([PROBE + FRAMES[0], *FRAMES[1:]], most=most))
-    assert pairs(found) == PAIRS
-    assert found.notes == [f"connection 1: {len(PROBE)} bytes belong to no recognizable request or response"]
+def test_request_after_an_unrecognized_one_is_read(most):
+    capture = read_ip_packets(connection([PROBE + FRAMES[0], *FRAMES[1:]], most=most))
+    assert pairs(capture) == PAIRS
+    assert capture.notes == [f"connection 1: {len(PROBE)} bytes belong to no recognizable request or response"]
 
 
-def test_a_plausible_header_after_an_unrecognized_frame_is_not_a_request():
+def test_plausible_header_after_an_unrecognized_frame_is_not_a_request():
     plausible = with_length(struct.pack(">hhih", 900, 900, 1, -1))
-    assert read(connection([PROBE + plausible])).exchanges == []
+    assert read_ip_packets(connection([PROBE + plausible])).exchanges == []
 
 
 def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    found = read(connection([b"\xff" * 1000, b"", *talk(20)], most=30)[3:])
-    assert "connection 1: 1000 bytes belong to no recognizable request or response" in found.notes
+    capture = read_ip_packets(connection([b"\xff" * 1000, b"", *talk(20)], most=30)[FIRST_REQUEST:])
+    assert "connection 1: 1000 bytes belong to no recognizable request or response" in capture.notes

@@ -7,9 +7,18 @@ import pytest
 from kafkaproto.captures.capture import read_input
 from kafkaproto.captures.packets import ACK, RST
 from kafkaproto.captures.pcap_writer import CaptureWriter
-from tests.unit.captures.builders import CLIENT, SERVER, connection, interleave, tcp
+from tests.unit.captures.builders import (
+    CLIENT,
+    FIRST_FIN,
+    FIRST_REQUEST,
+    FIRST_RESPONSE,
+    SERVER,
+    connection,
+    interleave,
+    tcp,
+)
 from tests.unit.captures.conversations import BUNDLED, pairs
-from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read
+from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read_ip_packets
 
 
 @pytest.mark.parametrize(
@@ -19,65 +28,67 @@ from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read
 )
 @pytest.mark.parametrize("is_reset", [False, True])
 @pytest.mark.parametrize("skipped", [0, 1], ids=["with the client's SYN", "without"])
-def test_a_handshake_after_the_end_starts_a_new_connection(skipped, is_reset, numbers, later_numbers):
+def test_handshake_after_the_end_starts_a_new_connection(skipped, is_reset, numbers, later_numbers):
     packets = connection(FRAMES, numbers=numbers)
     if is_reset:
-        packets[-2:] = [tcp(SERVER, CLIENT, 0, 0, RST | ACK)]
+        packets[FIRST_FIN:] = [tcp(SERVER, CLIENT, 0, 0, RST | ACK)]
     later = connection(FRAMES, numbers=later_numbers)
-    found = read(packets + later[skipped:])
-    assert pairs(found) == PAIRS * 2
-    assert len(found.dialogues) == 2
-    assert found.notes == []
+    capture = read_ip_packets(packets + later[skipped:])
+    assert pairs(capture) == PAIRS * 2
+    assert len(capture.dialogues) == 2
+    assert capture.notes == []
 
 
-def test_an_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
+def test_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
     packets = connection(FRAMES, numbers=(0, 0))
-    found = read(packets[:-2] + packets[:3] + packets[-2:] + packets[3:])
-    assert pairs(found) == PAIRS * 2
-    assert len(found.dialogues) == 2
-    assert found.notes == []
+    capture = read_ip_packets(
+        packets[:FIRST_FIN] + packets[:FIRST_REQUEST] + packets[FIRST_FIN:] + packets[FIRST_REQUEST:]
+    )
+    assert pairs(capture) == PAIRS * 2
+    assert len(capture.dialogues) == 2
+    assert capture.notes == []
 
 
-def test_a_delayed_copy_of_the_handshake_starts_no_connection():
+def test_delayed_copy_of_the_handshake_starts_no_connection():
     packets = connection(FRAMES)
-    found = read(packets[:5] + packets[:2] + packets[5:])
-    assert pairs(found) == PAIRS
-    assert len(found.dialogues) == 1
-    assert found.notes == []
+    capture = read_ip_packets(packets[:FIRST_RESPONSE] + packets[:2] + packets[FIRST_RESPONSE:])
+    assert pairs(capture) == PAIRS
+    assert len(capture.dialogues) == 1
+    assert capture.notes == []
 
 
 @pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
-def test_a_repeated_handshake_after_a_stray_rst_keeps_a_request_with_its_response(repeated):
+def test_repeated_handshake_after_a_stray_rst_keeps_a_request_with_its_response(repeated):
     packets = connection(FRAMES)
     stray_reset = tcp(SERVER, CLIENT, 7, 0, RST)
-    found = read([*packets[:5], stray_reset, packets[repeated], *packets[5:]])
-    assert pairs(found) == PAIRS
-    assert len(found.dialogues) == 1
-    assert found.notes == []
+    capture = read_ip_packets([*packets[:FIRST_RESPONSE], stray_reset, packets[repeated], *packets[FIRST_RESPONSE:]])
+    assert pairs(capture) == PAIRS
+    assert len(capture.dialogues) == 1
+    assert capture.notes == []
 
 
 @pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
-def test_a_repeated_handshake_and_request_after_the_end_are_retransmissions(repeated):
+def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeated):
     packets = connection(FRAMES)
-    first_request = packets[3]
-    found = read([*packets, packets[repeated], first_request])
-    assert pairs(found) == PAIRS
-    assert len(found.dialogues) == 1
-    assert found.notes == ["connection 1: some packets were retransmitted"]
+    first_request = packets[FIRST_REQUEST]
+    capture = read_ip_packets([*packets, packets[repeated], first_request])
+    assert pairs(capture) == PAIRS
+    assert len(capture.dialogues) == 1
+    assert capture.notes == ["connection 1: some packets were retransmitted"]
 
 
-def test_a_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
+def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
     def retry(client):
         packets = connection(FRAMES, client)
-        refusal = tcp(SERVER, client, 0, 0, RST | ACK)
-        return [packets[0], refusal, *packets]
+        reset = tcp(SERVER, client, 0, 0, RST | ACK)
+        return [packets[0], reset, *packets]
 
-    found = read(interleave(retry(CLIENT), retry(MASQUERADED)))
-    assert pairs(found) == PAIRS
-    assert len(found.dialogues) == 1
+    capture = read_ip_packets(interleave(retry(CLIENT), retry(MASQUERADED)))
+    assert pairs(capture) == PAIRS
+    assert len(capture.dialogues) == 1
 
 
-def test_a_saved_connection_gets_another_port_only_while_its_own_is_in_use():
+def test_saved_connection_gets_another_port_only_while_its_own_is_in_use():
     file = io.BytesIO()
     writer = CaptureWriter(file)
     for count in (3, 1):
@@ -88,7 +99,7 @@ def test_a_saved_connection_gets_another_port_only_while_its_own_is_in_use():
         for saved in connections:
             saved.add(FRAMES[1], 0, by_client=False)
             saved.end(0, by_client=False)
-    found = read_input(BUNDLED, [file.getvalue()])
-    assert pairs(found) == PAIRS[:1] * 4
-    assert found.notes == []
-    assert [listed.client.port for listed in found.dialogues] == [CLIENT.port, 1, 2, CLIENT.port]
+    capture = read_input(BUNDLED, [file.getvalue()])
+    assert pairs(capture) == PAIRS[:1] * 4
+    assert capture.notes == []
+    assert [dialogue.client.port for dialogue in capture.dialogues] == [CLIENT.port, 1, 2, CLIENT.port]

@@ -7,9 +7,10 @@ import pytest
 from kafkaproto.captures.capture import read_capture, read_input
 from tests.unit.captures.builders import (
     CLIENT,
+    FIRST_REQUEST,
+    ORIGINAL_CLIENT,
+    ORIGINAL_CLIENT_6,
     PROXY_HEADERS,
-    REAL,
-    REAL_6,
     SERVER,
     captured,
     connection,
@@ -19,10 +20,10 @@ from tests.unit.captures.builders import (
     proxy_v2_tcp,
 )
 from tests.unit.captures.conversations import BUNDLED, pairs
-from tests.unit.captures.routes import FRAMES, PAIRS, read
+from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.tools.inspect.explain_runs import run
 
-HEADER = proxy_v1(REAL, SERVER)
+HEADER = proxy_v1(ORIGINAL_CLIENT, SERVER)
 
 
 def connect_with(header, **options):
@@ -31,54 +32,61 @@ def connect_with(header, **options):
 
 @pytest.mark.parametrize("most", [1, 5, 1400])
 @pytest.mark.parametrize("name", PROXY_HEADERS)
-def test_the_header_names_the_client(name, most):
+def test_header_names_the_client(name, most):
     header, client = PROXY_HEADERS[name]
-    found = read(connect_with(header, most=most))
-    (listed,) = found.dialogues
-    assert pairs(found) == PAIRS
-    assert found.notes == []
-    assert (listed.client, listed.proxy) == ((CLIENT, None) if client is None else (client, CLIENT))
+    capture = read_ip_packets(connect_with(header, most=most))
+    (dialogue,) = capture.dialogues
+    assert pairs(capture) == PAIRS
+    assert capture.notes == []
+    if client is None:
+        assert dialogue.client == CLIENT
+        assert dialogue.proxy is None
+    else:
+        assert dialogue.client == client
+        assert dialogue.proxy == CLIENT
 
 
-def test_the_header_is_found_without_the_handshake():
-    found = read(connect_with(HEADER)[3:])
-    assert pairs(found) == PAIRS
-    assert found.dialogues[0].client == REAL
+def test_header_is_found_without_the_handshake():
+    capture = read_ip_packets(connect_with(HEADER)[FIRST_REQUEST:])
+    assert pairs(capture) == PAIRS
+    assert capture.dialogues[0].client == ORIGINAL_CLIENT
 
 
-def test_the_last_header_of_a_chain_names_the_client():
-    found = read(connect_with(HEADER + proxy_v2_tcp(REAL_6, REAL_6)))
-    assert pairs(found) == PAIRS
-    assert found.dialogues[0].client == REAL_6
+def test_last_header_of_a_chain_names_the_client():
+    capture = read_ip_packets(connect_with(HEADER + proxy_v2_tcp(ORIGINAL_CLIENT_6, ORIGINAL_CLIENT_6)))
+    assert pairs(capture) == PAIRS
+    assert capture.dialogues[0].client == ORIGINAL_CLIENT_6
 
 
 @pytest.mark.parametrize("most", [40, 1400])
-def test_a_chain_has_at_most_16_headers(most):
-    assert read(connect_with(HEADER * 16, most=most)).notes == []
-    found = read(connection([HEADER * 17, b"", *FRAMES[:2]], most=most))
-    assert pairs(found) == PAIRS[:1]
-    assert found.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
+def test_chain_has_at_most_16_headers(most):
+    assert read_ip_packets(connect_with(HEADER * 16, most=most)).notes == []
+    capture = read_ip_packets(connection([HEADER * 17, b"", *FRAMES[:2]], most=most))
+    assert pairs(capture) == PAIRS[:1]
+    assert capture.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
 
 
-def test_a_pasted_stream_may_start_with_a_header():
+def test_pasted_stream_may_start_with_a_header():
     assert pairs(read_input(BUNDLED, [HEADER + FRAMES[0], FRAMES[1]])) == PAIRS[:1]
 
 
 def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
     path = tmp_path / "proxy.pcap"
     path.write_bytes(pcap(connect_with(HEADER)))
-    assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {REAL} via {CLIENT} to {SERVER}\n")
-    first = json.loads(run(capsys, "explain", "--format", "json", "--file", path).splitlines()[0])
-    assert first["client"] == str(REAL)
-    assert first["proxy"] == str(CLIENT)
-    assert first["server"] == str(SERVER)
+    assert run(capsys, "explain", "--file", path).startswith(
+        f"connection 1: {ORIGINAL_CLIENT} via {CLIENT} to {SERVER}\n"
+    )
+    first_exchange = json.loads(run(capsys, "explain", "--format", "json", "--file", path).splitlines()[0])
+    assert first_exchange["client"] == str(ORIGINAL_CLIENT)
+    assert first_exchange["proxy"] == str(CLIENT)
+    assert first_exchange["server"] == str(SERVER)
 
 
 @pytest.mark.parametrize("most", [1, 1400])
 def test_tls_after_a_header_is_reported(most):
-    found = read(connection([HEADER + bytes.fromhex("16030100050100000100")], most=most))
-    assert found.exchanges == []
-    assert [note.split(": ")[1] for note in found.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
+    capture = read_ip_packets(connection([HEADER + bytes.fromhex("16030100050100000100")], most=most))
+    assert capture.exchanges == []
+    assert [note.split(": ")[1] for note in capture.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
 
 
 @pytest.mark.parametrize(
@@ -93,18 +101,18 @@ def test_tls_after_a_header_is_reported(most):
         (proxy_v2(bytes(11)), "11 bytes are too few for the addresses"),
     ],
 )
-def test_an_invalid_header_is_reported_and_later_requests_are_read(header, reason):
-    found = read(connection([header, b"", *FRAMES]))
-    assert pairs(found) == PAIRS
-    assert found.notes == [
+def test_invalid_header_is_reported_and_later_requests_are_read(header, reason):
+    capture = read_ip_packets(connection([header, b"", *FRAMES]))
+    assert pairs(capture) == PAIRS
+    assert capture.notes == [
         f"connection 1: invalid PROXY protocol header: {reason}",
         f"connection 1: {len(header)} bytes belong to no recognizable request or response",
     ]
 
 
-def test_a_truncated_header_is_reported_and_later_requests_are_read():
+def test_truncated_header_is_reported_and_later_requests_are_read():
     packets = captured(connection([HEADER, b"", *FRAMES]))
-    packets[3] = packets[3]._replace(data=packets[3].data[:-5])
-    found = read_capture(BUNDLED, packets)
-    assert pairs(found) == PAIRS
-    assert "connection 1: the PROXY protocol header was not captured completely" in found.notes
+    packets[FIRST_REQUEST] = packets[FIRST_REQUEST]._replace(data=packets[FIRST_REQUEST].data[:-5])
+    capture = read_capture(BUNDLED, packets)
+    assert pairs(capture) == PAIRS
+    assert "connection 1: the PROXY protocol header was not captured completely" in capture.notes

@@ -1,6 +1,6 @@
-"""Nodes that answer by script: over memory streams for the client's tests, over TCP for those of the tools.
+"""Nodes with scripted responses: over memory streams for the client's tests, over TCP for those of the tools.
 
-A node decides nothing by itself but ApiVersions; every other answer is what the test put there.
+A node handles ApiVersions by itself. The test supplies every other response.
 """
 
 from __future__ import annotations
@@ -25,18 +25,30 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.sets import SchemaSet
 
-SET = SchemaSet.bundled()
+SCHEMAS = SchemaSet.bundled()
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-CONTROLLER_APIS = {18: (0, 5), 60: (0, 2), 64: (0, 0), 94: (0, 0)}
-BROKER_APIS = {3: (0, 13), **CONTROLLER_APIS}
+CONTROLLER_APIS = {
+    ApiKey.API_VERSIONS: (0, 5),
+    ApiKey.DESCRIBE_CLUSTER: (0, 2),
+    ApiKey.UNREGISTER_BROKER: (0, 0),
+    ApiKey.UNREGISTER_CONTROLLER: (0, 0),
+}
+BROKER_APIS = {ApiKey.METADATA: (0, 13), **CONTROLLER_APIS}
+LENGTH_PREFIX_BYTES = 4
+
+# The endpoint types of DescribeCluster.
+BROKER_ENDPOINTS = 1
+CONTROLLER_ENDPOINTS = 2
 
 
 @dataclass(frozen=True)
 class Raw:
-    """Bytes to send as they are; the connection is closed afterwards unless it is to stay open."""
+    """Bytes to send instead of an encoded response."""
 
     data: bytes
     then_close: bool = True
@@ -45,120 +57,134 @@ class Raw:
 CLOSE = Raw(b"")
 SILENCE = Raw(b"", then_close=False)
 
-Answer = Message | Raw
-Handler = Callable[[Request], Answer]
+ScriptedResponse = Message | Raw
+Handler = Callable[[Request], ScriptedResponse]
 
 
 @dataclass
 class ScriptedNode:
-    """``handlers``: api key → answer, or list of answers of which the last one stays, or function of the request."""
+    """A node that records its requests and responds from ``handlers``.
+
+    The handler of an API key is a response, a list of responses whose last one repeats, or a function of the request.
+    """
 
     apis: Mapping[int, tuple[int, int]] = field(default_factory=lambda: dict(CONTROLLER_APIS))
-    handlers: dict[int, Answer | list[Answer] | Handler] = field(default_factory=dict)
+    handlers: dict[int, ScriptedResponse | list[ScriptedResponse] | Handler] = field(default_factory=dict)
     received: list[Request] = field(default_factory=list)
     frames: list[bytes] = field(default_factory=list)
     connections: int = 0
 
     def keys(self) -> list[int]:
-        """Api keys as they came, ApiVersions left out."""
-        return [request.api_key for request in self.received if request.api_key != 18]
+        """Return the API keys of the received requests in order, without ApiVersions."""
+        return [request.api_key for request in self.received if request.api_key != ApiKey.API_VERSIONS]
 
     async def serve(self, stream: trio.abc.Stream) -> None:
         self.connections += 1
         async with stream:
             try:
                 while frame := await read_frame(stream):
-                    if not await self._answer(stream, frame):
+                    if not await self._respond(stream, frame):
                         return
             except trio.BrokenResourceError:
                 return
 
-    async def _answer(self, stream: trio.abc.Stream, frame: bytes) -> bool:
-        request = SET.decode_request(frame)
+    async def _respond(self, stream: trio.abc.Stream, frame: bytes) -> bool:
+        """Respond to a request, and return whether the connection stays open."""
+        request = SCHEMAS.decode_request(frame)
         self.received.append(request)
         self.frames.append(frame)
-        answer, version = self._choose(request)
-        if isinstance(answer, Raw):
-            await stream.send_all(answer.data)
-            return not answer.then_close
-        await stream.send_all(SET.encode_response(answer, version, correlation_id=request.correlation_id))
+        response, version = self._choose_response(request)
+        if isinstance(response, Raw):
+            await stream.send_all(response.data)
+            return not response.then_close
+        await stream.send_all(SCHEMAS.encode_response(response, version, correlation_id=request.correlation_id))
         return True
 
-    def _choose(self, request: Request) -> tuple[Answer, int]:
-        found = self.handlers.get(request.api_key)
-        if isinstance(found, list):
-            found = found.pop(0) if len(found) > 1 else found[0]
-        if isinstance(found, Message | Raw):
-            return found, request.api_version
-        if found is not None:
-            return found(request), request.api_version
-        assert isinstance(request.body, ApiVersionsRequest), f"no answer for {request}"
-        lowest, highest = self.apis[18]
+    def _choose_response(self, request: Request) -> tuple[ScriptedResponse, int]:
+        """Return the response and the version to encode it in."""
+        handler = self.handlers.get(request.api_key)
+        if isinstance(handler, list):
+            handler = handler.pop(0) if len(handler) > 1 else handler[0]
+        if isinstance(handler, Message | Raw):
+            return handler, request.api_version
+        if handler is not None:
+            return handler(request), request.api_version
+        assert isinstance(request.body, ApiVersionsRequest), f"no response for {request}"
+        lowest, highest = self.apis[ApiKey.API_VERSIONS]
         if lowest <= request.api_version <= highest:
-            return ApiVersionsResponse(api_keys=api_list(self.apis)), request.api_version
-        return ApiVersionsResponse(error_code=35, api_keys=api_list({18: self.apis[18]})), 0
+            return ApiVersionsResponse(api_keys=build_api_keys(self.apis)), request.api_version
+        return ApiVersionsResponse(
+            error_code=ErrorCode.UNSUPPORTED_VERSION,
+            api_keys=build_api_keys({ApiKey.API_VERSIONS: self.apis[ApiKey.API_VERSIONS]}),
+        ), 0
 
 
-def api_list(apis: Mapping[int, tuple[int, int]]) -> list[ApiVersion]:
+def build_api_keys(apis: Mapping[int, tuple[int, int]]) -> list[ApiVersion]:
     return [ApiVersion(api_key=key, min_version=low, max_version=high) for key, (low, high) in apis.items()]
 
 
 async def read_frame(stream: trio.abc.Stream) -> bytes:
-    """One frame with its length; empty at the end of the stream."""
-    got = bytearray()
-    wanted = 4
-    while len(got) < wanted:
-        piece = await stream.receive_some(wanted - len(got))
-        if not piece:
+    """Read a frame with its length prefix. Return no bytes at the end of the stream."""
+    frame = bytearray()
+    frame_size = 4
+    while len(frame) < frame_size:
+        chunk = await stream.receive_some(frame_size - len(frame))
+        if not chunk:
             return b""
-        got += piece
-        if len(got) == 4:
-            wanted = 4 + int.from_bytes(got, "big")
-    return bytes(got)
+        frame += chunk
+        if len(frame) == LENGTH_PREFIX_BYTES:
+            frame_size = LENGTH_PREFIX_BYTES + int.from_bytes(frame, "big")
+    return bytes(frame)
 
 
-def cluster(active: int, *nodes: tuple[int, Address], endpoint_type: int = 2) -> DescribeClusterResponse:
-    """A DescribeCluster answer."""
+def cluster(
+    active_id: int, *nodes: tuple[int, Address], endpoint_type: int = CONTROLLER_ENDPOINTS
+) -> DescribeClusterResponse:
+    """Build a DescribeCluster response that lists the nodes, each given as an id and an address."""
     return DescribeClusterResponse(
         endpoint_type=endpoint_type,
         cluster_id=CLUSTER_ID,
-        controller_id=active,
-        brokers=[DescribeClusterBroker(broker_id=one, host=at.host, port=at.port) for one, at in nodes],
+        controller_id=active_id,
+        brokers=[
+            DescribeClusterBroker(broker_id=node_id, host=address.host, port=address.port) for node_id, address in nodes
+        ],
     )
 
 
-def retired(code: int = 0, message: str | None = "") -> UnregisterControllerResponse:
+def build_unregister_controller_response(
+    code: int = ErrorCode.NONE, message: str | None = ""
+) -> UnregisterControllerResponse:
     return UnregisterControllerResponse(error_code=code, error_message=message)
 
 
-def unregistered(code: int = 0, message: str | None = "") -> UnregisterBrokerResponse:
+def build_unregister_broker_response(code: int = ErrorCode.NONE, message: str | None = "") -> UnregisterBrokerResponse:
     return UnregisterBrokerResponse(error_code=code, error_message=message)
 
 
 class Network:
-    """Where each address leads: a node, an ``OSError`` to raise, or ``None`` for nobody who answers at all."""
+    """An in-memory network. An address leads to a node, an ``OSError`` to raise, or ``None``, which hangs."""
 
-    def __init__(self, nursery: trio.Nursery, places: Mapping[Address, ScriptedNode | OSError | None]) -> None:
+    def __init__(self, nursery: trio.Nursery, endpoints: Mapping[Address, ScriptedNode | OSError | None]) -> None:
         self._nursery = nursery
-        self.places = dict(places)
+        self.endpoints = dict(endpoints)
         self.attempts: list[Address] = []
 
     async def connect(self, address: Address) -> trio.abc.Stream:
         self.attempts.append(address)
-        place = self.places.get(address, OSError(errno.ECONNREFUSED, "refused"))
-        if isinstance(place, OSError):
-            raise place
-        if place is None:
+        endpoint = self.endpoints.get(address, OSError(errno.ECONNREFUSED, "refused"))
+        if isinstance(endpoint, OSError):
+            raise endpoint
+        if endpoint is None:
             await trio.sleep_forever()
             raise AssertionError("unreachable")
-        ours, theirs = trio.testing.memory_stream_pair()
-        self._nursery.start_soon(place.serve, theirs)
-        return ours
+        client_stream, node_stream = trio.testing.memory_stream_pair()
+        self._nursery.start_soon(endpoint.serve, node_stream)
+        return client_stream
 
 
 @contextmanager
 def tcp_nodes(*nodes: ScriptedNode) -> Iterator[list[Address]]:
-    """The nodes on ports of 127.0.0.1, served in a thread."""
+    """Serve the nodes on ports of 127.0.0.1 in a thread, and yield their addresses."""
     ready = threading.Event()
     addresses: list[Address] = []
     running: list[tuple[trio.lowlevel.TrioToken, trio.CancelScope]] = []

@@ -24,22 +24,29 @@ from kafkaproto.client import (
     decommission,
 )
 from kafkaproto.client import asyncio as for_asyncio
+from kafkaproto.constants import ConfigSource
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import running, running_cluster
 
 CALLS = {name: call for name, call in inspect.getmembers(AdminClient, inspect.isfunction) if not name.startswith("_")}
-NOWHERE = "127.0.0.1:1"
+UNREACHABLE_ADDRESS = "127.0.0.1:1"
 
 
-def collect_project_types(annotation, found):
+def read_topic_overrides(admin, topic):
+    entries = admin.describe_configs(topic)
+    return {entry.name: entry.value for entry in entries if entry.source == ConfigSource.DYNAMIC_TOPIC_CONFIG}
+
+
+def collect_project_types(annotation, types):
+    """Add kafkaproto's classes in an annotation to ``types``, including those of dataclass fields."""
     for part in annotation if isinstance(annotation, list) else get_args(annotation):
-        collect_project_types(part, found)
+        collect_project_types(part, types)
     is_own = isinstance(annotation, type) and annotation.__module__.startswith("kafkaproto")
-    if not is_own or annotation in found:
+    if not is_own or annotation in types:
         return
-    found.add(annotation)
+    types.add(annotation)
     if dataclasses.is_dataclass(annotation):
-        collect_project_types(list(get_type_hints(annotation).values()), found)
+        collect_project_types(list(get_type_hints(annotation).values()), types)
 
 
 def test_dir_and_all_list_the_lazy_exports():
@@ -48,24 +55,24 @@ def test_dir_and_all_list_the_lazy_exports():
 
 
 def test_every_type_in_a_signature_is_exported():
-    found = set()
+    types = set()
     for call in (AdminClient.__init__, *CALLS.values()):
-        collect_project_types(list(get_type_hints(call).values()), found)
-    assert {NewTopic, client.Synonym, client.Replica} <= found
+        collect_project_types(list(get_type_hints(call).values()), types)
+    assert {NewTopic, client.Synonym, client.Replica} <= types
     exported = {getattr(client, name) for name in client.__all__}
-    of_the_codec = {kafkaproto.Message, kafkaproto.SchemaSet, messages.RegisterControllerRecord}
-    assert found - exported == of_the_codec
+    codec_types = {kafkaproto.Message, kafkaproto.SchemaSet, messages.RegisterControllerRecord}
+    assert types - exported == codec_types
 
 
 @pytest.mark.parametrize(
     "name", [name for name in CALLS if name.endswith(("_topics", "_partitions", "_acls")) and name != "list_topics"]
 )
-async def test_the_calls_about_topics_and_acls_reject_an_invalid_type_before_they_connect(name):
+async def test_topic_and_acl_calls_reject_an_invalid_type_before_connecting(name):
     parameters = list(inspect.signature(CALLS[name]).parameters)[1:]
-    valid = {"topics": (), "counts": {}}
-    async with AdminClient(bootstrap_servers=NOWHERE) as admin:
+    valid_arguments = {"topics": (), "counts": {}}
+    async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin:
         for parameter in parameters:
-            arguments = {one: valid[one] for one in parameters if one in valid}
+            arguments = {required: valid_arguments[required] for required in parameters if required in valid_arguments}
             with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
                 await getattr(admin, name)(**{**arguments, parameter: object()})
 
@@ -77,11 +84,11 @@ def mock():
 
 
 @pytest.mark.parametrize("variant", [AdminClient, blocking.AdminClient, for_asyncio.AdminClient])
-def test_a_constructor_names_the_argument_that_makes_it_fail(variant):
+def test_constructor_names_the_argument_that_makes_it_fail(variant):
     with pytest.raises(TypeError, match=r"^bootstrap_servers\[0\]: expected str or Address, got int$"):
         variant(bootstrap_servers=[9092])
     with pytest.raises(TypeError, match=r"^config\['retries'\]: expected .+, got None$"):
-        variant(bootstrap_servers=NOWHERE, config={"retries": None})
+        variant(bootstrap_servers=UNREACHABLE_ADDRESS, config={"retries": None})
 
 
 @pytest.mark.parametrize(
@@ -90,30 +97,30 @@ def test_a_constructor_names_the_argument_that_makes_it_fail(variant):
         ("config", {"config": "client.properties"}),
         ("connect", {"connect": 1}),
         ("schema_set", {"schema_set": "4.4"}),
-        ("on_retry", {"on_retry": True, "bootstrap_controllers": NOWHERE}),
+        ("on_retry", {"on_retry": True, "bootstrap_controllers": UNREACHABLE_ADDRESS}),
         ("config.retries", {"config": ClientConfig(retries="3", request_timeout_ms=5e3)}),
         ("config.tls", {"config": ClientConfig(tls=True)}),
         ("config.login", {"config": ClientConfig(login=("alice", "secret"))}),
     ],
 )
-async def test_a_call_names_the_argument_of_the_constructor_that_makes_it_fail(mock, path, arguments):
+async def test_call_names_the_argument_of_the_constructor_that_makes_it_fail(mock, path, arguments):
     async with AdminClient(**{"bootstrap_controllers": mock.bootstrap, **arguments}) as admin:
         with pytest.raises(TypeError, match=f"^{path}: expected [^;]+$"):
             await admin.describe_metadata_quorum()
 
 
 @pytest.mark.parametrize("name", ["request_timeout_ms", "connect_to", "expect_cluster_id", "resolve_canonical_names"])
-def test_a_config_names_the_setting_that_makes_it_fail(name):
+def test_config_names_the_setting_that_makes_it_fail(name):
     with pytest.raises(TypeError, match=f"^{name}: expected .+, got object$"):
         ClientConfig(**{name: object()})
 
 
-async def test_the_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
+async def test_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
     def fail(_):
         raise AttributeError("of the callback")
 
     config = ClientConfig(request_timeout_ms=5e3)
-    async with AdminClient(bootstrap_servers=NOWHERE, config=config, on_retry=fail) as admin:
+    async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config=config, on_retry=fail) as admin:
         with pytest.raises(AttributeError, match="of the callback"):
             await admin.describe_cluster()
 
@@ -141,7 +148,7 @@ async def test_the_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
         ("request", [messages.MetadataRequest, None], "message: expected Message, got the class MetadataRequest"),
     ],
 )
-def test_an_error_has_the_path_and_the_types(mock, name, arguments, text):
+def test_type_error_reports_the_argument_path_and_the_types(mock, name, arguments, text):
     with (
         blocking.AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
         pytest.raises(TypeError, match=f"^{re.escape(text)}"),
@@ -149,7 +156,7 @@ def test_an_error_has_the_path_and_the_types(mock, name, arguments, text):
         getattr(admin, name)(*arguments)
 
 
-def test_the_short_forms_of_arguments_are_accepted():
+def test_short_forms_of_arguments_are_accepted():
     options = {"authorizer": "standard", "super_users": "User:ANONYMOUS", "metadata_version": "4.3"}
     with (
         running(broker_listen="127.0.0.1:0", **options) as mock,
@@ -160,8 +167,8 @@ def test_the_short_forms_of_arguments_are_accepted():
         assert admin.create_topics("orders") == {"orders": None}
         admin.alter_configs("orders", {"retention.ms": 5, "preallocate": True, "segment.ms": 9})
         admin.alter_configs("orders", {"segment.ms": None})
-        own = {entry.name: entry.value for entry in admin.describe_configs("orders") if entry.source == 1}
-        assert own == {"retention.ms": "5", "preallocate": "true"}
+        overrides = read_topic_overrides(admin, "orders")
+        assert overrides == {"retention.ms": "5", "preallocate": "true"}
 
         assert admin.update_features({"metadata.version": 33}) == {"metadata.version": None}
         assert admin.describe_features().finalized_features["metadata.version"] == 33
@@ -177,18 +184,18 @@ def test_the_short_forms_of_arguments_are_accepted():
         assert admin.delete_topics(name for name in ["orders"]) == {"orders": None}
 
 
-def test_a_whole_float_is_sent_as_an_integer():
+def test_whole_float_is_sent_as_an_integer():
     with (
         running(broker_listen="127.0.0.1:0") as mock,
         blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config={"request.timeout.ms": 2e4}) as admin,
     ):
         assert admin.create_topics(NewTopic("a", configs={"retention.ms": 6e4})) == {"a": None}
         admin.alter_configs("a", {"segment.ms": 7e4, "min.cleanable.dirty.ratio": 0.25})
-        own = {entry.name: entry.value for entry in admin.describe_configs("a") if entry.source == 1}
-    assert own == {"retention.ms": "60000", "segment.ms": "70000", "min.cleanable.dirty.ratio": "0.25"}
+        overrides = read_topic_overrides(admin, "a")
+    assert overrides == {"retention.ms": "60000", "segment.ms": "70000", "min.cleanable.dirty.ratio": "0.25"}
 
 
-def test_a_directory_id_may_be_text():
+def test_directory_id_may_be_text():
     with (
         running_cluster(nodes="1=4.4,2=4.4,3=4.4", quorum="dynamic") as mock,
         blocking.AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
@@ -198,21 +205,21 @@ def test_a_directory_id_may_be_text():
         assert len(admin.describe_metadata_quorum().voters) == 2
 
 
-def test_a_mapping_of_settings_rejects_unknown_names():
+def test_mapping_of_settings_rejects_unknown_names():
     assert ClientConfig.from_mapping({"request.timeout.ms": 5}).request_timeout_ms == 5
     with pytest.raises(ConfigError, match="request_timeout_ms: unknown setting"):
-        AdminClient(bootstrap_servers=NOWHERE, config={"request_timeout_ms": 5})
+        AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config={"request_timeout_ms": 5})
 
 
-def test_the_name_of_a_broker_must_be_an_id():
+def test_name_of_a_broker_must_be_an_id():
     with (
-        blocking.AdminClient(bootstrap_servers=NOWHERE) as admin,
+        blocking.AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin,
         pytest.raises(ConfigError, match="resource: the name of a broker is its id"),
     ):
         admin.describe_configs(Resource(ConfigResourceType.BROKER, "one"))
 
 
-def test_an_error_in_a_callback_is_not_blamed_on_an_argument():
+def test_error_in_a_callback_is_not_blamed_on_an_argument():
     config = ClientConfig(client_id=None)
     with (
         running(register="9990=4.0") as mock,
@@ -222,9 +229,9 @@ def test_an_error_in_a_callback_is_not_blamed_on_an_argument():
         admin.decommission_controller(9990, reregister=True, dry_run=1, on_progress=lambda line: None.missing)
 
 
-async def test_a_topic_call_names_an_invalid_argument_of_the_constructor():
+async def test_topic_call_names_an_invalid_argument_of_the_constructor():
     with pytest.raises(TypeError, match="config: expected ClientConfig"):
-        async with AdminClient(bootstrap_servers=NOWHERE, config="client.properties") as admin:
+        async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config="client.properties") as admin:
             await admin.create_topics("orders")
 
 

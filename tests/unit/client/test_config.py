@@ -1,4 +1,4 @@
-"""Settings as users write them."""
+"""Tests how ``ClientConfig`` reads and validates Kafka's client properties."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 from kafkaproto.client import ClientConfig, ConfigError
 
 
-def test_kafkas_defaults() -> None:
+def test_defaults_match_kafka() -> None:
     config = ClientConfig.from_properties({})
     assert config == ClientConfig()
     assert config.request_timeout_ms == 30_000
@@ -17,18 +17,23 @@ def test_kafkas_defaults() -> None:
     assert config.retry_backoff_ms == 100
 
 
-def test_a_properties_file(tmp_path: Path) -> None:
+def test_properties_file_is_parsed_and_unknown_settings_are_collected(tmp_path: Path) -> None:
     file = tmp_path / "admin.properties"
     file.write_text(
         "# comment\nrequest.timeout.ms=1000\ndefault.api.timeout.ms : 1500\nretries=2\nclient.id=op\n"
         "metadata.max.age.ms=1\nsasl.mechanism=PLAIN\nsecurity.protocol=plaintext\nno.such.setting=\\\n  1\n"
     )
     config = ClientConfig.from_file(file)
-    assert config == ClientConfig(request_timeout_ms=1000, default_api_timeout_ms=1500, retries=2, client_id="op",
-                                  unknown_settings=("no.such.setting",))  # fmt: skip
+    assert config == ClientConfig(
+        request_timeout_ms=1000,
+        default_api_timeout_ms=1500,
+        retries=2,
+        client_id="op",
+        unknown_settings=("no.such.setting",),
+    )
 
 
-def test_a_longer_request_makes_the_call_longer() -> None:
+def test_long_request_timeout_raises_the_default_api_timeout() -> None:
     config = ClientConfig.from_properties({"request.timeout.ms": "90000"})
     assert config.default_api_timeout_ms == 90_000
 
@@ -43,20 +48,23 @@ def test_a_longer_request_makes_the_call_longer() -> None:
         ({"default.api.timeout.ms": "1"}, "f: default.api.timeout.ms: 1 is below request.timeout.ms"),
     ],
 )
-def test_settings_that_can_not_be_used(properties: dict[str, str], text: str) -> None:
+def test_invalid_setting_is_reported_with_file_and_name(properties: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigError) as caught:
         ClientConfig.from_properties(properties, "f")
     assert str(caught.value).startswith(text)
 
 
-def test_a_file_that_can_not_be_read(tmp_path: Path) -> None:
+def test_missing_file_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="absent: No such file"):
         ClientConfig.from_file(tmp_path / "absent")
+
+
+def test_malformed_file_is_reported(tmp_path: Path) -> None:
     (tmp_path / "bad").write_text("a=\\u12")
     with pytest.raises(ConfigError, match="bad: not a properties file"):
         ClientConfig.from_file(tmp_path / "bad")
 
 
-def test_values_below_zero_are_refused_by_name() -> None:
+def test_negative_value_is_rejected_with_its_property_name() -> None:
     with pytest.raises(ConfigError, match=r"retry\.backoff\.ms: -1 is below 0"):
         ClientConfig(retry_backoff_ms=-1)

@@ -4,6 +4,7 @@ import pytest
 
 from kafkaproto.client import GuardError, OutcomeUnknownError, decommission
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.constants import SecurityProtocol
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
@@ -11,15 +12,17 @@ from kafkaproto.tools.kafka import kafka_cluster, kafka_features
 from mockcontroller import running, running_cluster
 from tests.unit.tools.in_process import run
 
-STOCK = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "register": ["9990=4.0"]}
-THREE = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
+VANILLA_OPTIONS = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "register": ["9990=4.0"]}
+THREE_NODES = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
 
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 
-def reregister(mock, target=9990, *more):
-    return run(kafka_cluster.main, "decommission-controller", "-C", mock.bootstrap, "-i", target, "--reregister", *more)
+def reregister(mock, target=9990, *arguments):
+    return run(
+        kafka_cluster.main, "decommission-controller", "-C", mock.bootstrap, "-i", target, "--reregister", *arguments
+    )
 
 
 @pytest.mark.parametrize(
@@ -30,32 +33,36 @@ def reregister(mock, target=9990, *more):
         ("4.2", "patched", "UnregisterController"),
     ],
 )
-def test_it_unblocks_the_upgrade_and_writes_once(release, behaviour, api):
-    with running(**STOCK | {"release": release, "behaviour": behaviour}) as mock:
-        count = len(mock.records)
+def test_reregistering_unblocks_the_upgrade_and_writes_one_record(release, behaviour, api):
+    with running(**VANILLA_OPTIONS | {"release": release, "behaviour": behaviour}) as mock:
+        record_count = len(mock.records)
         code, out, _ = reregister(mock, 9990, "--dry-run")
         assert code == 0
         assert out.count("  ok: ") == 5
-        assert len(mock.records) == count
+        assert len(mock.records) == record_count
         assert "metadata.version: 1-32767" in out
-        assert f"Written with {api}" in reregister(mock)[1]
-        assert "Nothing to write" in reregister(mock)[1]
-        assert len(mock.records) == count + 1
+
+        first_run = reregister(mock)
+        second_run = reregister(mock)
+        assert f"Written with {api}" in first_run.out
+        assert "Nothing to write" in second_run.out
+        assert len(mock.records) == record_count + 1
+
         upgrade = ("--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", release)
-        assert run(kafka_features.main, *upgrade)[0] == 0
+        assert run(kafka_features.main, *upgrade).code == 0
 
 
-def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
+def test_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
     request = ControllerRegistrationRequest(
         controller_id=7,
         zk_migration_ready=True,
-        listeners=[Listener(name="OTHER", host="127.0.0.1", port=1, security_protocol=3)],
+        listeners=[Listener(name="OTHER", host="127.0.0.1", port=1, security_protocol=SecurityProtocol.SASL_SSL)],
         features=[
             Feature(name=name, min_supported_version=1, max_supported_version=1)
             for name in ("vendor.version", DECOMMISSION_MARKER)
         ],
     )
-    with running(**STOCK) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+    with running(**VANILLA_OPTIONS) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         admin.request(request, ControllerRegistrationResponse)
         old = mock.registrations[7]
         new = admin.decommission_controller(7, reregister=True).record
@@ -76,7 +83,7 @@ def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
         (2, {}, "is a voter; first remove it with"),
         (2, {"quorum": "static"}, "is a voter; first remove it from"),
         (9990, {"fault": ["DescribeConfigs node=2 error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
-        (9990, {"nodes": f"{THREE}/static-voters=3+9990"}, "controller.quorum.voters of controller 3"),
+        (9990, {"nodes": f"{THREE_NODES}/static-voters=3+9990"}, "controller.quorum.voters of controller 3"),
         (3, {"voters": [1, 2]}, "is fetching"),
         (3, {"voters": [1, 2], "broker_listen": "127.0.0.1:0"}, "is fetching"),
         (9990, {"fault": ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
@@ -84,9 +91,9 @@ def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
     ],
 )
 @pytest.mark.parametrize("assume_stopped", [False, True])
-def test_a_guard_rejects_and_nothing_is_written(target, options, reason, assume_stopped):
+def test_guard_rejects_and_nothing_is_written(target, options, reason, assume_stopped):
     with (
-        running_cluster(**{"nodes": THREE, "register": ["9990=4.2"], **options}) as mock,
+        running_cluster(**{"nodes": THREE_NODES, "register": ["9990=4.2"], **options}) as mock,
         AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
     ):
         before = dict(mock.registrations)
@@ -96,7 +103,7 @@ def test_a_guard_rejects_and_nothing_is_written(target, options, reason, assume_
 
 
 @pytest.mark.parametrize("behaviour", ["vanilla", "patched"])
-def test_a_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
+def test_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
     read_back = decommission.Decommissioner._read_back
 
     async def register_first(self, target, state):
@@ -104,15 +111,15 @@ def test_a_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
         return await read_back(self, target, state)
 
     monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
-    with running(**STOCK | {"behaviour": behaviour}) as mock:
+    with running(**VANILLA_OPTIONS | {"behaviour": behaviour}) as mock:
         code, out, err = reregister(mock)
     assert code == 1
     assert "no longer counts" not in out
     assert "registered again" in err
 
 
-def test_a_failed_read_back_is_an_unknown_outcome():
-    with running(**STOCK) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+def test_failed_read_back_is_an_unknown_outcome():
+    with running(**VANILLA_OPTIONS) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         # The first three fetches find the leader, and read the log before and after the checks.
         mock.fault("Fetch", skip=3, error="CLUSTER_AUTHORIZATION_FAILED")
         with pytest.raises(OutcomeUnknownError, match="read the registration back"):

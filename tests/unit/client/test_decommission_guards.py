@@ -22,8 +22,8 @@ from tests.unit.tools.command_lines import run_line
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
-THREE = "1=4.2,2=4.2,3=4.2"
-COMBINED_OBSERVER = {"nodes": THREE, "voters": [1, 2], "broker_listen": "127.0.0.1:0"}
+THREE_NODES = "1=4.2,2=4.2,3=4.2"
+COMBINED_OBSERVER = {"nodes": THREE_NODES, "voters": [1, 2], "broker_listen": "127.0.0.1:0"}
 
 
 def decommission(mock, target, config=None, **options):
@@ -49,18 +49,19 @@ def fetch_once(mock, replica_id, config=None):
         admin.request(FetchRequest(replica_state=ReplicaState(replica_id=replica_id), topics=[topic]), FetchResponse)
 
 
-def before_the_silence_check(*actions):
-    """An ``on_progress`` callback that runs one action in each round of checks."""
+def run_before_silence_check(*actions):
+    """Return an ``on_progress`` callback that runs one action in each round of checks."""
     remaining = list(actions)
 
     def on_progress(line):
         if "ok: not in controller.quorum.voters" in line and remaining:
-            remaining.pop(0)()
+            action = remaining.pop(0)
+            action()
 
     return on_progress
 
 
-def test_an_unreachable_combined_node_is_not_taken_for_a_broker():
+def test_unreachable_combined_node_is_not_taken_for_a_broker():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         mock.fault("ApiVersions node=3 drop=before times=always")
         assert_rejected(mock, 3, "may be a combined broker and controller.*--assume-stopped")
@@ -78,43 +79,43 @@ def test_either_listener_proves_that_a_combined_node_is_running(unreachable, rea
         assert_rejected(mock, 3, reason, config=config, assume_stopped=True)
 
 
-def test_a_fetcher_passes_only_if_its_roles_show_a_broker():
+def test_fetcher_passes_only_if_its_roles_show_a_broker():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         config = ClientConfig(connect_to={mock.node(3).bootstrap: "127.0.0.1:1"})
-        empty = mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": ""}}}, times=2)
+        empty_roles_fault = mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": ""}}}, times=2)
         assert_rejected(mock, 3, "returns an empty value", config=config)
-        assert empty.hits == 2
+        assert empty_roles_fault.hits == 2
         mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": "broker"}}}, times="always")
         assert "fetches as 3 is a broker" in decommission(mock, 3, config, dry_run=True).checks[-1]
 
 
-def test_a_fenced_broker_does_not_explain_fetches_from_another_directory():
+def test_fenced_broker_does_not_explain_fetches_from_another_directory():
     with running(register="9=4.4") as mock:
         register_broker(mock, 9)
-        on_progress = before_the_silence_check(lambda: fetch_once(mock, 9))
+        on_progress = run_before_silence_check(lambda: fetch_once(mock, 9))
         assert_rejected(mock, 9, "so it is running", on_progress=on_progress, assume_stopped=True)
 
 
-def test_a_broker_does_not_explain_two_fetchers():
+def test_broker_does_not_explain_two_fetchers():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         mock.fault("ApiVersions node=3 drop=before times=always optional")
-        on_progress = before_the_silence_check(lambda: fetch_once(mock, 3))
+        on_progress = run_before_silence_check(lambda: fetch_once(mock, 3))
         assert_rejected(mock, 3, "so it is running", on_progress=on_progress, assume_stopped=True)
 
 
-def test_a_silent_endpoint_is_rejected_once_its_node_has_fetched(monkeypatch):
+def test_silent_endpoint_is_rejected_once_its_node_has_fetched(monkeypatch):
     monkeypatch.setattr("kafkaproto.client.endpoint_probe.PROBE_S", 0.5)
-    with forwarding() as paused, running_cluster(nodes=THREE, register=f"9=4.2@{paused.address}") as mock:
+    with forwarding() as paused, running_cluster(nodes=THREE_NODES, register=f"9=4.2@{paused.address}") as mock:
         assert "does not respond" in decommission(mock, 9, dry_run=True).not_checked[0]
         fetch_once(mock, 9)
         assert_rejected(mock, 9, r"may be paused.*last fetch was \d+ s ago")
         assert decommission(mock, 9, assume_stopped=True, dry_run=True).api is not None
         # The next leader does not know of that fetch.
         with pytest.raises(GuardError, match="may be paused"):
-            decommission(mock, 9, on_progress=before_the_silence_check(lambda: mock.elect(2)))
+            decommission(mock, 9, on_progress=run_before_silence_check(lambda: mock.elect(2)))
 
 
-def test_a_silent_node_with_an_unreachable_endpoint_passes():
+def test_silent_node_with_an_unreachable_endpoint_passes():
     with running(register="9=4.4") as mock:
         fetch_once(mock, 9)
         result = decommission(mock, 9)
@@ -124,7 +125,7 @@ def test_a_silent_node_with_an_unreachable_endpoint_passes():
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
-def test_a_controller_that_responds_without_fetching_is_rejected(host):
+def test_controller_that_responds_without_fetching_is_rejected(host):
     with (
         running(node_id=9) as cut_off,
         running(cluster_id=cut_off.cluster_id, register=f"9=4.4@{host}:{cut_off.port}") as mock,
@@ -139,7 +140,7 @@ def test_another_node_at_the_stale_address_passes(occupant):
         assert "belongs to another node" in decommission(mock, 9).checks[-1]
 
 
-def test_a_stale_address_gets_no_credentials():
+def test_stale_address_gets_no_credentials():
     config = ClientConfig(login=PasswordCredentials("alice", "wonderland", "PLAIN"))
     with (
         running(sasl_user="alice=wonderland") as other,
@@ -152,7 +153,7 @@ def test_a_stale_address_gets_no_credentials():
     assert b"alice" not in stale.received
 
 
-def test_a_stale_address_gets_no_client_certificate(tmp_path):
+def test_stale_address_gets_no_client_certificate(tmp_path):
     certificates = Certificates(tmp_path, trustme.CA())
     path = certificates.write_controller_properties("127.0.0.1", client_auth="required")
     config = ClientConfig.from_properties(
@@ -168,25 +169,25 @@ def test_a_stale_address_gets_no_client_certificate(tmp_path):
         assert not other.received
 
 
-def test_a_leader_change_restarts_the_silence_check():
-    with running_cluster(nodes=THREE, register="9=4.2") as mock:
-        result = decommission(mock, 9, dry_run=True, on_progress=before_the_silence_check(lambda: mock.elect(2)))
+def test_leader_change_restarts_the_silence_check():
+    with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock:
+        result = decommission(mock, 9, dry_run=True, on_progress=run_before_silence_check(lambda: mock.elect(2)))
         assert "under leader 2" in result.checks[-1]
         elections = [lambda: mock.elect(1), lambda: mock.elect(2)] * 2
         with pytest.raises(GuardError, match="the leader keeps changing"):
-            decommission(mock, 9, on_progress=before_the_silence_check(*elections))
+            decommission(mock, 9, on_progress=run_before_silence_check(*elections))
 
 
-def test_a_registration_that_changes_during_the_checks_is_rejected():
+def test_registration_that_changes_during_the_checks_is_rejected():
     with running(register="9=4.4") as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         request = ControllerRegistrationRequest(controller_id=9)
-        on_progress = before_the_silence_check(lambda: admin.request(request, ControllerRegistrationResponse))
+        on_progress = run_before_silence_check(lambda: admin.request(request, ControllerRegistrationResponse))
         with pytest.raises(GuardError, match="changed during the checks"):
             decommission(mock, 9, on_progress=on_progress, assume_stopped=True)
 
 
-def test_an_unreachable_followers_voter_list_is_shown_as_not_checked():
-    with running_cluster(nodes=THREE, register="9=4.2") as mock:
+def test_unreachable_followers_voter_list_is_shown_as_not_checked():
+    with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock:
         mock.kill(3)
         code, out, _ = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id 9 --reregister")
     assert code == 0
@@ -204,14 +205,17 @@ def test_an_unreachable_followers_voter_list_is_shown_as_not_checked():
         (9, [], None),
     ],
 )
-def test_the_plain_command_warns_and_still_sends_its_request(target, fault, warning):
+def test_plain_command_warns_and_still_sends_its_request(target, fault, warning):
     with running_cluster(
-        nodes=THREE, voters=[1, 2, 8], register=["8=4.2", "9=4.2"], guards="static", fault=fault
+        nodes=THREE_NODES, voters=[1, 2, 8], register=["8=4.2", "9=4.2"], guards="static", fault=fault
     ) as mock:
         code, _, err = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id {target}")
         assert mock.registrations[target].features[-1].name == "__decommissioned_controller"
     assert code == 0
-    assert err == "" if warning is None else f"warning: {warning}" in err
+    if warning is None:
+        assert err == ""
+    else:
+        assert f"warning: {warning}" in err
 
 
 def test_removing_a_static_voter_points_to_unregistering():
@@ -222,12 +226,12 @@ def test_removing_a_static_voter_points_to_unregistering():
     assert "kafka-cluster unregister-controller --id 9" in err
 
 
-def test_a_wildcard_endpoint_is_shown_as_not_checked():
+def test_wildcard_endpoint_is_shown_as_not_checked():
     with running(register="9=4.4@0.0.0.0:1") as mock:
         assert decommission(mock, 9).not_checked == ("its endpoint 0.0.0.0:1 is a wildcard, so its host is not known",)
 
 
-def test_a_report_shows_the_age_of_a_silent_nodes_last_fetch():
+def test_report_shows_the_age_of_a_silent_nodes_last_fetch():
     with running(register="9=4.4") as mock:
         fetch_once(mock, 9)
         times = {"currentVoters": {"lastFetchTimestamp": 23_000}, "observers": {"lastFetchTimestamp": 1_000}}
@@ -236,8 +240,8 @@ def test_a_report_shows_the_age_of_a_silent_nodes_last_fetch():
     assert "not fetching (last fetch 22 s ago)" in out
 
 
-def test_an_authentication_error_at_a_follower_prevents_the_write():
-    with running_cluster(nodes=THREE, register="9=4.2") as mock, running(tls="auto") as secured:
+def test_authentication_error_at_a_follower_prevents_the_write():
+    with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock, running(tls="auto") as secured:
         config = ClientConfig(connect_to={mock.node(3).bootstrap: secured.bootstrap})
         with (
             AdminClient(bootstrap_controllers=mock.active.bootstrap, config=config) as admin,

@@ -1,4 +1,4 @@
-"""Where the client looks for the leader, and what it says if that fails."""
+"""Tests how the client discovers the leader, and the errors that it reports if discovery fails."""
 
 import socket
 from dataclasses import replace
@@ -31,6 +31,8 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import SupportedFeatureKey
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, ReplicaState, TopicData
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
 from tests.forwarding import forwarding
@@ -43,36 +45,49 @@ from tests.unit.client.scripted import (
     Network,
     Raw,
     ScriptedNode,
-    api_list,
+    build_api_keys,
+    build_unregister_controller_response,
     cluster,
-    retired,
 )
 
 FOLLOWER = Address("follower", 9090)
 LEADER = Address("leader", 9090)
 STALE = Address("stale", 9090)
-FORWARD = Address("forward", 1)
+PORT_FORWARD = Address("forward", 1)
+
+# The finalized features epoch of a controller before and after it has loaded the metadata.
+NOT_LOADED = -1
+LOADED = 7
 
 
 def make_controller(node_id, advertised=(FOLLOWER, LEADER), voter_list=""):
-    """Node 1 or 2 of a quorum in which 2 leads, and 9 is stale."""
+    """Build node 1 or 2 of a quorum in which node 2 leads, and node 9 has a stale registration."""
 
     def describe_configs(request):
         config = DescribeConfigsResourceResult(name="controller.quorum.voters", value=voter_list)
-        codes = [0 if resource.resource_name == str(node_id) else 42 for resource in request.body.resources]
-        return DescribeConfigsResponse(
-            results=[DescribeConfigsResult(error_code=code, configs=[config]) for code in codes]
-        )
+        results = []
+        for resource in request.body.resources:
+            code = ErrorCode.NONE if resource.resource_name == str(node_id) else ErrorCode.INVALID_REQUEST
+            results.append(DescribeConfigsResult(error_code=code, configs=[config]))
+        return DescribeConfigsResponse(results=results)
 
     voters = [ReplicaState(replica_id=1), ReplicaState(replica_id=2)]
-    partition = PartitionData(leader_id=2, current_voters=voters) if node_id == 2 else PartitionData(error_code=6)
+    partition = (
+        PartitionData(leader_id=2, current_voters=voters)
+        if node_id == 2
+        else PartitionData(error_code=ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    )
     handlers = {
-        32: describe_configs,
-        55: DescribeQuorumResponse(topics=[TopicData(partitions=[partition])]),
-        60: cluster(2, *enumerate(advertised, 1), (9, STALE)),
-        94: retired(0 if node_id == 2 else 41),
+        ApiKey.DESCRIBE_CONFIGS: describe_configs,
+        ApiKey.DESCRIBE_QUORUM: DescribeQuorumResponse(topics=[TopicData(partitions=[partition])]),
+        ApiKey.DESCRIBE_CLUSTER: cluster(2, *enumerate(advertised, 1), (9, STALE)),
+        ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
+            ErrorCode.NONE if node_id == 2 else ErrorCode.NOT_CONTROLLER
+        ),
     }
-    return ScriptedNode(apis={**CONTROLLER_APIS, 32: (1, 4), 55: (0, 2)}, handlers=handlers)
+    return ScriptedNode(
+        apis={**CONTROLLER_APIS, ApiKey.DESCRIBE_CONFIGS: (1, 4), ApiKey.DESCRIBE_QUORUM: (0, 2)}, handlers=handlers
+    )
 
 
 async def unregister(network, *bootstrap, target=5, **options):
@@ -80,16 +95,16 @@ async def unregister(network, *bootstrap, target=5, **options):
         await admin.unregister_controller(target)
 
 
-async def test_a_leader_at_its_advertised_address_gets_no_extra_request(nursery):
+async def test_leader_at_its_advertised_address_gets_no_extra_request(nursery):
     leader = make_controller(2)
     await unregister(Network(nursery, {LEADER: leader}), LEADER, FOLLOWER)
-    assert leader.keys() == [60, 94]
+    assert leader.keys() == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER]
 
 
 async def test_any_given_address_that_leads_is_used_despite_a_silent_one(nursery, autojump_clock):
     silent = Address("silent", 1)
-    network = Network(nursery, {FOLLOWER: make_controller(1), silent: None, FORWARD: make_controller(2)})
-    await unregister(network, FOLLOWER, silent, FORWARD)
+    network = Network(nursery, {FOLLOWER: make_controller(1), silent: None, PORT_FORWARD: make_controller(2)})
+    await unregister(network, FOLLOWER, silent, PORT_FORWARD)
     assert LEADER not in network.attempts
     assert autojump_clock.current_time() == 0
 
@@ -98,7 +113,7 @@ async def test_any_given_address_that_leads_is_used_despite_a_silent_one(nursery
 @pytest.mark.parametrize(
     ("voter_list", "expected"), [(f"1@{FOLLOWER},2@{LEADER}", LEADER), ("", Address("follower", 9091))]
 )
-async def test_a_discovered_wildcard_is_replaced(nursery, host, voter_list, expected):
+async def test_discovered_wildcard_is_replaced(nursery, host, voter_list, expected):
     advertised = (Address(host, 9090), Address(host, 9091))
     nodes = {FOLLOWER: make_controller(1, advertised, voter_list), expected: make_controller(2, advertised)}
     network = Network(nursery, nodes)
@@ -106,113 +121,117 @@ async def test_a_discovered_wildcard_is_replaced(nursery, host, voter_list, expe
     assert network.attempts == [FOLLOWER, expected]
 
 
-async def test_a_given_wildcard_is_dialled_as_given(nursery):
+async def test_given_wildcard_is_dialled_as_given(nursery):
     wildcard = Address("0.0.0.0", 9090)
     network = Network(nursery, {wildcard: make_controller(2)})
     await unregister(network, wildcard)
     assert network.attempts == [wildcard]
 
 
-async def test_the_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, autojump_clock):
+async def test_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, autojump_clock):
     localhost = Address("localhost", 9090)
     leader = make_controller(2, [localhost] * 2)
-    await unregister(
-        Network(nursery, {localhost: make_controller(1, [localhost] * 2, f"2@{LEADER}"), LEADER: leader}), localhost
-    )
-    assert leader.keys()[-1] == 94
+    follower = make_controller(1, [localhost] * 2, voter_list=f"2@{LEADER}")
+    await unregister(Network(nursery, {localhost: follower, LEADER: leader}), localhost)
+    assert leader.keys()[-1] == ApiKey.UNREGISTER_CONTROLLER
 
 
 def make_starting_controller(*features_epochs):
-    """Rejects DescribeCluster, and fails Fetch like its authorizer. Its handshakes report these epochs in turn."""
+    """Build a controller that rejects DescribeCluster and Fetch. Its handshakes report the epochs in turn."""
     node = make_controller(2)
-    node.apis[1] = (4, 17)
-    node.handlers[1] = FetchResponse(error_code=-1)
+    node.apis[ApiKey.FETCH] = (4, 17)
+    node.handlers[ApiKey.FETCH] = FetchResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
     features = [SupportedFeatureKey(name="metadata.version", min_version=1, max_version=21)]
-    node.handlers[18] = [
-        ApiVersionsResponse(api_keys=api_list(node.apis), supported_features=features, finalized_features_epoch=epoch)
+    node.handlers[ApiKey.API_VERSIONS] = [
+        ApiVersionsResponse(
+            api_keys=build_api_keys(node.apis), supported_features=features, finalized_features_epoch=epoch
+        )
         for epoch in features_epochs
     ]
-    node.handlers[60] = DescribeClusterResponse(error_code=35)
+    node.handlers[ApiKey.DESCRIBE_CLUSTER] = DescribeClusterResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
     return node
 
 
 @pytest.mark.parametrize("expected_id", [None, CLUSTER_ID])
-async def test_a_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock, expected_id):
+async def test_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock, expected_id):
     leader = make_controller(2)
-    network = Network(nursery, {FOLLOWER: make_starting_controller(-1), LEADER: leader})
+    network = Network(nursery, {FOLLOWER: make_starting_controller(NOT_LOADED), LEADER: leader})
     await unregister(network, FOLLOWER, LEADER, config=ClientConfig(expect_cluster_id=expected_id))
-    assert leader.keys()[-1] == 94
+    assert leader.keys()[-1] == ApiKey.UNREGISTER_CONTROLLER
 
 
-async def test_a_reader_of_the_log_waits_for_a_starting_controllers_authorizer(nursery, autojump_clock):
-    network = Network(nursery, {LEADER: make_starting_controller(-1)})
+async def test_reader_of_the_log_waits_for_a_starting_controllers_authorizer(nursery, autojump_clock):
+    network = Network(nursery, {LEADER: make_starting_controller(NOT_LOADED)})
     async with MetadataObserver([str(LEADER)], connect=network.connect) as observer:
         with pytest.raises(DeadlineError, match="the metadata is not loaded yet"):
             await observer.cluster_id()
 
 
-async def test_a_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
-    leader = make_starting_controller(-1, -1, 7)
-    leader.handlers[60] = [leader.handlers[60]] * 2 + [cluster(2, (2, LEADER))]
+async def test_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
+    leader = make_starting_controller(NOT_LOADED, NOT_LOADED, LOADED)
+    rejection = leader.handlers[ApiKey.DESCRIBE_CLUSTER]
+    leader.handlers[ApiKey.DESCRIBE_CLUSTER] = [rejection, rejection, cluster(2, (2, LEADER))]
     errors = []
     await unregister(Network(nursery, {LEADER: leader}), LEADER, on_retry=errors.append)
     assert [str(error) for error in errors] == ["the metadata is not loaded yet, says leader:9090"] * 2
-    assert leader.keys()[-1] == 94
+    assert leader.keys()[-1] == ApiKey.UNREGISTER_CONTROLLER
 
 
-@pytest.mark.parametrize("features_epochs", [(7,), (-1, 7)])
-async def test_a_low_metadata_version_is_final_once_the_metadata_is_loaded(nursery, autojump_clock, features_epochs):
+@pytest.mark.parametrize("features_epochs", [(LOADED,), (NOT_LOADED, LOADED)])
+async def test_low_metadata_version_is_final_once_the_metadata_is_loaded(nursery, autojump_clock, features_epochs):
     leader = make_starting_controller(*features_epochs)
     with pytest.raises(AdminError, match="UNSUPPORTED_VERSION"):
         await unregister(Network(nursery, {LEADER: leader}), LEADER)
-    assert leader.keys().count(60) == len(features_epochs)
+    assert leader.keys().count(ApiKey.DESCRIBE_CLUSTER) == len(features_epochs)
 
 
-async def test_an_unreachable_leader_is_named_at_once_and_retried(nursery, autojump_clock):
-    network = Network(nursery, {FORWARD: make_controller(1)})
+async def test_unreachable_leader_is_named_at_once_and_retried(nursery, autojump_clock):
+    network = Network(nursery, {PORT_FORWARD: make_controller(1)})
     errors = []
     with pytest.raises(DeadlineError):
-        await unregister(network, FORWARD, on_retry=errors.append)
+        await unregister(network, PORT_FORWARD, on_retry=errors.append)
     assert "the advertised address of the leader, controller 2" in str(errors[0])
     assert "--connect-to leader:9090=HOST:PORT" in str(errors[0])
     assert autojump_clock.current_time() >= 59
-    assert set(network.attempts) == {FORWARD, LEADER}
+    assert set(network.attempts) == {PORT_FORWARD, LEADER}
 
 
 @pytest.mark.parametrize(
     ("bootstrap", "owner"), [(FOLLOWER, "the leader, controller 2"), (LEADER, "a bootstrap controller")]
 )
-async def test_an_authentication_error_names_the_node_and_its_role(nursery, bootstrap, owner):
-    tls_listener = ScriptedNode(handlers={18: Raw(b"\x15\x03\x03\x00")})
+async def test_authentication_error_names_the_node_and_its_role(nursery, bootstrap, owner):
+    tls_listener = ScriptedNode(handlers={ApiKey.API_VERSIONS: Raw(b"\x15\x03\x03\x00")})
     with pytest.raises(AuthenticationError, match=owner):
         await unregister(Network(nursery, {FOLLOWER: make_controller(1), LEADER: tls_listener}), bootstrap)
 
 
-async def test_a_forward_that_moves_to_another_cluster_gets_no_retry(nursery, autojump_clock):
-    ours = make_controller(2)
-    other = make_controller(2)
-    ours.handlers[94] = CLOSE
-    other.handlers[60].cluster_id = "another"
-    network = Network(nursery, {FORWARD: ours})
+async def test_forward_that_moves_to_another_cluster_gets_no_retry(nursery, autojump_clock):
+    own_leader = make_controller(2)
+    foreign_leader = make_controller(2)
+    own_leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
+    foreign_leader.handlers[ApiKey.DESCRIBE_CLUSTER].cluster_id = "another"
+    network = Network(nursery, {PORT_FORWARD: own_leader})
     with pytest.raises(ClusterIdError) as caught:
-        await unregister(network, FORWARD, on_retry=lambda _: network.places.update({FORWARD: other}))
+        await unregister(
+            network, PORT_FORWARD, on_retry=lambda _: network.endpoints.update({PORT_FORWARD: foreign_leader})
+        )
     assert caught.value.outcome_unknown
-    assert other.keys() == [60]
+    assert foreign_leader.keys() == [ApiKey.DESCRIBE_CLUSTER]
 
 
-@pytest.mark.parametrize(("bootstrap", "target"), [(FORWARD, 5), (LEADER, 9)])
-async def test_a_registration_that_is_known_to_be_stale_is_never_dialled(nursery, autojump_clock, bootstrap, target):
+@pytest.mark.parametrize(("bootstrap", "target"), [(PORT_FORWARD, 5), (LEADER, 9)])
+async def test_registration_that_is_known_to_be_stale_is_never_dialled(nursery, autojump_clock, bootstrap, target):
     leader = make_controller(2)
-    leader.handlers[94] = CLOSE
+    leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
     network = Network(nursery, {bootstrap: leader})
     with pytest.raises(DeadlineError):
-        await unregister(network, bootstrap, target=target, on_retry=lambda _: network.places.clear())
+        await unregister(network, bootstrap, target=target, on_retry=lambda _: network.endpoints.clear())
     assert FOLLOWER in network.attempts
     assert STALE not in network.attempts
 
 
 @pytest.mark.parametrize("security", [{}, {"sasl_user": "alice=wonderland", "tls": "auto"}])
-def test_a_client_outlives_its_only_bootstrap_node(security):
+def test_client_outlives_its_only_bootstrap_node(security):
     with (
         forwarding() as stale,
         running_cluster(
@@ -230,7 +249,7 @@ def test_a_client_outlives_its_only_bootstrap_node(security):
     assert stale.connections == 0
 
 
-def test_a_client_without_seeds_sends_no_password_to_a_registration():
+def test_client_without_seeds_sends_no_password_to_a_registration():
     config = ClientConfig(login=PasswordCredentials("alice", "wonderland", "PLAIN"), retries=3, retry_backoff_ms=0)
     with (
         running(sasl_user="alice=wonderland") as other,
@@ -245,7 +264,7 @@ def test_a_client_without_seeds_sends_no_password_to_a_registration():
 
 
 @pytest.mark.parametrize("fault", [[], ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]])
-def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
+def test_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
     options = {"nodes": "1=4.4,2=4.4,3=4.4", "cluster_id": "same", "controller_quorum_fetch_timeout_ms": 20}
     with (
         running(cluster_id="same", fault=fault) as rehearsal,
@@ -258,53 +277,63 @@ def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
 
 
 @pytest.mark.parametrize("response", [CLOSE, SILENCE])
-async def test_a_follower_that_never_describes_the_quorum_does_not_block_a_call(nursery, autojump_clock, response):
+async def test_follower_that_never_describes_the_quorum_does_not_block_a_call(nursery, autojump_clock, response):
     follower = make_controller(1)
     leader = make_controller(2)
-    follower.handlers[55] = response
+    follower.handlers[ApiKey.DESCRIBE_QUORUM] = response
     await unregister(Network(nursery, {FOLLOWER: follower, LEADER: leader}), FOLLOWER)
-    assert leader.keys() == [60, 94]
+    assert leader.keys() == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER]
 
 
-async def test_a_silent_bootstrap_address_delays_the_advertised_one_briefly(nursery, autojump_clock):
+async def test_silent_bootstrap_address_delays_the_advertised_one_briefly(nursery, autojump_clock):
     await unregister(
-        Network(nursery, {FOLLOWER: make_controller(1), FORWARD: None, LEADER: make_controller(2)}), FOLLOWER, FORWARD
+        Network(nursery, {FOLLOWER: make_controller(1), PORT_FORWARD: None, LEADER: make_controller(2)}),
+        FOLLOWER,
+        PORT_FORWARD,
     )
     assert autojump_clock.current_time() == 2
 
 
 @pytest.mark.parametrize("advertised", [FOLLOWER, LEADER], ids=["firewalled", "shared"])
-async def test_a_follower_is_found_at_a_given_address(nursery, autojump_clock, advertised):
-    follower, leader = (make_controller(node_id, (advertised, LEADER)) for node_id in (1, 2))
-    follower.apis[80] = (0, 0)
-    network = Network(nursery, {FOLLOWER: None, FORWARD: follower, LEADER: leader})
+async def test_follower_is_found_at_a_given_address(nursery, autojump_clock, advertised):
+    follower = make_controller(1, (advertised, LEADER))
+    leader = make_controller(2, (advertised, LEADER))
+    follower.apis[ApiKey.ADD_RAFT_VOTER] = (0, 0)
+    network = Network(nursery, {FOLLOWER: None, PORT_FORWARD: follower, LEADER: leader})
     config = ClientConfig(request_timeout_ms=5000, default_api_timeout_ms=5000)
     async with AdminClient(
-        bootstrap_controllers=f"{LEADER},{FORWARD}", connect=network.connect, config=config
+        bootstrap_controllers=f"{LEADER},{PORT_FORWARD}", connect=network.connect, config=config
     ) as admin:
-        assert 80 in (await admin.describe_features(node_id=1)).apis
+        assert ApiKey.ADD_RAFT_VOTER in (await admin.describe_features(node_id=1)).apis
 
 
-async def test_a_failover_stays_on_the_clients_listener(nursery, autojump_clock):
+async def test_failover_stays_on_the_clients_listener(nursery, autojump_clock):
     leader = make_controller(2)
-    leader.handlers[55].nodes = [Node(node_id=1, listeners=[Listener(name="FIRST", host="follower", port=1)])]
+    leader.handlers[ApiKey.DESCRIBE_QUORUM].nodes = [
+        Node(node_id=1, listeners=[Listener(name="FIRST", host="follower", port=1)])
+    ]
     network = Network(nursery, {FOLLOWER: make_controller(1), LEADER: leader})
     async with AdminClient(bootstrap_controllers=str(LEADER), connect=network.connect) as admin:
         await admin.describe_metadata_quorum()
-        leader.handlers[60] = CLOSE
-        del network.places[LEADER]
+        leader.handlers[ApiKey.DESCRIBE_CLUSTER] = CLOSE
+        del network.endpoints[LEADER]
         await admin.describe_cluster()
     assert network.attempts == [LEADER, LEADER, FOLLOWER]
 
 
-async def test_a_fetch_at_a_broker_does_not_verify_the_id(nursery):
-    handlers = {1: FetchResponse(), 60: DescribeClusterResponse(error_code=31)}
-    network = Network(nursery, {FORWARD: ScriptedNode(apis={**BROKER_APIS, 1: (4, 18)}, handlers=handlers)})
+async def test_fetch_at_a_broker_does_not_verify_the_id(nursery):
+    handlers = {
+        ApiKey.FETCH: FetchResponse(),
+        ApiKey.DESCRIBE_CLUSTER: DescribeClusterResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+    }
+    network = Network(
+        nursery, {PORT_FORWARD: ScriptedNode(apis={**BROKER_APIS, ApiKey.FETCH: (4, 18)}, handlers=handlers)}
+    )
     with pytest.raises(ClusterIdError, match="can't be verified"):
-        await unregister(network, FORWARD, config=ClientConfig(expect_cluster_id="ours"))
+        await unregister(network, PORT_FORWARD, config=ClientConfig(expect_cluster_id="ours"))
 
 
-async def test_an_unverified_leader_is_read_but_not_changed():
+async def test_unverified_leader_is_read_but_not_changed():
     with running_cluster(nodes="1=4.4,2=4.4", metadata_version="3.6") as mock:
         async with MetadataObserver(mock.node(2).bootstrap) as observer:
             assert (await observer.describe_metadata_quorum()).leader_id == 1
@@ -334,7 +363,7 @@ def test_tls_verifies_the_advertised_name_of_a_mapping(tls_mock):
         find_leader_id(mock.bootstrap, replace(config, connect_to=f"other.invalid:9090={mock.bootstrap}"))
 
 
-def test_the_canonical_name_is_verified_only_on_request(tls_mock):
+def test_canonical_name_is_verified_only_on_request(tls_mock):
     mock, settings = tls_mock
     with pytest.raises(AuthenticationError, match="invalid certificate"):
         find_leader_id(mock.bootstrap, ClientConfig.from_properties(settings))

@@ -20,7 +20,10 @@ ACL = AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.REA
 def assert_result(result, code, *, may_be_unknown):
     if may_be_unknown and isinstance(result, OutcomeUnknownError):
         return
-    assert (result and result.code) == code
+    if code is None:
+        assert result is None
+    else:
+        assert result.code == code
 
 
 async def change_topics(admin, through_brokers):

@@ -11,7 +11,7 @@ from kafkaproto.client.sasl_mechanisms import SaslError
 from kafkaproto.config import ConfigError
 
 
-def retrieve(port, settings):
+def retrieve_token(port, settings):
     settings = {ENDPOINT: f"http://127.0.0.1:{port}/", "sasl.login.retry.backoff.ms": "1", **settings}
     return build_token_credentials(settings, {"clientId": "a", "clientSecret": "b"}).retrieve()
 
@@ -25,13 +25,13 @@ def retrieve(port, settings):
         ([503], {"sasl.login.retry.backoff.max.ms": "0"}, "returned 503"),
     ],
 )
-def test_statuses(statuses, settings, error):
-    left = list(statuses)
+def test_only_retriable_http_statuses_are_retried(statuses, settings, error):
+    remaining_statuses = list(statuses)
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
             self.rfile.read(int(self.headers["Content-Length"]))
-            self.send_response(left.pop(0))
+            self.send_response(remaining_statuses.pop(0))
             self.end_headers()
             self.wfile.write(b'{"access_token": "a.b.c"}')
 
@@ -39,21 +39,21 @@ def test_statuses(statuses, settings, error):
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         try:
             if error is None:
-                assert retrieve(server.server_port, settings) == "a.b.c"
+                assert retrieve_token(server.server_port, settings) == "a.b.c"
             else:
                 with pytest.raises(SaslError, match=error):
-                    retrieve(server.server_port, settings)
+                    retrieve_token(server.server_port, settings)
         finally:
             server.shutdown()
-    assert left == []
+    assert remaining_statuses == []
 
 
-def test_the_read_timeout():
+def test_silent_endpoint_fails_after_the_read_timeout():
     settings = {"sasl.login.read.timeout.ms": "1", "sasl.login.retry.backoff.max.ms": "5"}
     with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(SaslError, match="timed out"):
-        retrieve(silent.getsockname()[1], settings)
+        retrieve_token(silent.getsockname()[1], settings)
 
 
-def test_an_invalid_timeout_is_named():
+def test_invalid_timeout_is_named():
     with pytest.raises(ConfigError, match=r"sasl\.login\.connect\.timeout\.ms"):
-        retrieve(1, {"sasl.login.connect.timeout.ms": "30s"})
+        retrieve_token(1, {"sasl.login.connect.timeout.ms": "30s"})

@@ -1,4 +1,4 @@
-"""N6: what an observer of the metadata log asks of controllers that answer by script."""
+"""Tests the observer of the metadata log against scripted controllers (N6)."""
 
 from __future__ import annotations
 
@@ -15,62 +15,82 @@ from kafkaproto.messages.fetch_response import (
     NodeEndpoint,
     PartitionData,
 )
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.records.snapshot import SnapshotId
 from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, cluster
 
 A = Address("a", 1)
 B = Address("b", 2)
-APIS = {**CONTROLLER_APIS, 1: (4, 18), 59: (0, 1)}
+APIS = {**CONTROLLER_APIS, ApiKey.FETCH: (4, 18), ApiKey.FETCH_SNAPSHOT: (0, 1)}
+LEADER_EPOCH = 5
+HIGH_WATERMARK = 7
 
 
-def answer(code: int = 0, *, high_watermark: int = 7, diverges: int = -1) -> FetchResponse:
-    """Node 2 leads in epoch 5."""
+def build_fetch_response(
+    code: int = ErrorCode.NONE, *, high_watermark: int = HIGH_WATERMARK, diverges_at: int = -1
+) -> FetchResponse:
+    """Build a response without records that names node 2 as the leader."""
     partition = PartitionData(
-        error_code=code, high_watermark=high_watermark, records=b"",
-        current_leader=LeaderIdAndEpoch(leader_id=2, leader_epoch=5),
-        diverging_epoch=EpochEndOffset(epoch=diverges, end_offset=diverges),
-    )  # fmt: skip
+        error_code=code,
+        high_watermark=high_watermark,
+        records=b"",
+        current_leader=LeaderIdAndEpoch(leader_id=2, leader_epoch=LEADER_EPOCH),
+        diverging_epoch=EpochEndOffset(epoch=diverges_at, end_offset=diverges_at),
+    )
     return FetchResponse(
         responses=[FetchableTopicResponse(partitions=[partition])],
         node_endpoints=[NodeEndpoint(node_id=2, host=B.host, port=B.port)],
     )
 
 
-def epochs(node: ScriptedNode) -> list[int]:
-    """Those in which it was asked to fetch."""
+def list_fetch_epochs(node: ScriptedNode) -> list[int]:
+    """Return the leader epochs of the node's Fetch requests, and check that none has a replica id."""
     bodies = [request.body for request in node.received if isinstance(request.body, FetchRequest)]
     assert all(body.replica_id == body.replica_state.replica_id == -1 for body in bodies)
     return [body.topics[0].partitions[0].current_leader_epoch for body in bodies]
 
 
-def leads(*answers: FetchResponse) -> ScriptedNode:
-    """A leader in epoch 5, with answers to those who know that."""
-    left = list(answers)
+def make_leader(*responses: FetchResponse) -> ScriptedNode:
+    """Build a leader that returns the responses in turn, and rejects fetches in any other epoch."""
+    remaining = list(responses)
 
     def fetch(request: Request) -> FetchResponse:
         assert isinstance(request.body, FetchRequest)
-        return left.pop(0) if request.body.topics[0].partitions[0].current_leader_epoch == 5 else answer(74)
+        if request.body.topics[0].partitions[0].current_leader_epoch != LEADER_EPOCH:
+            return build_fetch_response(ErrorCode.FENCED_LEADER_EPOCH)
+        return remaining.pop(0)
 
-    return ScriptedNode(apis=APIS, handlers={1: fetch, 59: FetchSnapshotResponse(error_code=-1)})
+    return ScriptedNode(
+        apis=APIS,
+        handlers={
+            ApiKey.FETCH: fetch,
+            ApiKey.FETCH_SNAPSHOT: FetchSnapshotResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR),
+        },
+    )
 
 
-async def test_the_leader_is_found_and_then_asked_alone(nursery: trio.Nursery, autojump_clock: object) -> None:
-    """Also after it was just elected, and doesn't know yet what is committed."""
-    follower = ScriptedNode(apis=APIS, handlers={1: answer(74)})
-    leader = leads(answer(high_watermark=-1), answer())
-    follower.handlers[60] = leader.handlers[60] = cluster(2, (1, A), (2, B))
+async def test_observer_finds_the_leader_and_waits_for_its_high_watermark(
+    nursery: trio.Nursery, autojump_clock: object
+) -> None:
+    """A newly elected leader reports a high watermark of -1."""
+    follower = ScriptedNode(apis=APIS, handlers={ApiKey.FETCH: build_fetch_response(ErrorCode.FENCED_LEADER_EPOCH)})
+    leader = make_leader(build_fetch_response(high_watermark=-1), build_fetch_response())
+    follower.handlers[ApiKey.DESCRIBE_CLUSTER] = leader.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(2, (1, A), (2, B))
     async with MetadataObserver(str(A), connect=Network(nursery, {A: follower, B: leader}).connect) as observer:
-        assert (await observer.fetch(7, 5)).high_watermark == 7
+        assert (await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)).high_watermark == HIGH_WATERMARK
         assert observer.leader_id == 2
-    assert epochs(follower)[0] == 0
-    assert epochs(leader)[-1] == 5
+    assert list_fetch_epochs(follower)[0] == 0
+    assert list_fetch_epochs(leader)[-1] == LEADER_EPOCH
 
 
-async def test_errors_that_say_how_to_go_on(nursery: trio.Nursery, autojump_clock: object) -> None:
-    network = Network(nursery, {B: leads(answer(diverges=3))})
+async def test_diverging_log_and_missing_snapshot_raise_distinct_errors(
+    nursery: trio.Nursery, autojump_clock: object
+) -> None:
+    network = Network(nursery, {B: make_leader(build_fetch_response(diverges_at=3))})
     async with MetadataObserver(str(B), connect=network.connect) as observer:
         with pytest.raises(ProtocolError, match="its log diverges"):
-            await observer.fetch(7, 5)
+            await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)
         with pytest.raises(SnapshotGoneError, match="00000000000000000009-0000000005"):
-            await observer.fetch_snapshot(SnapshotId(9, 5), 0)
+            await observer.fetch_snapshot(SnapshotId(9, LEADER_EPOCH), 0)

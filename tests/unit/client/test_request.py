@@ -30,12 +30,12 @@ def admin(mock):
         yield admin
 
 
-def test_a_field_that_the_highest_version_omits_is_sent(admin):
+def test_field_that_the_highest_version_omits_is_sent(admin):
     admin.request(DeleteTopicsRequest(topic_names=["a"], timeout_ms=1000), DeleteTopicsResponse)
     assert admin.list_topics() == ["b"]
 
 
-def test_a_field_that_the_highest_version_rejects_is_sent(admin):
+def test_field_that_the_highest_version_rejects_is_sent(admin):
     assert admin.request(FindCoordinatorRequest(key="g"), FindCoordinatorResponse).node_id == 3000
 
 
@@ -45,19 +45,19 @@ def test_fields_that_no_version_has_together_are_sent_in_the_highest(admin):
     assert admin.list_topics() == ["a"]
 
 
-def test_the_given_version_is_used(admin):
+def test_given_version_is_used(admin):
     assert admin.request(MetadataRequest(), MetadataResponse, version=1).cluster_id is None
     assert admin.request(MetadataRequest(), MetadataResponse, version=2).cluster_id is not None
 
 
-def test_a_version_that_either_side_lacks_is_an_error(admin):
+def test_version_that_either_side_lacks_is_an_error(admin):
     with pytest.raises(UnsupportedVersionError, match=r"version 99 is not one of its versions \(0-13\)"):
         admin.request(MetadataRequest(), MetadataResponse, version=99)
     with pytest.raises(UnsupportedByServerError, match="version 13 was requested, but the common versions are 0 to 12"):
         admin.request(MetadataRequest(), MetadataResponse, version=13)
 
 
-def test_the_response_class_is_checked_before_anything_is_sent(admin):
+def test_response_class_is_checked_before_anything_is_sent(admin):
     request = DeleteTopicsRequest(topic_names=["a"], timeout_ms=1000)
     with pytest.raises(TypeError, match="answer: expected the class of the response to DeleteTopicsRequest"):
         admin.request(request, MetadataResponse)
@@ -68,12 +68,12 @@ def test_the_response_class_is_checked_before_anything_is_sent(admin):
     assert admin.list_topics() == ["a", "b"]
 
 
-def test_a_union_without_the_response_is_an_error(admin):
+def test_union_without_the_response_is_an_error(admin):
     with pytest.raises(TypeError, match="answer: the request was sent"):
         admin.request(MetadataRequest(), DeleteTopicsResponse | FindCoordinatorResponse)
 
 
-def test_the_response_of_an_overlay_has_the_given_class():
+def test_response_of_an_overlay_has_the_given_class():
     with running(register="9990=4.0") as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         response = admin.request(DecommissionControllerRequest(controller_id=9990), DecommissionControllerResponse)
     assert type(response) is DecommissionControllerResponse

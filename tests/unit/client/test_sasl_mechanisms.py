@@ -1,4 +1,4 @@
-"""L3: logins on a connection, when they are repeated, and what is said where they fail."""
+"""Tests the client's SASL authentication, re-authentication and authentication errors (L3)."""
 
 from __future__ import annotations
 
@@ -28,55 +28,83 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
-from tests.unit.client.scripted import CLOSE, CONTROLLER_APIS, Answer, Network, ScriptedNode, cluster, retired
+from tests.unit.client.scripted import (
+    CLOSE,
+    CONTROLLER_APIS,
+    Network,
+    ScriptedNode,
+    ScriptedResponse,
+    build_unregister_controller_response,
+    cluster,
+)
 
 A = Address("a", 1)
-APIS: Mapping[int, tuple[int, int]] = {**CONTROLLER_APIS, 17: (0, 1), 36: (0, 2)}
+APIS: Mapping[int, tuple[int, int]] = {
+    **CONTROLLER_APIS,
+    ApiKey.SASL_HANDSHAKE: (0, 1),
+    ApiKey.SASL_AUTHENTICATE: (0, 2),
+}
 SECRET = "canary-51ab"
 
 
-def proved(request: Request) -> bytes:
-    """What the client said in a step of its login."""
+def get_auth_bytes(request: Request) -> bytes:
     assert isinstance(request.body, SaslAuthenticateRequest)
     return request.body.auth_bytes
 
 
-def node(*steps: SaslAuthenticateResponse, **more: Answer) -> ScriptedNode:
-    """One that gives these answers to the steps of a login, and begins anew after the last one."""
-    left: list[SaslAuthenticateResponse] = []
+def make_sasl_node(*steps: SaslAuthenticateResponse) -> ScriptedNode:
+    """Build a node that returns these SaslAuthenticate responses in a cycle."""
+    remaining: list[SaslAuthenticateResponse] = []
 
-    def step(_: Request) -> Answer:
-        if not left:
-            left.extend(steps)
-        return left.pop(0)
+    def authenticate(_: Request) -> ScriptedResponse:
+        if not remaining:
+            remaining.extend(steps)
+        return remaining.pop(0)
 
     handshake = SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256"])
-    return ScriptedNode(apis=APIS, handlers={17: handshake, 36: step, 94: retired()})
+    return ScriptedNode(
+        apis=APIS,
+        handlers={
+            ApiKey.SASL_HANDSHAKE: handshake,
+            ApiKey.SASL_AUTHENTICATE: authenticate,
+            ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(),
+        },
+    )
 
 
-async def connect(nursery: trio.Nursery, to: ScriptedNode, login: Login) -> Connection:
-    ours, theirs = trio.testing.memory_stream_pair()
-    nursery.start_soon(to.serve, theirs)
-    connection = Connection(ours, A, ClientConfig(login=login))
+async def connect(nursery: trio.Nursery, node: ScriptedNode, credentials: Login) -> Connection:
+    client_stream, node_stream = trio.testing.memory_stream_pair()
+    nursery.start_soon(node.serve, node_stream)
+    connection = Connection(client_stream, A, ClientConfig(login=credentials))
     await connection.handshake()
     return connection
 
 
-async def test_it_comes_before_everything_but_the_versions(nursery: trio.Nursery) -> None:
-    one = node(SaslAuthenticateResponse())
-    connection = await connect(nursery, one, PasswordCredentials("älice", SECRET, "PLAIN"))
+async def test_authentication_follows_the_first_api_versions_request(nursery: trio.Nursery) -> None:
+    node = make_sasl_node(SaslAuthenticateResponse())
+    connection = await connect(nursery, node, PasswordCredentials("älice", SECRET, "PLAIN"))
     await connection.handshake()
-    assert [request.api_key for request in one.received] == [18, 17, 36, 18]
-    assert one.received[1].api_version == 1
-    assert one.received[2].api_version == 2
-    assert proved(one.received[2]) == f"\0älice\0{SECRET}".encode()
+    assert [request.api_key for request in node.received] == [
+        ApiKey.API_VERSIONS,
+        ApiKey.SASL_HANDSHAKE,
+        ApiKey.SASL_AUTHENTICATE,
+        ApiKey.API_VERSIONS,
+    ]
+    _, handshake, authentication, _ = node.received
+    assert handshake.api_version == 1
+    assert authentication.api_version == 2
+    assert get_auth_bytes(authentication) == f"\0älice\0{SECRET}".encode()
 
 
-async def test_it_is_repeated_before_it_ends(nursery: trio.Nursery, autojump_clock: trio.testing.MockClock) -> None:
-    """KIP-368. Tasks that ask at once don't disturb it."""
-    one = node(SaslAuthenticateResponse(session_lifetime_ms=10_000))
-    connection = await connect(nursery, one, PasswordCredentials("alice", SECRET, "PLAIN"))
+async def test_client_reauthenticates_before_the_session_expires(
+    nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
+) -> None:
+    """KIP-368. Concurrent requests share one re-authentication."""
+    node = make_sasl_node(SaslAuthenticateResponse(session_lifetime_ms=10_000))
+    connection = await connect(nursery, node, PasswordCredentials("alice", SECRET, "PLAIN"))
     request = UnregisterControllerRequest(controller_id=1)
     await trio.sleep(8)
     await connection.request(request, UnregisterControllerResponse)
@@ -84,86 +112,119 @@ async def test_it_is_repeated_before_it_ends(nursery: trio.Nursery, autojump_clo
     async with trio.open_nursery() as tasks:
         for _ in range(3):
             tasks.start_soon(connection.request, request, UnregisterControllerResponse)
-    assert one.keys() == [17, 36, 94, 17, 36, 94, 94, 94]
-    assert one.connections == 1
+    assert node.keys() == [
+        ApiKey.SASL_HANDSHAKE,
+        ApiKey.SASL_AUTHENTICATE,
+        ApiKey.UNREGISTER_CONTROLLER,
+        ApiKey.SASL_HANDSHAKE,
+        ApiKey.SASL_AUTHENTICATE,
+        ApiKey.UNREGISTER_CONTROLLER,
+        ApiKey.UNREGISTER_CONTROLLER,
+        ApiKey.UNREGISTER_CONTROLLER,
+    ]
+    assert node.connections == 1
 
 
-@pytest.mark.parametrize("knows_it", [True, False])
-async def test_scram_proves_both_sides(nursery: trio.Nursery, knows_it: bool) -> None:
-    """Kafka takes passwords as they are: those that SASL's own rules would change work too."""
+@pytest.mark.parametrize("server_knows_password", [True, False])
+async def test_scram_verifies_the_server_signature(nursery: trio.Nursery, server_knows_password: bool) -> None:
+    """Kafka does not apply SASLprep, which would change this password."""
     password = "½"
     salt = b"a salt for this"
     rounds = 4096
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, rounds)
     stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
-    server_key = hmac.digest(salted, b"Server Key" if knows_it else b"?", "sha256")
+    server_key = hmac.digest(salted, b"Server Key" if server_knows_password else b"?", "sha256")
     server = scramp.ScramMechanism("SCRAM-SHA-256").make_server(lambda _: (salt, stored_key, server_key, rounds))
 
-    def step(request: Request) -> Answer:
-        data = proved(request).decode()
+    def authenticate(request: Request) -> ScriptedResponse:
+        data = get_auth_bytes(request).decode()
         if server.stage is None:
             server.set_client_first(data)
             return SaslAuthenticateResponse(auth_bytes=server.get_server_first().encode())
         server.set_client_final(data)
         return SaslAuthenticateResponse(auth_bytes=server.get_server_final().encode())
 
-    one = ScriptedNode(apis=APIS, handlers={17: SaslHandshakeResponse(), 36: step})
-    login = PasswordCredentials("carol", password, "SCRAM-SHA-256")
-    if knows_it:
-        await connect(nursery, one, login)
+    node = ScriptedNode(
+        apis=APIS, handlers={ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(), ApiKey.SASL_AUTHENTICATE: authenticate}
+    )
+    credentials = PasswordCredentials("carol", password, "SCRAM-SHA-256")
+    if server_knows_password:
+        await connect(nursery, node, credentials)
     else:
         with pytest.raises(AuthenticationError, match="its SCRAM-SHA-256 message is invalid"):
-            await connect(nursery, one, login)
+            await connect(nursery, node, credentials)
 
 
-REFUSED = SaslAuthenticateResponse(error_code=58, error_message="no such user")
+REJECTION = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="no such user")
 
 
 @pytest.mark.parametrize(
     ("handshake", "steps", "text"),
     [
-        (SaslHandshakeResponse(error_code=33, mechanisms=["GSSAPI"]), [], "does not enable PLAIN, only GSSAPI"),
-        (SaslHandshakeResponse(error_code=34), [], "does not use SASL; security.protocol must be PLAINTEXT or SSL"),
-        (SaslHandshakeResponse(error_code=-1), [], r"rejected the SASL handshake \(UNKNOWN_SERVER_ERROR\)"),
-        (SaslHandshakeResponse(), [REFUSED], "rejected authentication with PLAIN: no such user"),
+        (
+            SaslHandshakeResponse(error_code=ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms=["GSSAPI"]),
+            [],
+            "does not enable PLAIN, only GSSAPI",
+        ),
+        (
+            SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE),
+            [],
+            "does not use SASL; security.protocol must be PLAINTEXT or SSL",
+        ),
+        (
+            SaslHandshakeResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR),
+            [],
+            r"rejected the SASL handshake \(UNKNOWN_SERVER_ERROR\)",
+        ),
+        (SaslHandshakeResponse(), [REJECTION], "rejected authentication with PLAIN: no such user"),
     ],
 )
-async def test_a_refusal_is_final(
-    nursery: trio.Nursery, handshake: SaslHandshakeResponse, steps: list[Answer], text: str
+async def test_rejected_authentication_is_not_retried(
+    nursery: trio.Nursery, handshake: SaslHandshakeResponse, steps: list[ScriptedResponse], text: str
 ) -> None:
-    one = ScriptedNode(apis=APIS, handlers={17: handshake, 36: steps})
+    node = ScriptedNode(apis=APIS, handlers={ApiKey.SASL_HANDSHAKE: handshake, ApiKey.SASL_AUTHENTICATE: steps})
     config = ClientConfig(login=PasswordCredentials("alice", SECRET, "PLAIN"))
-    network = Network(nursery, {A: one})
+    network = Network(nursery, {A: node})
     async with AdminClient(bootstrap_controllers=str(A), config=config, connect=network.connect) as admin:
         with pytest.raises(AuthenticationError, match=text) as caught:
             await admin.describe_cluster()
-    assert one.connections == 1
+    assert node.connections == 1
     assert SECRET not in f"{caught.value!r} {config!r}"
 
 
-async def test_a_token_with_extensions(nursery: trio.Nursery) -> None:
-    one = node(SaslAuthenticateResponse())
-    await connect(nursery, one, TokenCredentials(lambda: SECRET, {"traceId": "7"}))
-    assert proved(one.received[-1]) == f"n,,\1auth=Bearer {SECRET}\1traceId=7\1\1".encode()
+async def test_token_is_sent_with_its_extensions(nursery: trio.Nursery) -> None:
+    node = make_sasl_node(SaslAuthenticateResponse())
+    await connect(nursery, node, TokenCredentials(lambda: SECRET, {"traceId": "7"}))
+    assert get_auth_bytes(node.received[-1]) == f"n,,\1auth=Bearer {SECRET}\1traceId=7\1\1".encode()
 
 
-async def test_a_refused_token(nursery: trio.Nursery) -> None:
-    """The server says why only after another byte from the client."""
-    one = node(SaslAuthenticateResponse(auth_bytes=b'{"status":"invalid_token"}'), REFUSED)
+async def test_rejected_token_reports_the_reason(nursery: trio.Nursery) -> None:
+    """The server sends the reason only after the client has acknowledged the failure."""
+    node = make_sasl_node(SaslAuthenticateResponse(auth_bytes=b'{"status":"invalid_token"}'), REJECTION)
     with pytest.raises(AuthenticationError, match="rejected authentication with OAUTHBEARER: no such user"):
-        await connect(nursery, one, TokenCredentials(lambda: SECRET))
-    assert proved(one.received[-1]) == b"\1"
+        await connect(nursery, node, TokenCredentials(lambda: SECRET))
+    assert get_auth_bytes(node.received[-1]) == b"\1"
 
 
-async def test_a_node_that_wants_a_login_is_found_out(nursery: trio.Nursery) -> None:
-    """It closes the connection, as one that is restarted does. Only the second of these is worth another try."""
-    wants = ScriptedNode(
-        apis=APIS, handlers={17: SaslHandshakeResponse(error_code=33, mechanisms=["PLAIN"]), 60: CLOSE}
+async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nursery: trio.Nursery) -> None:
+    """Both close the connection, but only the restart is worth a retry."""
+    sasl_node = ScriptedNode(
+        apis=APIS,
+        handlers={
+            ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(
+                error_code=ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms=["PLAIN"]
+            ),
+            ApiKey.DESCRIBE_CLUSTER: CLOSE,
+        },
     )
     restarted = ScriptedNode(
-        apis=APIS, handlers={17: SaslHandshakeResponse(error_code=34), 60: [CLOSE, cluster(1, (1, A))]}
+        apis=APIS,
+        handlers={
+            ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE),
+            ApiKey.DESCRIBE_CLUSTER: [CLOSE, cluster(1, (1, A))],
+        },
     )
-    async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: wants}).connect) as admin:
+    async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: sasl_node}).connect) as admin:
         with pytest.raises(
             AuthenticationError, match=r"requires SASL authentication \(PLAIN\); security.protocol must be SASL_PLAIN"
         ):

@@ -1,4 +1,4 @@
-"""L3: the clients for programs without trio have the calls of the one for trio, and wait as such programs do."""
+"""Tests the blocking and asyncio clients, which run the trio client in a thread (L3)."""
 
 from __future__ import annotations
 
@@ -16,39 +16,40 @@ import pytest
 from kafkaproto.client import AdminClient, AdminError, ClusterDescription, ConfigError, blocking
 from kafkaproto.client import asyncio as for_asyncio
 from kafkaproto.messages import UnregisterControllerRequest, UnregisterControllerResponse
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.unit.client.scripted import SILENCE, Answer, ScriptedNode, tcp_nodes
+from tests.unit.client.scripted import SILENCE, ScriptedNode, ScriptedResponse, tcp_nodes
 
 REQUEST = UnregisterControllerRequest(controller_id=9990)
 
 
-def test_their_calls_are_those_of_the_client_for_trio() -> None:
+def test_signatures_match_the_trio_client() -> None:
     calls = [name for name, value in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if name[0] != "_"]
     assert len(calls) > 10
     for name in calls:
-        of_trio = inspect.signature(getattr(AdminClient, name))
-        assert of_trio == inspect.signature(getattr(blocking.AdminClient, name))
-        assert of_trio == inspect.signature(getattr(for_asyncio.AdminClient, name))
+        trio_signature = inspect.signature(getattr(AdminClient, name))
+        assert trio_signature == inspect.signature(getattr(blocking.AdminClient, name))
+        assert trio_signature == inspect.signature(getattr(for_asyncio.AdminClient, name))
 
 
-def test_blocking(mock_controller: MockController) -> None:
+def test_blocking_client_returns_results_and_raises_errors(mock_controller: MockController) -> None:
     with blocking.AdminClient(bootstrap_controllers=mock_controller.bootstrap) as admin:
-        found = assert_type(admin.describe_cluster(), ClusterDescription)
-        assert found.cluster_id == mock_controller.cluster_id
+        description = assert_type(admin.describe_cluster(), ClusterDescription)
+        assert description.cluster_id == mock_controller.cluster_id
         with pytest.raises(AdminError, match="CONTROLLER_ID_NOT_REGISTERED"):
             assert_type(admin.request(REQUEST, UnregisterControllerResponse), UnregisterControllerResponse)
-    # Whoever goes on after the end gets a new connection.
-    assert admin.describe_cluster() == found
+    # A closed client reconnects on its next call.
+    assert admin.describe_cluster() == description
     admin.close()
 
 
-def test_on_asyncio(mock_controller: MockController) -> None:
+def test_asyncio_client_returns_results_and_raises_errors(mock_controller: MockController) -> None:
     async def main() -> None:
         async with for_asyncio.AdminClient(bootstrap_controllers=mock_controller.bootstrap) as admin:
-            found, quorum = await asyncio.gather(admin.describe_cluster(), admin.describe_metadata_quorum())
-            assert assert_type(found, ClusterDescription).controller_id == quorum.leader_id
+            description, quorum = await asyncio.gather(admin.describe_cluster(), admin.describe_metadata_quorum())
+            assert assert_type(description, ClusterDescription).controller_id == quorum.leader_id
             with pytest.raises(AdminError, match="CONTROLLER_ID_NOT_REGISTERED"):
                 assert_type(await admin.request(REQUEST, UnregisterControllerResponse), UnregisterControllerResponse)
 
@@ -56,46 +57,44 @@ def test_on_asyncio(mock_controller: MockController) -> None:
 
 
 @pytest.mark.parametrize("client", [blocking.AdminClient, for_asyncio.AdminClient])
-def test_a_wrong_address_is_told_at_once(client: Callable[..., object]) -> None:
+def test_constructor_rejects_an_invalid_address(client: Callable[..., object]) -> None:
     with pytest.raises(ConfigError, match=r"bootstrap\.servers: "):
         client(bootstrap_servers="nowhere")
 
 
 def test_threads_share_a_client(mock_controller: MockController) -> None:
-    found: list[object] = []
+    descriptions: list[object] = []
     with blocking.AdminClient(bootstrap_controllers=mock_controller.bootstrap) as admin:
-        threads = [threading.Thread(target=lambda: found.append(admin.describe_cluster())) for _ in range(5)]
+        threads = [threading.Thread(target=lambda: descriptions.append(admin.describe_cluster())) for _ in range(5)]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
-    assert found == [found[0]] * 5
+    assert descriptions == [descriptions[0]] * 5
     assert len({request.peer for request in mock_controller.received}) == 1
 
 
-def silent(then: Callable[[], object]) -> ScriptedNode:
-    """A node that never answers a question about its cluster, and calls ``then`` when one has come."""
+def make_silent_node(on_request: Callable[[], object]) -> ScriptedNode:
+    """Build a node that calls ``on_request`` for each DescribeCluster request, and never responds to it."""
 
-    def wait(_: Request) -> Answer:
-        then()
+    def wait(_: Request) -> ScriptedResponse:
+        on_request()
         return SILENCE
 
-    return ScriptedNode(handlers={60: wait})
+    return ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: wait})
 
 
-def test_a_cancelled_call_ends() -> None:
-    """It is given up in its thread too, and closes its connection: another call needs a new one."""
-
+def test_cancelled_asyncio_call_closes_its_connection() -> None:
     async def main() -> None:
         loop = asyncio.get_running_loop()
-        asked = asyncio.Event()
-        node = silent(lambda: loop.call_soon_threadsafe(asked.set))
+        request_received = asyncio.Event()
+        node = make_silent_node(lambda: loop.call_soon_threadsafe(request_received.set))
         with tcp_nodes(node) as addresses:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
                 for _ in range(2):
                     call = asyncio.create_task(admin.describe_cluster())
-                    await asked.wait()
-                    asked.clear()
+                    await request_received.wait()
+                    request_received.clear()
                     call.cancel()
                     with pytest.raises(asyncio.CancelledError):
                         await call
@@ -105,7 +104,7 @@ def test_a_cancelled_call_ends() -> None:
 
 
 def test_ctrl_c_ends_a_call_that_blocks(make_mock_controller: MakeMockController) -> None:
-    """In a process of its own: a signal that came late would end the tests."""
+    """The client runs in a subprocess, because a late signal would interrupt pytest."""
     mock = make_mock_controller()
     fault = mock.fault("DescribeCluster", hold=True, times=None)
     program = f"""
@@ -127,12 +126,12 @@ with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
     assert len({request.peer for request in mock.received}) == 2
 
 
-def test_a_program_that_forgets_to_close_ends_all_the_same(mock_controller: MockController) -> None:
+def test_program_exits_cleanly_without_closing_its_client(mock_controller: MockController) -> None:
     program = f"""
 from kafkaproto.client.blocking import AdminClient
 print(AdminClient(bootstrap_controllers={mock_controller.bootstrap!r}).describe_cluster().cluster_id)
 """
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
-    assert done.returncode == 0
-    assert done.stdout == f"{mock_controller.cluster_id}\n"
-    assert done.stderr == ""
+    process = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
+    assert process.returncode == 0
+    assert process.stdout == f"{mock_controller.cluster_id}\n"
+    assert process.stderr == ""

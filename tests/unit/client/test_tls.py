@@ -26,8 +26,8 @@ def build_config(key_store, version="TLSv1.2"):
     return ClientConfig.from_properties(settings | use_trust_store() | use_key_store(key_store))
 
 
-def connect(mock, config, host="127.0.0.1"):
-    """Returns the number of TCP connections that were needed. ``host`` is only the name that TLS verifies."""
+def count_connection_attempts(mock, config, host="127.0.0.1"):
+    """Connect, and return the number of TCP connections needed. ``host`` is only the name that TLS verifies."""
     port = int(mock.bootstrap.rpartition(":")[2])
     address = Address(host, port)
     attempts = []
@@ -49,35 +49,35 @@ def connect(mock, config, host="127.0.0.1"):
 @pytest.mark.parametrize("client_auth", ["required", "requested"])
 @pytest.mark.parametrize("version", ["TLSv1.2", "TLSv1.3"])
 @pytest.mark.parametrize("store", ["three-keys.p12", "three-keys.jks"])
-def test_the_trusted_key_is_found_and_remembered(store, version, client_auth):
+def test_trusted_key_is_found_and_remembered(store, version, client_auth):
     config = build_config(store, version)
     with start_mock(client_auth) as mock:
-        assert connect(mock, config) > 1
-        assert connect(mock, config) == 1
+        assert count_connection_attempts(mock, config) > 1
+        assert count_connection_attempts(mock, config) == 1
         assert [request.principal for request in mock.received] == ["User:CN=alice"] * 2
 
 
 @pytest.mark.parametrize("store", ["weak-first.p12", "two-passwords.jks"])
-def test_an_unusable_key_is_skipped(store):
+def test_unusable_key_is_skipped(store):
     with start_mock("required") as mock:
-        assert connect(mock, build_config(store)) == 1
+        assert count_connection_attempts(mock, build_config(store)) == 1
         assert mock.received[-1].principal == "User:CN=alice"
 
 
-def test_an_untrusted_key_is_tried_before_each_anonymous_connection():
+def test_untrusted_key_is_tried_before_each_anonymous_connection():
     config = build_config("bob.p12")
     with start_mock("requested") as mock:
-        assert [connect(mock, config), connect(mock, config)] == [2, 2]
+        assert [count_connection_attempts(mock, config), count_connection_attempts(mock, config)] == [2, 2]
         assert mock.received[-1].principal == "User:ANONYMOUS"
 
 
 @pytest.mark.parametrize(("store", "client_auth"), [("bob.p12", "required"), ("expired.p12", "requested")])
-def test_a_rejected_key_is_an_error_that_names_the_key_store(store, client_auth):
+def test_rejected_key_is_an_error_that_names_the_key_store(store, client_auth):
     with start_mock(client_auth) as mock, pytest.raises(AuthenticationError, match=r"ssl\.keystore\.location"):
-        connect(mock, build_config(store))
+        count_connection_attempts(mock, build_config(store))
 
 
-def test_a_network_failure_does_not_lead_to_another_key():
+def test_network_failure_does_not_lead_to_another_key():
     attempts = []
 
     async def fail(address):
@@ -89,19 +89,19 @@ def test_a_network_failure_does_not_lead_to_another_key():
     assert len(attempts) == 1
 
 
-def test_a_name_mismatch_gives_the_remedy():
+def test_name_mismatch_gives_the_remedy():
     remedy = r"mismatch.*bootstrap with the name in the certificate.*--connect-to ADVERTISED=LOCAL"
     with start_mock("none") as mock:
         for host in ("localhost", "127.0.0.2"):
             with pytest.raises(AuthenticationError, match=remedy):
-                connect(mock, build_config("alice.p12"), host)
+                count_connection_attempts(mock, build_config("alice.p12"), host)
 
 
 def test_changed_verification_applies_to_every_key():
     config = build_config("three-keys.p12")
     config.tls.check_hostname = False
     with start_mock("required") as mock:
-        assert connect(mock, config, "localhost") == 3
+        assert count_connection_attempts(mock, config, "localhost") == 3
 
 
 def test_tools_print_each_warning_once(tmp_path, capsys):
@@ -110,4 +110,7 @@ def test_tools_print_each_warning_once(tmp_path, capsys):
     [warning] = read_config(str(file), "tool").warnings
     assert warning.startswith("ssl.protocol: limits Java to TLS 1.2")
     assert capsys.readouterr().err == f"tool: warning: {file}: {warning}\n"
+
+
+def test_custom_tls_context_has_no_warnings():
     assert ClientConfig(tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)).warnings == ()

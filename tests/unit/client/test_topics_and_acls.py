@@ -1,4 +1,4 @@
-"""The calls about topics and ACLs, through brokers and at controllers."""
+"""Tests the admin calls for topics and ACLs, through brokers and at controllers."""
 
 import asyncio
 
@@ -66,34 +66,38 @@ def admin(connect):
 
 
 @pytest.fixture
-def other(mock):
+def other_admin(mock):
     """Another client, through a broker."""
     with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
         yield admin
 
 
 def name_errors(results):
+    """Replace each error among the results by the name of its error code."""
     return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
 
 
 @pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
-def test_each_topic_has_its_own_result(admin, other):
+def test_each_topic_has_its_own_result(admin, other_admin):
     topics = [NewTopic("a", 2, 1, {"retention.ms": 5}), "old", "b c", NewTopic("d", assignments=[[3000]])]
     expected = {"a": None, "old": "TOPIC_ALREADY_EXISTS", "b c": "INVALID_TOPIC_EXCEPTION", "d": None}
     assert name_errors(admin.create_topics(topics, validate_only=True)) == expected
-    assert other.list_topics() == ["old"]
-    assert list(name_errors(admin.create_topics(topics)).items()) == list(expected.items())
-    assert {entry.name: entry.value for entry in other.describe_configs("a")}["retention.ms"] == "5"
+    assert other_admin.list_topics() == ["old"]
+
+    created = name_errors(admin.create_topics(topics))
+    assert list(created.items()) == list(expected.items())
+    configs = {entry.name: entry.value for entry in other_admin.describe_configs("a")}
+    assert configs["retention.ms"] == "5"
 
     assert admin.create_partitions({"a": 9}, validate_only=True) == {"a": None}
     grown = admin.create_partitions({"a": 3, "old": 2, "none": 2})
     assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS", "none": "UNKNOWN_TOPIC_OR_PARTITION"}
-    described = name_errors(other.describe_topics(["a", "none"]))
+    described = name_errors(other_admin.describe_topics(["a", "none"]))
     assert described["a"].partitions == tuple(PartitionDescription(i, 3000, 0, (3000,), (3000,), ()) for i in range(3))
     assert described["none"] == "UNKNOWN_TOPIC_OR_PARTITION"
 
     assert name_errors(admin.delete_topics(["a", "none", "a"])) == {"a": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
-    assert other.list_topics() == ["d", "old"]
+    assert other_admin.list_topics() == ["d", "old"]
 
 
 @pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
@@ -103,21 +107,21 @@ def test_each_acl_has_its_own_result(admin):
     assert admin.describe_acls() == [DENY, READ]
     assert admin.describe_acls(AclBindingFilter(resource_name="orders")) == [READ]
     assert admin.describe_acls(AclBindingFilter(resource_name="orders", pattern_type=PatternType.MATCH)) == [DENY, READ]
-    of_carol = AclBindingFilter(principal="User:carol")
-    assert admin.delete_acls([DENY, of_carol]) == {DENY: [DENY], of_carol: []}
+    carol_filter = AclBindingFilter(principal="User:carol")
+    assert admin.delete_acls([DENY, carol_filter]) == {DENY: [DENY], carol_filter: []}
     assert admin.describe_acls() == [READ]
 
 
-def test_an_acl_with_names_for_members_finds_its_own_results(admin):
+def test_acl_accepts_enum_names_and_remains_a_valid_result_key(admin):
     acl = AclBinding("topic", "orders", "User:alice", "READ", "ALLOW", pattern_type="LITERAL")
     assert acl.operation is AclOperation.READ
     assert admin.create_acls([acl])[acl] is None
     assert acl in admin.describe_acls()
-    reads = AclBindingFilter(operation="READ")
-    assert admin.delete_acls([reads])[reads] == [acl]
+    read_filter = AclBindingFilter(operation="READ")
+    assert admin.delete_acls([read_filter])[read_filter] == [acl]
 
 
-def test_an_acl_rejects_what_is_no_member():
+def test_acl_rejects_an_invalid_operation():
     for operation in ("REED", 99):
         with pytest.raises(ConfigError, match="operation: expected one of UNKNOWN, ANY, ALL, READ"):
             AclBindingFilter(operation=operation)
@@ -125,7 +129,7 @@ def test_an_acl_rejects_what_is_no_member():
         AclBinding("TOPIC", "orders", "User:alice", AclPermission.ALLOW)
 
 
-def test_the_calls_work_on_asyncio(mock):
+def test_calls_work_on_asyncio(mock):
     async def main():
         async with for_asyncio.AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
             return await asyncio.gather(admin.create_topics(["a"]), admin.create_acls([READ]))
@@ -152,7 +156,7 @@ def test_empty_and_invalid_arguments_send_nothing(mock, admin):
     assert not mock.received
 
 
-def test_an_error_does_not_repeat_a_secret_config(mock, admin):
+def test_error_does_not_repeat_a_secret_config(mock, admin):
     mock.fault("CreateTopics", error="INVALID_CONFIG", message="hunter2 is too short")
     topic = NewTopic("a", configs={"plugin.password": "hunter2"})
     errors = admin.create_topics([topic, "b"])
@@ -160,10 +164,10 @@ def test_an_error_does_not_repeat_a_secret_config(mock, admin):
     assert "hunter2" not in repr(topic)
 
 
-def test_only_items_with_a_retriable_error_are_sent_again(mock, admin, other):
+def test_only_items_with_a_retriable_error_are_sent_again(mock, admin, other_admin):
     mock.fault("CreateTopics", item="b", error="THROTTLING_QUOTA_EXCEEDED")
     assert admin.create_topics(["a", "b"]) == {"a": None, "b": None}
-    assert other.list_topics() == ["a", "b", "old"]
+    assert other_admin.list_topics() == ["a", "b", "old"]
 
 
 @pytest.mark.parametrize(("code", "unknown"), [("THROTTLING_QUOTA_EXCEEDED", False), ("REQUEST_TIMED_OUT", True)])
@@ -176,14 +180,14 @@ def test_results_survive_when_the_retries_run_out(mock, connect, code, unknown):
     assert results["old"].outcome_unknown is False
 
 
-def test_a_call_without_any_result_raises(mock, connect):
+def test_call_without_any_result_raises(mock, connect):
     mock.fault("DeleteTopics", drop="after")
     with connect(retries=0) as admin, pytest.raises(ConnectionLostError) as caught:
         admin.delete_topics(["old"])
     assert caught.value.outcome_unknown
 
 
-def test_an_item_that_the_response_omits_is_not_a_success(mock, admin):
+def test_item_that_the_response_omits_is_not_a_success(mock, admin):
     mock.fault("CreateTopics", edit=lambda response: response.topics.clear())
     error = admin.create_topics(["a"])["a"]
     assert isinstance(error, ProtocolError)
@@ -195,7 +199,7 @@ def test_an_item_that_the_response_omits_is_not_a_success(mock, admin):
 
 @at_controllers
 @pytest.mark.parametrize("drop", ["before", "after"])
-def test_a_lost_response_does_not_change_the_results(mock, admin, drop):
+def test_lost_response_does_not_change_the_results(mock, admin, drop):
     for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls"):
         mock.fault(api, drop=drop)
     created = admin.create_topics([NewTopic("a", 2, 1, {"retention.ms": 5}), NewTopic("old", 2)])
@@ -211,16 +215,16 @@ def test_a_lost_response_does_not_change_the_results(mock, admin, drop):
 
 
 @at_controllers
-def test_a_creation_is_verified_with_configs_that_kafka_normalizes(mock, admin):
+def test_creation_is_verified_with_configs_that_kafka_normalizes(mock, admin):
     configs = {"cleanup.policy": "compact, delete", "preallocate": "TRUE", "min.cleanable.dirty.ratio": 1}
     mock.fault("CreateTopics", drop="after")
     assert admin.create_topics([NewTopic("a", configs=configs)]) == {"a": None}
 
 
 @through_brokers
-def test_a_stale_broker_does_not_make_another_clients_topic_ours(mock, connect, other):
+def test_stale_broker_does_not_make_another_clients_topic_ours(mock, connect, other_admin):
     lag = mock.fault(lag=True, node=3000)
-    other.create_topics(["a"])
+    other_admin.create_topics(["a"])
     mock.fault("CreateTopics", drop="before")
     with connect(on_retry=lambda _: lag.release()) as admin:
         error = admin.create_topics(["a"])["a"]
@@ -230,7 +234,7 @@ def test_a_stale_broker_does_not_make_another_clients_topic_ours(mock, connect, 
 
 
 @through_brokers
-def test_a_stale_broker_does_not_make_our_change_a_certain_failure(mock, admin):
+def test_stale_broker_does_not_make_our_change_a_certain_failure(mock, admin):
     mock.fault(lag=True, node=3000)
     admin.delete_topics(["old"])
     admin.create_topics(["a"])
@@ -242,7 +246,7 @@ def test_a_stale_broker_does_not_make_our_change_a_certain_failure(mock, admin):
         assert "a broker's metadata may be stale" in str(error)
 
 
-def test_a_lost_list_of_deleted_acls_is_not_guessed(mock, admin):
+def test_lost_list_of_deleted_acls_is_not_guessed(mock, admin):
     admin.create_acls([READ])
     mock.fault("DeleteAcls", drop="after")
     error = admin.delete_acls([READ])[READ]
@@ -252,10 +256,10 @@ def test_a_lost_list_of_deleted_acls_is_not_guessed(mock, admin):
 
 
 @at_controllers
-def test_a_topic_that_came_and_went_leaves_the_outcome_unknown(mock, connect, other):
+def test_topic_that_came_and_went_leaves_the_outcome_unknown(mock, connect, other_admin):
     def create_and_delete(_):
-        other.create_topics(["a"])
-        other.delete_topics(["a"])
+        other_admin.create_topics(["a"])
+        other_admin.delete_topics(["a"])
 
     mock.fault("DeleteTopics", drop="before")
     with connect(on_retry=create_and_delete) as admin:
@@ -263,10 +267,10 @@ def test_a_topic_that_came_and_went_leaves_the_outcome_unknown(mock, connect, ot
 
 
 @at_controllers
-def test_a_replaced_topic_has_not_grown(mock, connect, other):
+def test_partition_count_of_a_replaced_topic_leaves_the_outcome_unknown(mock, connect, other_admin):
     def replace_topic(_):
-        other.delete_topics(["old"])
-        other.create_topics([NewTopic("old", 3)])
+        other_admin.delete_topics(["old"])
+        other_admin.create_topics([NewTopic("old", 3)])
 
     mock.fault("CreatePartitions", drop="before")
     with connect(on_retry=replace_topic) as admin:
@@ -274,17 +278,17 @@ def test_a_replaced_topic_has_not_grown(mock, connect, other):
 
 
 @at_controllers
-@pytest.mark.parametrize("theirs", [NewTopic("a", 1, configs={"retention.ms": 5}), NewTopic("a", 2)])
-def test_the_topic_of_another_client_is_not_taken_for_ours(mock, connect, other, theirs):
+@pytest.mark.parametrize("other_topic", [NewTopic("a", 1, configs={"retention.ms": 5}), NewTopic("a", 2)])
+def test_topic_of_another_client_is_not_taken_for_ours(mock, connect, other_admin, other_topic):
     mock.fault("CreateTopics", drop="before")
-    with connect(on_retry=lambda _: other.create_topics([theirs])) as admin:
+    with connect(on_retry=lambda _: other_admin.create_topics([other_topic])) as admin:
         error = admin.create_topics([NewTopic("a", 2, configs={"retention.ms": 5})])["a"]
     assert isinstance(error, OutcomeUnknownError)
     assert "the topic is not as requested" in str(error)
 
 
 @at_controllers
-def test_an_unreadable_state_leaves_the_outcome_unknown(mock, admin):
+def test_unreadable_state_leaves_the_outcome_unknown(mock, admin):
     mock.fault("DescribeQuorum", error="CLUSTER_AUTHORIZATION_FAILED", times=None)
     assert admin.create_topics(["a"]) == {"a": None}
     for api in ("CreateTopics", "DeleteTopics"):
@@ -295,21 +299,21 @@ def test_an_unreadable_state_leaves_the_outcome_unknown(mock, admin):
         assert "AUTHORIZATION_FAILED" in str(error)
 
 
-def test_a_deletion_is_retried_after_a_leader_change(mock, admin, other):
+def test_deletion_is_retried_after_a_leader_change(mock, admin, other_admin):
     mock.fault("DeleteTopics", error="NOT_CONTROLLER")
     assert admin.delete_topics(["old"]) == {"old": None}
-    assert other.list_topics() == []
+    assert other_admin.list_topics() == []
 
 
-def test_a_snapshot_shows_the_earlier_state_only_if_it_precedes_the_change(tmp_path):
+def test_snapshot_shows_the_earlier_state_only_if_it_precedes_the_change(tmp_path):
     def replace_log_by_snapshot(_=None):
         for retention in range(1, 30):
-            other.alter_configs("filler", {"retention.ms": retention})
+            other_admin.alter_configs("filler", {"retention.ms": retention})
             mock.snapshot()
 
     storage = {"data_dir": tmp_path, "metadata_log_segment_bytes": 1500, "metadata_max_retention_bytes": 3000}
-    with running(**OPTIONS, **storage) as mock, AdminClient(bootstrap_servers=mock.bootstrap_server) as other:
-        other.create_topics(["filler"])
+    with running(**OPTIONS, **storage) as mock, AdminClient(bootstrap_servers=mock.bootstrap_server) as other_admin:
+        other_admin.create_topics(["filler"])
         replace_log_by_snapshot()
         mock.fault("DeleteTopics", drop="after")
         with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:

@@ -7,8 +7,8 @@ import subprocess
 import sys
 
 
-def loaded_after(code: str) -> set[str]:
-    """The modules that a fresh interpreter has loaded after running `code`."""
+def list_loaded_modules(code: str) -> set[str]:
+    """Return the modules that a fresh interpreter has loaded after running `code`."""
     script = f"{code}\nimport json, sys; print(json.dumps(sorted(sys.modules)))"
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
-    return set(json.loads(done.stdout.splitlines()[-1]))
+    process = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
+    return set(json.loads(process.stdout.splitlines()[-1]))

@@ -7,13 +7,14 @@ import tracemalloc
 from collections.abc import Callable
 
 
-def peak_of(call: Callable[[], object]) -> int:
-    """Bytes at most taken by the call. It is made once before, so that what is made once does not count."""
+def measure_peak_memory(call: Callable[[], object]) -> int:
+    """Return the peak bytes that the call allocates. A warm-up call keeps one-time allocations out of the result."""
     call()
     gc.collect()
     tracemalloc.start()
     try:
         call()
-        return tracemalloc.get_traced_memory()[1]
+        _, peak = tracemalloc.get_traced_memory()
+        return peak
     finally:
         tracemalloc.stop()

@@ -1,4 +1,4 @@
-"""Definitions for tests: short to write, and each test says only what matters to it."""
+"""Builders of small message definitions, and helpers for tests of decoding."""
 
 from __future__ import annotations
 
@@ -10,41 +10,41 @@ import kafkaproto
 Definition = dict[str, object]
 
 
-def field(name: str, kind: str = "int32", versions: str = "0+", **more: object) -> Definition:
-    """One field; keys as definitions have them."""
-    return {"name": name, "type": kind, "versions": versions, **more}
+def build_field(name: str, kind: str = "int32", versions: str = "0+", **extra_keys: object) -> Definition:
+    """Build a field. ``extra_keys`` are spelled as in Kafka's JSON definitions."""
+    return {"name": name, "type": kind, "versions": versions, **extra_keys}
 
 
-def definition(*fields: Definition, **more: object) -> Definition:
-    """A flexible data message `Sample` of the versions 0 to 2, unless told otherwise."""
+def build_definition(*fields: Definition, **extra_keys: object) -> Definition:
+    """Build a definition, by default of a flexible data message `Sample` with versions 0 to 2."""
     return {
         "type": "data",
         "name": "Sample",
         "validVersions": "0-2",
         "flexibleVersions": "0+",
         "fields": list(fields),
-        **more,
+        **extra_keys,
     }
 
 
-def text(value: Definition) -> str:
-    """A definition as its file has it, one key a line."""
+def dump_definition(value: Definition) -> str:
+    """Serialize a definition with one key per line."""
     return json.dumps(value, indent=1)
 
 
-def decode_error(call: Callable[[], object]) -> kafkaproto.DecodeError:
-    """The `DecodeError` that the call raises."""
+def catch_decode_error(call: Callable[[], object]) -> kafkaproto.DecodeError:
+    """Return the `DecodeError` that the call must raise."""
     try:
-        found = call()
+        result = call()
     except kafkaproto.DecodeError as error:
         return error
-    raise AssertionError(f"no DecodeError, but {found!r}")
+    raise AssertionError(f"no DecodeError, but {result!r}")
 
 
 def varint(value: int) -> bytes:
-    """Unsigned, as in compact lengths and tags."""
-    written = bytearray()
+    """Encode an unsigned varint, as used by compact lengths and tags."""
+    encoded = bytearray()
     while value > 0x7F:
-        written.append(value & 0x7F | 0x80)
+        encoded.append(value & 0x7F | 0x80)
         value >>= 7
-    return bytes((*written, value))
+    return bytes((*encoded, value))

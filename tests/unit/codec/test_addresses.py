@@ -1,4 +1,4 @@
-"""HOST:PORT, to listen at and to connect to."""
+"""Tests the parsing and formatting of HOST:PORT addresses."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from kafkaproto.protocol.addresses import Address, parse_addresses
         (":9093", "", 9093),
     ],
 )
-def test_parses_and_writes_the_same(text: str, host: str, port: int) -> None:
+def test_address_round_trips(text: str, host: str, port: int) -> None:
     address = Address.parse(text)
     assert address == (host, port)
     assert str(address) == text
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "reason"),
     [
         ("127.0.0.1", "no port"),
         ("", "no port"),
@@ -44,13 +44,13 @@ def test_parses_and_writes_the_same(text: str, host: str, port: int) -> None:
         ("h:x", "0 to 65535"),
     ],
 )
-def test_says_what_is_wrong(text: str, says: str) -> None:
-    with pytest.raises(ValueError, match=says):
+def test_invalid_address_reports_reason(text: str, reason: str) -> None:
+    with pytest.raises(ValueError, match=reason):
         Address.parse(text)
 
 
 @pytest.mark.parametrize(
-    ("text", "found"),
+    ("text", "expected"),
     [
         ("a:1", [("a", 1)]),
         ("a:1,b:65535", [("a", 1), ("b", 65535)]),
@@ -60,15 +60,16 @@ def test_says_what_is_wrong(text: str, says: str) -> None:
         ("PLAINTEXT://kafka-1.example.org:9092", [("kafka-1.example.org", 9092)]),
     ],
 )
-def test_lists_of_remote_addresses(text: str, found: list[tuple[str, int]]) -> None:
-    assert list(parse_addresses(text)) == found
+def test_remote_addresses_are_parsed_in_order_without_duplicates(text: str, expected: list[tuple[str, int]]) -> None:
+    assert list(parse_addresses(text)) == expected
     assert parse_addresses([text]) == parse_addresses(text)
-    assert parse_addresses(",".join(str(Address(*one)) for one in found)) == tuple(found)
+    formatted = ",".join(str(Address(host, port)) for host, port in expected)
+    assert parse_addresses(formatted) == tuple(expected)
 
 
 @pytest.mark.parametrize(
     "text", ["", ",", "a", "a:", ":1", "a:b", "a:0", "a:65536", "::1:9093", "a:1:2", "[::1]", "a b:1"]
 )
-def test_remote_addresses_that_are_none(text: str) -> None:
+def test_invalid_remote_address_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"address|port"):
         parse_addresses(text)

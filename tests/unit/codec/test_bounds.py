@@ -1,6 +1,8 @@
-"""K5: memory in proportion to the size of hostile input, never to what it claims; a read ends where the bytes do."""
+"""Tests that decoding uses memory in proportion to the size of the input, not to the lengths that it declares (K5)."""
 
 from __future__ import annotations
+
+from functools import partial
 
 import pytest
 
@@ -17,18 +19,17 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
-from tests.unit.codec.memory import peak_of
+from tests.unit.codec.memory import measure_peak_memory
+from tests.unit.codec.samples import catch_decode_error, varint
 
-from .samples import decode_error, varint
+FIXED_OVERHEAD = 64 * 1024
+"""The bytes that rejecting any input may allocate: the error, its text and a few objects."""
 
-FLAT = 64 * 1024
-"""Bytes that a refusal may take whatever was claimed: the error, its text, a few objects."""
-
-PER_BYTE = 400
-"""Bytes of objects for one of input at the worst: elements of two bytes, each an object with its fields."""
+MEMORY_PER_INPUT_BYTE = 400
+"""The worst case is an array of two-byte elements, each of which becomes an object with fields."""
 
 
-CLAIMS = {
+OVERSIZED_LENGTHS = {
     "an array of 2**31 - 1": ("MetadataRequest", 0, "7fffffff"),
     "a compact array of 2**32 - 2": ("MetadataRequest", 12, "ffffffff0f"),
     "a compact array of 2**31 - 2": ("MetadataRequest", 12, "ffffffff07"),
@@ -44,28 +45,28 @@ CLAIMS = {
 }
 
 
-@pytest.mark.parametrize(("name", "version", "data"), CLAIMS.values(), ids=list(CLAIMS))
-def test_a_claim_takes_no_memory(name: str, version: int, data: str) -> None:
-    def refused() -> str:
-        return str(decode_error(lambda: kafkaproto.decode(name, version, bytes.fromhex(data))))
+@pytest.mark.parametrize(("name", "version", "data"), OVERSIZED_LENGTHS.values(), ids=list(OVERSIZED_LENGTHS))
+def test_declared_length_is_not_allocated(name: str, version: int, data: str) -> None:
+    def decode_and_format_error() -> str:
+        return str(catch_decode_error(lambda: kafkaproto.decode(name, version, bytes.fromhex(data))))
 
-    assert peak_of(refused) < FLAT
+    assert measure_peak_memory(decode_and_format_error) < FIXED_OVERHEAD
 
 
 @pytest.mark.parametrize("array_length", [b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff\x07"])
-def test_any_request_with_an_array_of_7fffffff(array_length: bytes) -> None:
-    """Known fault: for every request and version, that length and nothing behind it."""
+def test_every_request_handles_a_maximal_array_length_without_elements(array_length: bytes) -> None:
     bundled = kafkaproto.SchemaSet.bundled()
-    for name in bundled.names:
-        for version in bundled.schema(name).valid_versions if name.endswith("Request") else ():
+    request_names = [name for name in bundled.names if name.endswith("Request")]
+    for name in request_names:
+        for version in bundled.schema(name).valid_versions:
             try:
                 kafkaproto.decode(name, version, array_length)
             except DecodeError as error:
                 assert 0 <= error.offset <= len(array_length)  # noqa: PT017
 
 
-def test_dense_input_takes_memory_by_its_size() -> None:
-    dense: dict[str, tuple[type[kafkaproto.Message], int, bytes]] = {
+def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
+    dense_inputs: dict[str, tuple[type[kafkaproto.Message], int, bytes]] = {
         "structs of 3 bytes": (DescribeQuorumRequest, 0, varint(2001) + b"\x01\x01\x00" * 2000 + b"\0"),
         "structs of 2 bytes": (
             CreatePartitionsRequest,
@@ -79,50 +80,62 @@ def test_dense_input_takes_memory_by_its_size() -> None:
             bytes(4) + varint(3000) + b"".join(varint(n) + b"\0" for n in range(3000)),
         ),
     }
-    for what, (which, version, data) in dense.items():
-        peak = peak_of(lambda case=(which, version, data): kafkaproto.decode(*case))  # type: ignore[misc]
-        assert peak < FLAT + PER_BYTE * len(data), f"{what}: {peak / len(data):.0f} bytes for one"
+    for label, (message_class, version, data) in dense_inputs.items():
+        peak = measure_peak_memory(partial(kafkaproto.decode, message_class, version, data))
+        limit = FIXED_OVERHEAD + MEMORY_PER_INPUT_BYTE * len(data)
+        assert peak < limit, f"{label}: {peak / len(data):.0f} bytes per input byte"
 
 
-def test_a_million_elements_and_ten_thousand_tags_are_the_most() -> None:
-    tags = b"".join(varint(tag) + b"\0" for tag in range(MAX_TAGS + 1))
-    whole = kafkaproto.decode(UnregisterControllerRequest, 0, bytes(4) + varint(MAX_TAGS) + tags[:-3])
-    assert len(whole.unknown_tagged_fields) == MAX_TAGS
-    error = decode_error(
-        lambda: kafkaproto.decode(UnregisterControllerRequest, 0, bytes(4) + varint(MAX_TAGS + 1) + tags)
-    )
+def decode_request_with_tags(count: int) -> UnregisterControllerRequest:
+    controller_id = bytes(4)
+    empty_tags = b"".join(varint(tag) + b"\0" for tag in range(count))
+    return kafkaproto.decode(UnregisterControllerRequest, 0, controller_id + varint(count) + empty_tags)
+
+
+def test_tagged_fields_are_limited_to_ten_thousand() -> None:
+    request = decode_request_with_tags(MAX_TAGS)
+    assert len(request.unknown_tagged_fields) == MAX_TAGS
+
+    error = catch_decode_error(lambda: decode_request_with_tags(MAX_TAGS + 1))
     assert error.offset == 4
     assert error.reason == "10001 tagged fields, more than 10000"
+
+
+def test_arrays_are_limited_to_a_million_elements() -> None:
     data = (MAX_ELEMENTS + 1).to_bytes(4, "big") + bytes(2 * MAX_ELEMENTS + 2)
-    error = decode_error(lambda: kafkaproto.decode(MetadataRequest, 0, data))
+    error = catch_decode_error(lambda: kafkaproto.decode(MetadataRequest, 0, data))
     assert error.path == "topics"
     assert error.reason == "an array of 1000001 elements, more than 1000000"
 
 
-def test_no_element_is_without_bytes() -> None:
-    """Elements that take no bytes would be read as often as claimed; no bundled layout has an array of such."""
+def test_every_bundled_array_element_takes_at_least_one_byte() -> None:
+    """Otherwise a few bytes could make the decoder build as many elements as they declare."""
 
-    def least(node: nodes.Node) -> int:
+    def check_min_size(node: nodes.Node) -> int:
+        """Check the arrays within a node, and return a lower bound of its encoded size."""
         match node:
             case nodes.Fixed():
                 return node.scalar.size
             case nodes.Array():
-                assert least(node.element) > 0
+                assert check_min_size(node.element) > 0
                 return 1
             case nodes.NullableStruct():
-                least(node.struct)
+                check_min_size(node.struct)
                 return 1
             case nodes.Struct():
-                for tagged in node.tags.fields if node.tags else ():
-                    least(tagged.field.node)
-                return sum(least(field.node) for field in node.fields) + bool(node.tags)
+                size = sum(check_min_size(field.node) for field in node.fields)
+                if node.tags:
+                    size += 1
+                    for tagged in node.tags.fields:
+                        check_min_size(tagged.field.node)
+                return size
             case _:
                 return 1
 
     bundled = kafkaproto.SchemaSet.bundled()
     for name in bundled.names:
         for version in bundled.schema(name).valid_versions:
-            least(resolve(bundled.schema(name), version).root)
+            check_min_size(resolve(bundled.schema(name), version).root)
 
 
 def test_large_fields_are_held_once() -> None:
@@ -130,4 +143,4 @@ def test_large_fields_are_held_once() -> None:
     records = bytes(1024 * 1024)
     partition = PartitionProduceData(index=0, records=records)
     data = kafkaproto.encode(ProduceRequest(topic_data=[TopicProduceData(partition_data=[partition])]), 13)
-    assert peak_of(lambda: kafkaproto.decode(ProduceRequest, 13, data)) < 2.5 * len(records)
+    assert measure_peak_memory(lambda: kafkaproto.decode(ProduceRequest, 13, data)) < 2.5 * len(records)

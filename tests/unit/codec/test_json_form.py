@@ -1,4 +1,4 @@
-"""K3: Kafka's JSON form of messages, both ways, and what is wrong with JSON that is none."""
+"""Tests the conversion of messages to and from Kafka's JSON form, and its errors (K3)."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ from kafkaproto.messages import (
 from kafkaproto.messages.describe_client_quotas_response import EntryData, ValueData
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
-ID = uuid.UUID(bytes=bytes(range(16)))
+SAMPLE_UUID = uuid.UUID(bytes=bytes(range(16)))
 
 
-def test_the_form_of_each_kind_of_value() -> None:
-    message = ControllerRegistrationRequest(controller_id=1, incarnation_id=ID, zk_migration_ready=True)
+def test_integers_uuids_booleans_and_arrays_round_trip() -> None:
+    message = ControllerRegistrationRequest(controller_id=1, incarnation_id=SAMPLE_UUID, zk_migration_ready=True)
     assert kafkaproto.to_json(message, 0) == {
         "controllerId": 1,
         "incarnationId": "AAECAwQFBgcICQoLDA0ODw",
@@ -52,16 +52,16 @@ def test_bytes_are_padded_base64() -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "shown"), [(math.inf, "Infinity"), (-math.inf, "-Infinity"), (1.5, 1.5), (-0.0, -0.0)]
+    ("number", "json_value"), [(math.inf, "Infinity"), (-math.inf, "-Infinity"), (1.5, 1.5), (-0.0, -0.0)]
 )
-def test_floats(number: float, shown: object) -> None:
+def test_floats_round_trip_with_infinities_as_strings(number: float, json_value: object) -> None:
     message = DescribeClientQuotasResponse(entries=[EntryData(values=[ValueData(key="k", value=number)])])
     value = kafkaproto.to_json(message, 1)
-    assert json.loads(json.dumps(value))["entries"][0]["values"] == [{"key": "k", "value": shown}]
+    assert json.loads(json.dumps(value))["entries"][0]["values"] == [{"key": "k", "value": json_value}]
     assert kafkaproto.from_json(DescribeClientQuotasResponse, 1, value) == message
 
 
-def test_nan_and_integers_as_floats() -> None:
+def test_nan_and_integers_are_read_as_floats() -> None:
     value: dict[str, object] = {"throttleTimeMs": 0, "errorCode": 0, "errorMessage": None}
     value |= {"entries": [{"entity": [], "values": [{"key": "a", "value": "NaN"}, {"key": "b", "value": 2}]}]}
     message = kafkaproto.from_json(DescribeClientQuotasResponse, 1, value)
@@ -74,9 +74,9 @@ def test_nan_and_integers_as_floats() -> None:
 
 def test_tagged_fields_are_absent_at_their_default() -> None:
     assert "zkMigrationReady" not in kafkaproto.to_json(ApiVersionsResponse(), 3)
-    shown = kafkaproto.to_json(ApiVersionsResponse(finalized_features_epoch=5), 3)
-    assert shown == {"errorCode": 0, "apiKeys": [], "throttleTimeMs": 0, "finalizedFeaturesEpoch": 5}
-    assert kafkaproto.from_json(ApiVersionsResponse, 3, shown).finalized_features_epoch == 5
+    json_value = kafkaproto.to_json(ApiVersionsResponse(finalized_features_epoch=5), 3)
+    assert json_value == {"errorCode": 0, "apiKeys": [], "throttleTimeMs": 0, "finalizedFeaturesEpoch": 5}
+    assert kafkaproto.from_json(ApiVersionsResponse, 3, json_value).finalized_features_epoch == 5
 
 
 def test_fields_that_the_version_lacks_are_absent() -> None:
@@ -84,27 +84,27 @@ def test_fields_that_the_version_lacks_are_absent() -> None:
     assert kafkaproto.to_json(MetadataRequest(), 4) == {"topics": [], "allowAutoTopicCreation": True}
 
 
-def test_unknown_tags_have_no_place_in_it() -> None:
+def test_unknown_tags_are_omitted() -> None:
     message = UnregisterControllerRequest(controller_id=1, unknown_tagged_fields=(UnknownTag(7, b"x"),))
     assert kafkaproto.to_json(message, 0) == {"controllerId": 1}
 
 
-def test_records_start_null() -> None:
-    """Their JSON has null even where their bytes have none, as in Kafka's own converter."""
+def test_default_message_with_a_records_field_round_trips() -> None:
+    """As in Kafka's converter, records may be null in JSON even if they are not nullable on the wire."""
     name = "FetchSnapshotResponse"
     assert kafkaproto.from_json(name, 0, kafkaproto.to_json(FetchSnapshotResponse(), 0)) == FetchSnapshotResponse()
 
 
-def test_a_uuid_is_22_characters() -> None:
+def test_uuid_is_22_characters() -> None:
     assert uuid_to_text(uuid.UUID(int=0)) == "A" * 22
     assert uuid_from_text("A" * 22) == uuid.UUID(int=0)
-    assert uuid_from_text(uuid_to_text(ID)) == ID
+    assert uuid_from_text(uuid_to_text(SAMPLE_UUID)) == SAMPLE_UUID
     for text in ("", "A" * 21, "A" * 23, "A" * 21 + "!", "é" * 22, "A" * 20 + "=="):
         with pytest.raises(ValueError, match="not a UUID of 22"):
             uuid_from_text(text)
 
 
-BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
+INVALID_JSON: dict[str, tuple[type[Message], int, object, str, str]] = {
     "no object": (UnregisterControllerRequest, 0, [], "", "a list, expected an object"),
     "null": (UnregisterControllerRequest, 0, None, "", "null, where this version has no null"),
     "missing key": (UnregisterControllerRequest, 0, {}, "controllerId", "missing"),
@@ -188,13 +188,17 @@ BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
 }
 
 
-@pytest.mark.parametrize(("which", "version", "value", "path", "reason"), BROKEN.values(), ids=list(BROKEN))
-def test_what_is_not_the_form(which: type[Message], version: int, value: object, path: str, reason: str) -> None:
+@pytest.mark.parametrize(
+    ("message_class", "version", "value", "path", "reason"), INVALID_JSON.values(), ids=list(INVALID_JSON)
+)
+def test_invalid_json_reports_path_and_reason(
+    message_class: type[Message], version: int, value: object, path: str, reason: str
+) -> None:
     with pytest.raises(JsonFormError) as caught:
-        kafkaproto.from_json(which, version, value)
+        kafkaproto.from_json(message_class, version, value)
     assert caught.value.path == path
     assert reason in caught.value.reason
-    assert str(caught.value).startswith(which.NAME)
+    assert str(caught.value).startswith(message_class.NAME)
 
 
 @pytest.mark.parametrize(
@@ -209,8 +213,9 @@ def test_what_is_not_the_form(which: type[Message], version: int, value: object,
         (CreateTopicsRequest(topics=[None]), 7, "topics[0]", "null, expected CreatableTopic"),  # type: ignore[list-item]
     ],
 )
-def test_a_message_that_has_no_form(message: Message, version: int, path: str, reason: str) -> None:
-    """What has no bytes has no JSON either, and the same path says where."""
+def test_message_that_cannot_be_encoded_has_no_json_form(
+    message: Message, version: int, path: str, reason: str
+) -> None:
     with pytest.raises(EncodeError) as caught:
         kafkaproto.to_json(message, version)
     assert caught.value.path == path

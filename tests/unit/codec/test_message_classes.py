@@ -1,4 +1,4 @@
-"""K3: message classes – defaults, equality, repr, copies – those that are generated and those made at run time."""
+"""Tests the defaults, equality, repr and copying of message classes, both generated and built at run time (K2, K3)."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.decommission import DecommissionControllerRequest
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.schema.directories import bundled_directory
-
-from .samples import Definition, definition, field, text
+from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
 
 def test_defaults_are_those_of_the_definition() -> None:
@@ -46,31 +45,34 @@ def test_fields_are_keywords_only() -> None:
         UnregisterControllerRequest(controler_id=1)  # type: ignore[call-arg]
 
 
-def test_there_is_no_room_for_a_misspelt_attribute() -> None:
+def test_unknown_attribute_cannot_be_set() -> None:
     with pytest.raises(AttributeError):
         UnregisterControllerRequest().controler_id = 1  # type: ignore[attr-defined]
 
 
-def test_what_can_change_is_not_shared() -> None:
-    one = MetadataRequest()
+def test_mutable_defaults_are_not_shared() -> None:
+    request = MetadataRequest()
     other = MetadataRequest()
-    assert one.topics is not None
-    one.topics.append(MetadataRequestTopic())
+    assert request.topics is not None
+    request.topics.append(MetadataRequestTopic())
     assert other.topics == []
-    fetched, again = (kafkaproto.decode(FetchRequest, 17, kafkaproto.encode(FetchRequest(), 17)) for _ in range(2))
-    assert fetched == again
-    assert fetched.topics is not again.topics
+
+    data = kafkaproto.encode(FetchRequest(), 17)
+    first = kafkaproto.decode(FetchRequest, 17, data)
+    second = kafkaproto.decode(FetchRequest, 17, data)
+    assert first == second
+    assert first.topics is not second.topics
     assert FetchRequest().replica_state is not FetchRequest().replica_state
-    assert fetched.replica_state is not again.replica_state
+    assert first.replica_state is not second.replica_state
 
 
-def test_what_is_given_is_kept() -> None:
+def test_constructor_stores_arguments_without_copying() -> None:
     topics = [MetadataRequestTopic(name="a")]
     assert MetadataRequest(topics=topics).topics is topics
     assert MetadataRequest(topics=None).topics is None
 
 
-def test_equality() -> None:
+def test_equality_compares_class_fields_and_unknown_tags() -> None:
     assert UnregisterControllerRequest(controller_id=1) == UnregisterControllerRequest(controller_id=1)
     assert UnregisterControllerRequest(controller_id=1) != UnregisterControllerRequest(controller_id=2)
     assert UnregisterControllerRequest() != DecommissionControllerRequest()
@@ -82,11 +84,14 @@ def test_equality() -> None:
         api_keys=[ApiVersion(api_key=2)]
     )
     assert MetadataRequest(topics=None) != MetadataRequest(topics=[])
+
+
+def test_messages_are_not_hashable() -> None:
     with pytest.raises(TypeError):
         hash(UnregisterControllerRequest())
 
 
-def test_repr_is_how_it_is_made() -> None:
+def test_repr_evaluates_to_an_equal_message() -> None:
     message = ApiVersionsResponse(
         api_keys=[ApiVersion(api_key=94, max_version=0)], unknown_tagged_fields=(UnknownTag(9, b"x"),)
     )
@@ -99,9 +104,9 @@ def test_copies_and_pickles_are_equal() -> None:
     message = MetadataRequest(
         topics=[MetadataRequestTopic(name="a", topic_id=uuid.UUID(int=1))], unknown_tagged_fields=(UnknownTag(9, b"x"),)
     )
-    for twin in (copy.copy(message), copy.deepcopy(message), pickle.loads(pickle.dumps(message))):
-        assert twin == message
-        assert type(twin) is MetadataRequest
+    for duplicate in (copy.copy(message), copy.deepcopy(message), pickle.loads(pickle.dumps(message))):
+        assert duplicate == message
+        assert type(duplicate) is MetadataRequest
     assert copy.deepcopy(message).topics is not message.topics
 
 
@@ -119,7 +124,7 @@ def test_every_generated_class_knows_its_definition() -> None:
         assert message() == message()
 
 
-def test_a_name_that_there_is_not() -> None:
+def test_lazy_modules_reject_unknown_names_and_list_known_ones() -> None:
     with pytest.raises(AttributeError, match="NoSuchThing"):
         kafkaproto.messages.NoSuchThing  # noqa: B018
     with pytest.raises(AttributeError, match="nothing"):
@@ -130,78 +135,79 @@ def test_a_name_that_there_is_not() -> None:
     assert "decode" in dir(kafkaproto)
 
 
-# -- classes made at run time (K2: a new release needs no new code)
+def load_definition(directory: Path, value: Definition) -> SchemaSet:
+    (directory / "Sample.json").write_text(dump_definition(value), encoding="utf-8")
+    return SchemaSet.from_path(directory)
 
 
-def load(folder: Path, value: Definition) -> SchemaSet:
-    (folder / "Sample.json").write_text(text(value), encoding="utf-8")
-    return SchemaSet.from_path(folder)
-
-
-def test_a_definition_that_nobody_has_seen(tmp_path: Path) -> None:
-    made = load(
+def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None:
+    schemas = load_definition(
         tmp_path,
-        definition(
-            field("Id", "uuid"),
-            field("Notes", "[]string", "1+", nullableVersions="1+"),
-            field(
+        build_definition(
+            build_field("Id", "uuid"),
+            build_field("Notes", "[]string", "1+", nullableVersions="1+"),
+            build_field(
                 "Parts",
                 "[]Part",
-                fields=[field("KRaftName", "string"), field("Data", "records", nullableVersions="0+")],
+                fields=[build_field("KRaftName", "string"), build_field("Data", "records", nullableVersions="0+")],
             ),
-            field("One", "Other", "2+", nullableVersions="2+", default="null"),
-            field("Late", "Other", "2+", tag=0, taggedVersions="2+"),
-            commonStructs=[{"name": "Other", "versions": "0+", "fields": [field("Size", "uint16", default="5")]}],
+            build_field("One", "Other", "2+", nullableVersions="2+", default="null"),
+            build_field("Late", "Other", "2+", tag=0, taggedVersions="2+"),
+            commonStructs=[{"name": "Other", "versions": "0+", "fields": [build_field("Size", "uint16", default="5")]}],
         ),
     )
-    sample = made.message("Sample")
-    assert sample is made.message("Sample")
-    part = sample.STRUCTS["Part"]
-    other = sample.STRUCTS["Other"]
-    message = sample(
+    sample_class = schemas.message("Sample")
+    assert sample_class is schemas.message("Sample")
+    part = sample_class.STRUCTS["Part"]
+    other = sample_class.STRUCTS["Other"]
+    message = sample_class(
         id=uuid.UUID(int=7),
         notes=None,
         parts=[part(kraft_name="x", data=b"yz")],  # type: ignore[call-arg]
         one=other(),
         late=other(size=6),  # type: ignore[call-arg]
     )
-    data = made.encode(message, 2)
-    assert (
-        data.hex()
-        == f"{7:032x}" + "00" + "02" + "0278" + "03797a" + "00" + "01" + "000500" + "01" + "00" + "03" + "000600"
+    data = schemas.encode(message, 2)
+    assert data == bytes.fromhex(
+        f"{7:032x}"  # Id
+        "00"  # Notes
+        "02 0278 03797a 00"  # Parts
+        "01 0005 00"  # One
+        "01 00 03 0006 00"  # the tag section with Late
     )
-    assert made.decode("Sample", 2, data) == message
-    assert made.decode(sample, 2, data) == message
-    value = made.to_json(message, 2)
+    assert schemas.decode("Sample", 2, data) == message
+    assert schemas.decode(sample_class, 2, data) == message
+    value = schemas.to_json(message, 2)
     assert value["parts"] == [{"kRaftName": "x", "data": "eXo="}]
     assert value["late"] == {"size": 6}
-    assert made.from_json("Sample", 2, value) == message
+    assert schemas.from_json("Sample", 2, value) == message
     assert copy.deepcopy(message) == message
     with pytest.raises(kafkaproto.UnsupportedVersionError) as caught:
-        made.encode(message, 0)
+        schemas.encode(message, 0)
     assert caught.value.path == "notes"
 
 
-def test_definitions_of_a_newer_release_by_classes_made_at_run_time(tmp_path: Path) -> None:
-    """The bundled definitions under another name: every class is made anew and is the twin of the generated one."""
-    made = SchemaSet.from_path(bundled_directory())
-    for name in made.names:
-        message = made.message(name)
-        twin = SchemaSet.bundled().message(name)
-        assert message is not twin
-        assert message.FIELDS == twin.FIELDS
-        assert set(message.STRUCTS) == set(twin.STRUCTS)
-        assert repr(message()) == repr(twin())
+def test_classes_built_at_run_time_match_the_generated_ones() -> None:
+    schemas = SchemaSet.from_path(bundled_directory())
+    for name in schemas.names:
+        runtime_class = schemas.message(name)
+        generated_class = SchemaSet.bundled().message(name)
+        assert runtime_class is not generated_class
+        assert runtime_class.FIELDS == generated_class.FIELDS
+        assert set(runtime_class.STRUCTS) == set(generated_class.STRUCTS)
+        assert repr(runtime_class()) == repr(generated_class())
 
 
-def test_words_that_python_or_the_classes_use_themselves(tmp_path: Path) -> None:
+def test_reserved_field_names_get_a_trailing_underscore(tmp_path: Path) -> None:
     names = ["From", "Class", "Self", "Schema", "Bind", "UnknownTaggedFields", "Float", "Name", "Uuid", "Len", "Items"]
-    made = load(tmp_path, definition(*(field(name, "float64", default=1.5) for name in names)))
-    sample = made.message("Sample")
-    assert sample.FIELDS[:6] == ("from_", "class_", "self_", "schema_", "bind_", "unknown_tagged_fields_")
-    message = sample(**dict.fromkeys(sample.FIELDS, 2.5))
-    assert made.decode("Sample", 0, made.encode(message, 0)) == message
-    assert set(made.to_json(message, 0)) == {name[:1].lower() + name[1:] for name in names}
+    schemas = load_definition(
+        tmp_path, build_definition(*(build_field(name, "float64", default=1.5) for name in names))
+    )
+    sample_class = schemas.message("Sample")
+    assert sample_class.FIELDS[:6] == ("from_", "class_", "self_", "schema_", "bind_", "unknown_tagged_fields_")
+    message = sample_class(**dict.fromkeys(sample_class.FIELDS, 2.5))
+    assert schemas.decode("Sample", 0, schemas.encode(message, 0)) == message
+    assert set(schemas.to_json(message, 0)) == {name[:1].lower() + name[1:] for name in names}
 
 
 @pytest.mark.parametrize(
@@ -216,18 +222,18 @@ def test_words_that_python_or_the_classes_use_themselves(tmp_path: Path) -> None
         "\\\\" * 90,
     ],
 )
-def test_no_text_of_a_definition_is_ever_code(tmp_path: Path, about: str) -> None:
-    made = load(tmp_path, definition(field("A", about=about), about=about))
-    assert made.encode(made.from_json("Sample", 0, {"a": 1}), 0).hex() == "0000000100"
+def test_about_text_cannot_inject_code(tmp_path: Path, about: str) -> None:
+    schemas = load_definition(tmp_path, build_definition(build_field("A", about=about), about=about))
+    assert schemas.encode(schemas.from_json("Sample", 0, {"a": 1}), 0).hex() == "0000000100"
 
 
-def test_a_message_without_fields(tmp_path: Path) -> None:
-    made = load(tmp_path, definition())
-    assert made.encode(made.message("Sample")(), 0) == b"\0"
-    assert repr(made.decode("Sample", 0, b"\0")) == "Sample()"
-    assert made.to_json(made.message("Sample")(), 0) == {}
+def test_message_without_fields_encodes_as_an_empty_tag_section(tmp_path: Path) -> None:
+    schemas = load_definition(tmp_path, build_definition())
+    assert schemas.encode(schemas.message("Sample")(), 0) == b"\0"
+    assert repr(schemas.decode("Sample", 0, b"\0")) == "Sample()"
+    assert schemas.to_json(schemas.message("Sample")(), 0) == {}
 
 
-def test_a_class_is_a_message() -> None:
+def test_only_top_level_classes_are_messages() -> None:
     assert issubclass(UnregisterControllerRequest, Message)
     assert not issubclass(ApiVersion, Message)

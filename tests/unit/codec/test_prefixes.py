@@ -1,4 +1,4 @@
-"""K3: what lies before messages outside of socket frames, and what is wrong with it."""
+"""Tests the type and version prefixes of metadata records, coordinator records and control record keys (K3)."""
 
 from __future__ import annotations
 
@@ -17,21 +17,20 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.prefixes import ControlRecordKey, ControlRecordType, Prefixed
-
-from .samples import decode_error
+from tests.unit.codec.samples import catch_decode_error
 
 BUNDLED = SchemaSet.bundled()
-GOOD = bytes.fromhex("01 1d 00  00002706 00")
+ENCODED_RECORD = bytes.fromhex("01 1d 00  00002706 00")
 """Frame version 1, key 29, version 0, then the record."""
 
 
-def test_a_metadata_record() -> None:
+def test_metadata_record_round_trips() -> None:
     record = UnregisterControllerRecord(controller_id=9990)
-    assert prefixes.encode_metadata_record(BUNDLED, record, 0) == GOOD
-    assert prefixes.decode_metadata_record(BUNDLED, GOOD) == Prefixed(record, 0)
+    assert prefixes.encode_metadata_record(BUNDLED, record, 0) == ENCODED_RECORD
+    assert prefixes.decode_metadata_record(BUNDLED, ENCODED_RECORD) == Prefixed(record, 0)
 
 
-BROKEN = {
+INVALID_RECORDS = {
     "nothing": ("", "frame_version", 0, "the data ends inside a varint"),
     "frame version 0": ("00 1d 00 00002706 00", "frame_version", 0, "frame version 0, not 1"),
     "frame version 2": ("02 1d 00 00002706 00", "frame_version", 0, "frame version 2, not 1"),
@@ -52,9 +51,9 @@ BROKEN = {
 }
 
 
-@pytest.mark.parametrize(("data", "path", "offset", "reason"), BROKEN.values(), ids=list(BROKEN))
-def test_what_is_no_metadata_record(data: str, path: str, offset: int, reason: str) -> None:
-    error = decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, bytes.fromhex(data)))
+@pytest.mark.parametrize(("data", "path", "offset", "reason"), INVALID_RECORDS.values(), ids=list(INVALID_RECORDS))
+def test_invalid_metadata_record_reports_path_offset_and_reason(data: str, path: str, offset: int, reason: str) -> None:
+    error = catch_decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, bytes.fromhex(data)))
     assert error.path == path
     assert error.offset == offset
     assert reason in error.reason
@@ -62,18 +61,18 @@ def test_what_is_no_metadata_record(data: str, path: str, offset: int, reason: s
 
 def test_overlong_varints_are_read() -> None:
     """As Kafka does: `81 00` is 1."""
-    found = prefixes.decode_metadata_record(BUNDLED, bytes.fromhex("8100 9d8000 80808000 00002706 00"))
-    assert found.message == UnregisterControllerRecord(controller_id=9990)
+    decoded = prefixes.decode_metadata_record(BUNDLED, bytes.fromhex("8100 9d8000 80808000 00002706 00"))
+    assert decoded.message == UnregisterControllerRecord(controller_id=9990)
 
 
-def test_numbers_over_127_take_two_bytes() -> None:
+def test_metadata_record_is_encoded_only_in_a_valid_version() -> None:
     record = FeatureLevelRecord(name="x", feature_level=1)
     assert prefixes.encode_metadata_record(BUNDLED, record, 0).hex() == "010c00" + "0278" + "0001" + "00"
     with pytest.raises(UnsupportedVersionError):
         prefixes.encode_metadata_record(BUNDLED, record, 300)
 
 
-def test_every_record_of_the_set_and_every_version() -> None:
+def test_every_metadata_record_round_trips_in_every_version() -> None:
     for name in BUNDLED.names:
         schema = BUNDLED.schema(name)
         if schema.kind.value != "metadata" or name.startswith("Remote"):
@@ -81,79 +80,91 @@ def test_every_record_of_the_set_and_every_version() -> None:
         for version in schema.valid_versions:
             record = BUNDLED.message(name)()
             data = prefixes.encode_metadata_record(BUNDLED, record, version)
-            found = prefixes.decode_metadata_record(BUNDLED, data)
-            assert found.version == version
-            assert found.trailing == 0
-            assert prefixes.encode_metadata_record(BUNDLED, found.message, version) == data
+            decoded = prefixes.decode_metadata_record(BUNDLED, data)
+            assert decoded.version == version
+            assert decoded.trailing == 0
+            assert prefixes.encode_metadata_record(BUNDLED, decoded.message, version) == data
 
 
-def test_another_set_has_other_records() -> None:
-    """C2: version 5 of RegisterBrokerRecord is the overlay's; 4.4.0 refuses it."""
+def test_record_version_of_an_overlay_needs_that_overlay() -> None:
+    """C2: version 5 of RegisterBrokerRecord is the overlay's; 4.4.0 rejects it."""
     overlaid = SchemaSet.bundled("static-configs")
-    data = prefixes.encode_metadata_record(overlaid, overlaid.record(0)(), 5)
+    register_broker_key = 0
+    data = prefixes.encode_metadata_record(overlaid, overlaid.record(register_broker_key)(), 5)
     assert prefixes.decode_metadata_record(overlaid, data).version == 5
-    error = decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, data))
+    error = catch_decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, data))
     assert error.path == "version"
 
 
-def test_a_coordinator_key() -> None:
+def test_coordinator_key_is_prefixed_with_its_type() -> None:
     key = OffsetCommitKey(group="g", topic="t", partition=1)
     data = bytes.fromhex("0001 0001 67 0001 74 00000001")
     assert prefixes.encode_coordinator_key(BUNDLED, key) == data
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data) == Prefixed(key, 0)
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data + b"x").trailing == 1
-    error = decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, data))
+
+    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, data))
     assert error.path == "type"
     assert error.offset == 0
     assert "a key of type 1, where TransactionLogKey has 0" in error.reason
-    assert decode_error(lambda: prefixes.coordinator_key_type(b"\0")).path == "type"
-    error = decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data[:5]))
+    assert catch_decode_error(lambda: prefixes.coordinator_key_type(b"\0")).path == "type"
+    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data[:5]))
     assert error.path == "topic"
     assert error.offset == 5
 
 
-def test_a_value_behind_its_version() -> None:
+def test_value_is_prefixed_with_its_version() -> None:
     value = TransactionLogValue(producer_id=5)
     data = prefixes.encode_versioned(BUNDLED, value, 1)
     assert data[:10].hex() == "0001" + f"{5:016x}"
     assert prefixes.decode_versioned(BUNDLED, TransactionLogValue, data) == Prefixed(value, 1)
     subscription = prefixes.encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["t"]), 0)
     assert subscription.hex() == "0000" + "00000001" + "000174" + "ffffffff"
-    for prefix in ("0002", "ffff"):
-        error = decode_error(
-            lambda prefix=prefix: prefixes.decode_versioned(
-                BUNDLED, TransactionLogValue, bytes.fromhex(prefix) + data[2:]
-            )  # type: ignore[misc]
-        )
-        assert error.path == "version"
-        assert error.offset == 0
-    assert decode_error(lambda: prefixes.decode_versioned(BUNDLED, TransactionLogValue, b"")).path == "version"
 
 
-def test_a_control_record_key() -> None:
+@pytest.mark.parametrize("prefix", ["0002", "ffff"])
+def test_value_with_an_unknown_version_is_rejected(prefix: str) -> None:
+    data = bytes.fromhex(prefix) + BUNDLED.encode(TransactionLogValue(producer_id=5), 1)
+    error = catch_decode_error(lambda: prefixes.decode_versioned(BUNDLED, TransactionLogValue, data))
+    assert error.path == "version"
+    assert error.offset == 0
+
+
+def test_value_without_a_version_is_rejected() -> None:
+    assert catch_decode_error(lambda: prefixes.decode_versioned(BUNDLED, TransactionLogValue, b"")).path == "version"
+
+
+def test_control_record_key_has_a_version_and_a_type() -> None:
     key = prefixes.decode_control_record_key(bytes.fromhex("0000 0006"))
     assert key.kind == ControlRecordType.KRAFT_VOTERS
     assert key.type == 6
     assert key.version == 0
-    later = prefixes.decode_control_record_key(bytes.fromhex("0001 0063 cafe"))
-    assert later.kind == ControlRecordType.UNKNOWN
-    assert later.type == 99
-    assert later.version == 1
+
+
+def test_unknown_control_record_type_is_preserved() -> None:
+    future_key = prefixes.decode_control_record_key(bytes.fromhex("0001 0063 cafe"))
+    assert future_key.kind == ControlRecordType.UNKNOWN
+    assert future_key.type == 99
+    assert future_key.version == 1
     assert prefixes.encode_control_record_key(ControlRecordKey(99, 1)).hex() == "00010063"
     assert prefixes.decode_control_record_key(bytes.fromhex("0000 ffff")).kind is ControlRecordType.UNKNOWN
-    for data, path in (
-        ("", "version"),
-        ("00", "version"),
-        ("0000", "type"),
-        ("000000", "type"),
-        ("ffff0000", "version"),
-    ):
-        assert decode_error(lambda data=data: prefixes.decode_control_record_key(bytes.fromhex(data))).path == path  # type: ignore[misc]
+
+
+@pytest.mark.parametrize(
+    ("data", "path"),
+    [("", "version"), ("00", "version"), ("0000", "type"), ("000000", "type"), ("ffff0000", "version")],
+)
+def test_invalid_control_record_key_reports_the_field(data: str, path: str) -> None:
+    error = catch_decode_error(lambda: prefixes.decode_control_record_key(bytes.fromhex(data)))
+    assert error.path == path
+
+
+def test_control_record_type_outside_int16_is_rejected() -> None:
     with pytest.raises(EncodeError):
         prefixes.encode_control_record_key(ControlRecordKey(2**15))
 
 
-def test_what_has_no_such_prefix() -> None:
+def test_encoding_rejects_another_message_kind_or_an_invalid_field() -> None:
     with pytest.raises(EncodeError, match="a message of type coordinator-key, expected a metadata"):
         prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), 0)
     with pytest.raises(EncodeError, match="expected a coordinator-key"):

@@ -8,7 +8,7 @@ from kafkaproto.properties import Entry, EscapeError, entries
 from tests.growth import grows_in_proportion
 
 
-def test_entries_and_their_lines() -> None:
+def test_entries_are_unescaped_and_keep_their_line_numbers() -> None:
     text = "# a=1\n\n a : b c \\\n   # d\\u00e9\\\\\r\n!no\nkey\\ one=\\\n\n=\nlast\\"
     assert list(entries(text)) == [
         Entry("a", "b c # dé\\", 3),
@@ -18,7 +18,7 @@ def test_entries_and_their_lines() -> None:
     ]
 
 
-def test_an_escape_without_its_digits_is_not_repeated() -> None:
+def test_invalid_escape_is_reported_without_the_value() -> None:
     with pytest.raises(EscapeError) as caught:
         list(entries("a=1\npassword=\\u12secret"))
     assert caught.value.line == 2
@@ -26,6 +26,6 @@ def test_an_escape_without_its_digits_is_not_repeated() -> None:
 
 
 @pytest.mark.parametrize("line", ["a=b\\\n", "\\\n", "a=b\n", "#\\\n", "\\", "\\u0041", " ", "="])
-def test_no_line_is_read_again(line: str) -> None:
-    """Known fault: 60 KB of lines that continue each other took half a minute."""
+def test_parsing_takes_linear_time(line: str) -> None:
+    """Regression: 60 KB of lines that continue each other took half a minute."""
     assert grows_in_proportion(lambda size: line * size, lambda text: list(entries(text)), 2000)

@@ -1,4 +1,4 @@
-"""What each release knows: facts files, metadata versions, the features that a node registers (D8, D12, D13)."""
+"""Tests the facts of each Kafka release: metadata versions, features, APIs and errors (D8, D12, D13)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
 from kafkaproto.schema.directories import data_directory
 
-LATEST = {
+LATEST_METADATA_VERSIONS = {
     "3.9": (21, "3.9-IV0"),
     "4.0": (25, "4.0-IV3"),
     "4.1": (27, "4.1-IV1"),
@@ -25,7 +25,7 @@ LATEST = {
 }
 
 
-def test_there_are_six() -> None:
+def test_releases_3_9_to_4_4_are_known() -> None:
     assert RELEASES == ("3.9", "4.0", "4.1", "4.2", "4.3", "4.4")
     assert [release_facts(release).full for release in RELEASES] == [
         "3.9.1",
@@ -43,81 +43,89 @@ def test_there_are_six() -> None:
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_the_latest_production_level(release: str) -> None:
+def test_release_reports_its_latest_production_metadata_version(release: str) -> None:
     latest = release_facts(release).latest_production_metadata_version
-    assert (latest.level, latest.version) == LATEST[release]
+    assert (latest.level, latest.version) == LATEST_METADATA_VERSIONS[release]
 
 
 @pytest.mark.parametrize("text", ["15", "3.7-IV0", " 15 "])
-def test_a_metadata_version_by_level_and_by_name(text: str) -> None:
+def test_metadata_version_is_found_by_level_or_name(text: str) -> None:
     for release in RELEASES:
-        found = release_facts(release).metadata_version(text)
-        assert found.level == 15
-        assert found.version == "3.7-IV0"
-        assert found.release == "3.7"
+        version = release_facts(release).metadata_version(text)
+        assert version.level == 15
+        assert version.version == "3.7-IV0"
+        assert version.release == "3.7"
 
 
-def test_a_metadata_version_by_release() -> None:
-    """A release's name is its latest production level."""
+def test_release_name_resolves_to_its_latest_production_level() -> None:
     facts = release_facts("4.4")
     assert {name: facts.metadata_version(name).level for name in ("3.7", "4.0", "4.3", "4.4")} == {
-        "3.7": 19, "4.0": 25, "4.3": 30, "4.4": 33,
-    }  # fmt: skip
+        "3.7": 19,
+        "4.0": 25,
+        "4.3": 30,
+        "4.4": 33,
+    }
 
 
 @pytest.mark.parametrize(
     "text", ["", "6", "34", "99", "-1", "3.7-IV9", "4.9", "latest", "15.0", "015", "metadata.version"]
 )
-def test_a_metadata_version_that_there_is_not(text: str) -> None:
+def test_unknown_metadata_version_reports_the_known_range(text: str) -> None:
     with pytest.raises(ValueError, match=r"Kafka 4\.0 knows no metadata\.version '.*'; it knows 7 \(3\.3-IV3\) to \d+"):
         release_facts("4.0").metadata_version(text)
 
 
-def test_what_a_node_registers_and_advertises() -> None:
-    """metadata.version first, from 7 on; then the other features in the order of the release."""
-    for release in RELEASES:
-        ranges = release_facts(release).feature_ranges()
-        assert next(iter(ranges.items())) == ("metadata.version", (1 if release == "3.9" else 7, LATEST[release][0]))
-        assert list(ranges)[1:] == [one.name for one in release_facts(release).features.values() if one.max > 0]
-    known = {
+@pytest.mark.parametrize("release", RELEASES)
+def test_feature_ranges_list_metadata_version_first(release: str) -> None:
+    facts = release_facts(release)
+    min_level = 1 if release == "3.9" else 7
+    max_level, _ = LATEST_METADATA_VERSIONS[release]
+    other_features = [feature.name for feature in facts.features.values() if feature.max > 0]
+
+    ranges = facts.feature_ranges()
+
+    assert list(ranges) == ["metadata.version", *other_features]
+    assert ranges["metadata.version"] == (min_level, max_level)
+
+
+def test_each_release_registers_the_features_of_real_kafka() -> None:
+    features_of_4_0 = {
         "metadata.version",
         "kraft.version",
         "transaction.version",
         "group.version",
         "eligible.leader.replicas.version",
     }
-    assert set(release_facts("4.0").feature_ranges()) == known
+    assert set(release_facts("4.0").feature_ranges()) == features_of_4_0
     # 4.1 has a streams.version of 0 only, and a real one does not register it.
-    assert set(release_facts("4.1").feature_ranges()) == known | {"share.version"}
-    assert set(release_facts("4.2").feature_ranges()) == known | {"share.version", "streams.version"}
+    assert set(release_facts("4.1").feature_ranges()) == features_of_4_0 | {"share.version"}
+    assert set(release_facts("4.2").feature_ranges()) == features_of_4_0 | {"share.version", "streams.version"}
     assert release_facts("4.4").feature_ranges()["kraft.version"] == (0, 1)
 
 
-def test_no_release_knows_the_marker_as_a_feature() -> None:
-    """D13."""
+def test_d13_no_release_has_the_marker_as_a_feature() -> None:
     for release in RELEASES:
         assert DECOMMISSION_MARKER not in release_facts(release).feature_ranges()
 
 
-def test_key_94_and_its_error_are_of_4_4() -> None:
-    """D15: what a release does not know keeps no meaning of ours."""
+def test_d15_unregister_controller_and_its_error_are_new_in_4_4() -> None:
     for release in RELEASES[:-1]:
-        assert 94 not in release_facts(release).apis
-        assert 136 not in release_facts(release).errors
-    api = release_facts("4.4").apis[94]
+        assert ApiKey.UNREGISTER_CONTROLLER not in release_facts(release).apis
+        assert ErrorCode.CONTROLLER_ID_NOT_REGISTERED not in release_facts(release).errors
+    api = release_facts("4.4").apis[ApiKey.UNREGISTER_CONTROLLER]
     assert api.name == "UnregisterController"
     assert api.min == 0
     assert api.max == 0
     assert api.forwardable is True
     assert set(api.listeners) >= {"broker", "controller"}
-    assert release_facts("4.4").errors[136].name == "CONTROLLER_ID_NOT_REGISTERED"
+    assert release_facts("4.4").errors[ErrorCode.CONTROLLER_ID_NOT_REGISTERED].name == "CONTROLLER_ID_NOT_REGISTERED"
 
 
-def test_the_enumerations_are_those_of_4_4() -> None:
+def test_enumerations_are_those_of_4_4() -> None:
     facts = release_facts("4.4")
     assert {key.value for key in ApiKey} == set(facts.apis)
     assert {code.value: (code.name, code.retriable) for code in ErrorCode} == {
-        code: (one.name, one.retriable) for code, one in facts.errors.items()
+        code: (error.name, error.retriable) for code, error in facts.errors.items()
     }
     assert ErrorCode.NOT_CONTROLLER.retriable
     assert not ErrorCode.CONTROLLER_ID_NOT_REGISTERED.retriable
@@ -125,7 +133,7 @@ def test_the_enumerations_are_those_of_4_4() -> None:
 
 
 def test_apis_and_definitions_agree() -> None:
-    """Facts and definitions of 4.4.0 were taken apart from each other."""
+    """The facts and the definitions of 4.4.0 were extracted independently."""
     bundled = SchemaSet.bundled()
     for api in release_facts("4.4").apis.values():
         valid = bundled.request(api.key).schema().valid_versions
@@ -138,22 +146,18 @@ def test_apis_and_definitions_agree() -> None:
             assert api.max <= api.max_unstable
 
 
-# -- files
-
-
-def changed(folder: Path, change: Callable[[dict[str, Any]], object]) -> Path:
+def write_changed_facts(directory: Path, change: Callable[[dict[str, Any]], object]) -> Path:
     value = json.loads((data_directory() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
     change(value)
-    path = folder / "kafka-4.4.0.json"
+    path = directory / "kafka-4.4.0.json"
     path.write_text(json.dumps(value), encoding="utf-8")
     return path
 
 
-def test_a_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> None:
-    """D13."""
+def test_d13_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> None:
     marker = {"name": DECOMMISSION_MARKER, "min": 1, "max": 1, "levels": []}
     with pytest.raises(SchemaError, match=f"{DECOMMISSION_MARKER} marks retired controllers") as caught:
-        load_facts(changed(tmp_path, lambda facts: facts["features"].append(marker)))
+        load_facts(write_changed_facts(tmp_path, lambda facts: facts["features"].append(marker)))
     assert caught.value.file == "kafka-4.4.0.json"
     assert caught.value.field == "features"
 
@@ -169,12 +173,14 @@ def test_a_release_that_declares_the_marker_fails_to_load(tmp_path: Path) -> Non
         lambda facts: facts["metadata_versions"].append({}),
     ],
 )
-def test_a_file_of_another_form(tmp_path: Path, change: Callable[[dict[str, Any]], object]) -> None:
+def test_facts_with_an_invalid_structure_are_rejected(
+    tmp_path: Path, change: Callable[[dict[str, Any]], object]
+) -> None:
     with pytest.raises(SchemaError, match="not in the form of release facts"):
-        load_facts(changed(tmp_path, change))
+        load_facts(write_changed_facts(tmp_path, change))
 
 
-def test_a_file_that_is_none(tmp_path: Path) -> None:
+def test_missing_or_malformed_facts_file_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(SchemaError, match="can't be read"):
         load_facts(tmp_path / "missing.json")
     for content in ("", "{", "[]"):

@@ -1,4 +1,4 @@
-"""K2: definitions are read as Kafka's generator reads them, and what is wrong is named: file, line, field and rule."""
+"""Tests that definitions are parsed as by Kafka's generator, and that errors name file, line, field and rule (K2)."""
 
 from __future__ import annotations
 
@@ -12,24 +12,20 @@ from kafkaproto.schema.names import attribute_name, json_name, snake_case
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.schema.text import without_comments
 from kafkaproto.schema.versions import NO_VERSIONS, Versions
-
-from .samples import Definition, definition, field, text
+from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
 FILE = "message/Sample.json"
 
 
-def refused(source: str | Definition) -> SchemaError:
+def catch_schema_error(source: str | Definition) -> SchemaError:
     with pytest.raises(SchemaError) as caught:
-        parse_message(source if isinstance(source, str) else text(source), FILE)
+        parse_message(source if isinstance(source, str) else dump_definition(source), FILE)
     assert caught.value.file == FILE
     assert str(caught.value).startswith(FILE)
     return caught.value
 
 
-# -- the text
-
-
-def test_comments_go_outside_texts_only() -> None:
+def test_comments_are_blanked_only_outside_strings() -> None:
     source = '{"a": "// kept /* kept */ \\" //", // gone "x"\n "b": 1 /* gone\n */ }'
     clean = without_comments(source)
     assert '"// kept /* kept */ \\" //"' in clean
@@ -38,7 +34,7 @@ def test_comments_go_outside_texts_only() -> None:
     assert clean.count("\n") == source.count("\n")
 
 
-def test_a_definition_with_comments_and_every_key() -> None:
+def test_every_key_of_a_definition_is_parsed() -> None:
     schema = parse_message(
         """
         // Licensed to nobody.
@@ -85,9 +81,9 @@ def test_a_definition_with_comments_and_every_key() -> None:
     assert schema.struct("Common").fields[0].default == 0x7FFF_FFFF
 
 
-def test_the_draft_of_the_static_configs_has_a_comma_too_many() -> None:
-    """The draft KIP's own listing ends a list of fields with a comma: the line is that of the comma."""
-    error = refused(
+def test_trailing_comma_is_reported_at_its_line() -> None:
+    """The listing in the draft KIP on static configs has this mistake."""
+    error = catch_schema_error(
         '{\n  "type": "data",\n  "name": "Sample",\n  "validVersions": "0",\n  "fields": [\n'
         '    {"name": "A", "type": "int8", "versions": "0+"},\n  ]\n}\n'
     )
@@ -106,75 +102,89 @@ def test_the_draft_of_the_static_configs_has_a_comma_too_many() -> None:
         ('{"apiKey": ' + "9" * 5000 + "}", None, "not JSON"),
     ],
 )
-def test_what_is_not_json(source: str, line: int | None, rule: str) -> None:
-    error = refused(source)
+def test_invalid_json_reports_line_and_reason(source: str, line: int | None, rule: str) -> None:
+    error = catch_schema_error(source)
     assert error.line == line
     assert error.field == ""
     assert rule in error.rule
 
 
-# -- rules
-
-
-def struct(name: str, *fields: Definition, versions: str = "0+") -> Definition:
+def build_struct(name: str, *fields: Definition, versions: str = "0+") -> Definition:
     return {"name": name, "versions": versions, "fields": list(fields)}
 
 
 TAG_0: dict[str, Any] = {"tag": 0, "taggedVersions": "0+"}
-BROKEN: dict[str, tuple[Definition, str, str]] = {
+INVALID_DEFINITIONS: dict[str, tuple[Definition, str, str]] = {
     "misspelt key of a field": (
-        definition(field("A", nullableVersion="0+")),
+        build_definition(build_field("A", nullableVersion="0+")),
         "Sample.A",
         "'nullableVersion', nullableVersions is meant?",
     ),
-    "misspelt key of a message": (definition(flexibleVersion="0+"), "Sample", "flexibleVersions is meant?"),
+    "misspelt key of a message": (build_definition(flexibleVersion="0+"), "Sample", "flexibleVersions is meant?"),
     "misspelt key of a common struct": (
-        definition(commonStructs=[{**struct("C"), "feilds": []}]),
+        build_definition(commonStructs=[{**build_struct("C"), "feilds": []}]),
         "Sample.C",
         "fields is meant?",
     ),
-    "no name": (definition(field("")), "Sample", "not made of letters and digits"),
-    "name with a dash": (definition(field("A-B")), "Sample", "not made of letters and digits"),
-    "no type": (definition({"name": "A", "versions": "0+"}), "Sample.A", "type is missing"),
-    "unknown kind": (definition(type="reqest"), "Sample", "'reqest' is not one of request"),
-    "unknown type": (definition(field("A", "in32")), "Sample.A", "unknown type 'in32', int32 is meant?"),
-    "array of arrays": (definition(field("A", "[][]int32")), "Sample.A", "unknown type"),
-    "array of records": (definition(field("A", "[]records")), "Sample.A", "array of records"),
-    "unknown struct": (definition(field("A", "[]Gone")), "Sample.A", "no struct Gone is declared"),
+    "no name": (build_definition(build_field("")), "Sample", "not made of letters and digits"),
+    "name with a dash": (build_definition(build_field("A-B")), "Sample", "not made of letters and digits"),
+    "no type": (build_definition({"name": "A", "versions": "0+"}), "Sample.A", "type is missing"),
+    "unknown kind": (build_definition(type="reqest"), "Sample", "'reqest' is not one of request"),
+    "unknown type": (build_definition(build_field("A", "in32")), "Sample.A", "unknown type 'in32', int32 is meant?"),
+    "array of arrays": (build_definition(build_field("A", "[][]int32")), "Sample.A", "unknown type"),
+    "array of records": (build_definition(build_field("A", "[]records")), "Sample.A", "array of records"),
+    "unknown struct": (build_definition(build_field("A", "[]Gone")), "Sample.A", "no struct Gone is declared"),
     "unknown struct in a struct that nothing names": (
-        definition(commonStructs=[struct("C", field("A", "Gone"))]),
+        build_definition(commonStructs=[build_struct("C", build_field("A", "Gone"))]),
         "Sample.C.A",
         "no struct Gone is declared",
     ),
     "a struct twice": (
-        definition(field("A", "X", fields=[field("B")]), field("C", "X", fields=[field("D")])),
+        build_definition(
+            build_field("A", "X", fields=[build_field("B")]), build_field("C", "X", fields=[build_field("D")])
+        ),
         "Sample.C",
         "struct X is declared twice",
     ),
     "a struct with the message's name": (
-        definition(field("A", "Sample", fields=[field("B")])),
+        build_definition(build_field("A", "Sample", fields=[build_field("B")])),
         "Sample.A",
         "has the name of its message",
     ),
     "a struct that can't be a class": (
-        definition(commonStructs=[struct("None", field("A"))]),
+        build_definition(commonStructs=[build_struct("None", build_field("A"))]),
         "Sample",
         "is not a valid class name",
     ),
-    "a field twice": (definition(field("A"), field("A", "string")), "Sample.A", "duplicate field name"),
-    "a field twice but for case": (definition(field("AbC"), field("abC")), "Sample.abC", "duplicate field name"),
+    "a field twice": (
+        build_definition(build_field("A"), build_field("A", "string")),
+        "Sample.A",
+        "duplicate field name",
+    ),
+    "a field twice but for case": (
+        build_definition(build_field("AbC"), build_field("abC")),
+        "Sample.abC",
+        "duplicate field name",
+    ),
     "a struct in itself": (
-        definition(field("A", "X"), commonStructs=[struct("X", field("B", "[]X"))]),
+        build_definition(build_field("A", "X"), commonStructs=[build_struct("X", build_field("B", "[]X"))]),
         "Sample.A.B",
         "contains itself",
     ),
     "a struct in itself by another": (
-        definition(field("A", "X"), commonStructs=[struct("X", field("B", "Y")), struct("Y", field("C", "X"))]),
+        build_definition(
+            build_field("A", "X"),
+            commonStructs=[build_struct("X", build_field("B", "Y")), build_struct("Y", build_field("C", "X"))],
+        ),
         "Sample.A.B.C",
         "struct X contains itself",
     ),
-    "fields under a scalar": (definition(field("A", fields=[field("B")])), "Sample.A", "which is not a struct"),
-    "versions missing": (definition({"name": "A", "type": "int8"}), "Sample.A", "versions is missing"),
+    "fields under a scalar": (
+        build_definition(build_field("A", fields=[build_field("B")])),
+        "Sample.A",
+        "which is not a struct",
+    ),
+    "versions missing": (build_definition({"name": "A", "type": "int8"}), "Sample.A", "versions is missing"),
     "valid versions missing": (
         {"type": "data", "name": "Sample", "fields": []},
         "Sample",
@@ -190,121 +200,155 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
         "Sample",
         "fields must be a list of objects",
     ),
-    "a range that is none": (
-        definition(field("A", versions="1..2")),
+    "a malformed range": (
+        build_definition(build_field("A", versions="1..2")),
         "Sample.A",
         "versions: '1..2' is not a version range",
     ),
-    "a range that is empty": (definition(field("A", versions="3-2")), "Sample.A", "is empty"),
-    "a range beyond int16": (definition(field("A", versions="40000+")), "Sample.A", "beyond 32767"),
-    "a closed flexible range": (definition(flexibleVersions="0-1"), "Sample", "must be open at its end"),
+    "a range that is empty": (build_definition(build_field("A", versions="3-2")), "Sample.A", "is empty"),
+    "a range beyond int16": (build_definition(build_field("A", versions="40000+")), "Sample.A", "beyond 32767"),
+    "a closed flexible range": (build_definition(flexibleVersions="0-1"), "Sample", "must be open at its end"),
     "duplicate tag": (
-        definition(field("A", **TAG_0), field("B", **TAG_0)),
+        build_definition(build_field("A", **TAG_0), build_field("B", **TAG_0)),
         "Sample",
         "each once; they are 0, 0",
     ),
     "a tag left out": (
-        definition(field("A", **TAG_0), field("B", tag=2, taggedVersions="0+")),
+        build_definition(build_field("A", **TAG_0), build_field("B", tag=2, taggedVersions="0+")),
         "Sample",
         "they are 0, 2",
     ),
-    "tag without versions": (definition(field("A", tag=0)), "Sample.A", "a tag without taggedVersions"),
-    "versions without tag": (definition(field("A", taggedVersions="0+")), "Sample.A", "taggedVersions without a tag"),
+    "tag without versions": (build_definition(build_field("A", tag=0)), "Sample.A", "a tag without taggedVersions"),
+    "versions without tag": (
+        build_definition(build_field("A", taggedVersions="0+")),
+        "Sample.A",
+        "taggedVersions without a tag",
+    ),
     "a tag that is not a number": (
-        definition(field("A", tag="x", taggedVersions="0+")),
+        build_definition(build_field("A", tag="x", taggedVersions="0+")),
         "Sample.A",
         "tag 'x' is not a number",
     ),
     "a closed tagged range": (
-        definition(field("A", tag=0, taggedVersions="0-1")),
+        build_definition(build_field("A", tag=0, taggedVersions="0-1")),
         "Sample.A",
         "must be open at its end",
     ),
     "tagged where absent": (
-        definition(field("A", versions="1+", **TAG_0)),
+        build_definition(build_field("A", versions="1+", **TAG_0)),
         "Sample.A",
         "reach outside the versions 1+",
     ),
     "tagged where not flexible": (
-        definition(field("A", **TAG_0), flexibleVersions="1+"),
+        build_definition(build_field("A", **TAG_0), flexibleVersions="1+"),
         "Sample.A",
         "reach outside flexibleVersions 1+",
     ),
     "null default where not nullable": (
-        definition(field("A", "string", default="null")),
+        build_definition(build_field("A", "string", default="null")),
         "Sample.A",
         "default null, but nullableVersions none",
     ),
     "null default where nullable later": (
-        definition(field("A", "string", default="null", nullableVersions="1+")),
+        build_definition(build_field("A", "string", default="null", nullableVersions="1+")),
         "Sample.A",
         "nullableVersions 1+ are not all",
     ),
-    "nullable int": (definition(field("A", nullableVersions="0+")), "Sample.A", "a type that can't be null"),
-    "default beyond its type": (definition(field("A", "int8", default=128)), "Sample.A", "outside int8, -128 to 127"),
-    "default that is not a number": (definition(field("A", default="x")), "Sample.A", "'x' is not a valid int32"),
-    "default that is no bool": (definition(field("A", "bool", default="yes")), "Sample.A", "neither true nor false"),
-    "default that is no float": (
-        definition(field("A", "float64", default="x")),
+    "nullable int": (
+        build_definition(build_field("A", nullableVersions="0+")),
+        "Sample.A",
+        "a type that can't be null",
+    ),
+    "default beyond its type": (
+        build_definition(build_field("A", "int8", default=128)),
+        "Sample.A",
+        "outside int8, -128 to 127",
+    ),
+    "default that is not a number": (
+        build_definition(build_field("A", default="x")),
+        "Sample.A",
+        "'x' is not a valid int32",
+    ),
+    "default that is not a bool": (
+        build_definition(build_field("A", "bool", default="yes")),
+        "Sample.A",
+        "neither true nor false",
+    ),
+    "default that is not a float": (
+        build_definition(build_field("A", "float64", default="x")),
         "Sample.A",
         "'x' is not a valid float64",
     ),
-    "default that is not a UUID": (definition(field("A", "uuid", default="x")), "Sample.A", "'x' is not a UUID"),
+    "default that is not a UUID": (
+        build_definition(build_field("A", "uuid", default="x")),
+        "Sample.A",
+        "'x' is not a UUID",
+    ),
     "default of an array": (
-        definition(field("A", "[]int8", default="[1]")),
+        build_definition(build_field("A", "[]int8", default="[1]")),
         "Sample.A",
         "an array starts empty or null",
     ),
     "default of a struct": (
-        definition(field("A", "X", default="x", fields=[field("B")])),
+        build_definition(build_field("A", "X", default="x", fields=[build_field("B")])),
         "Sample.A",
         "a struct starts new or null",
     ),
-    "default of bytes": (definition(field("A", "bytes", default="x")), "Sample.A", "bytes start empty or null"),
-    "ignorable that is no bool": (definition(field("A", ignorable="maybe")), "Sample.A", "neither true nor false"),
-    "about that is no text": (definition(field("A", about=1)), "Sample.A", "about must be a string"),
-    "fields that are no list": (definition(fields={}), "Sample", "fields must be a list of objects"),
-    "api key beyond int16": (definition(apiKey=32768), "Sample", "apiKey 32768 is not a valid int16"),
-    "api key that is not a number": (definition(apiKey="94"), "Sample", "apiKey '94' is not a valid int16"),
-    "listeners that are no list": (definition(listeners="broker"), "Sample", "a list of strings"),
+    "default of bytes": (
+        build_definition(build_field("A", "bytes", default="x")),
+        "Sample.A",
+        "bytes start empty or null",
+    ),
+    "ignorable that is not a bool": (
+        build_definition(build_field("A", ignorable="maybe")),
+        "Sample.A",
+        "neither true nor false",
+    ),
+    "about that is not a text": (build_definition(build_field("A", about=1)), "Sample.A", "about must be a string"),
+    "fields that are not a list": (build_definition(fields={}), "Sample", "fields must be a list of objects"),
+    "api key beyond int16": (build_definition(apiKey=32768), "Sample", "apiKey 32768 is not a valid int16"),
+    "api key that is not a number": (build_definition(apiKey="94"), "Sample", "apiKey '94' is not a valid int16"),
+    "listeners that are not a list": (build_definition(listeners="broker"), "Sample", "a list of strings"),
 }
 
 
-@pytest.mark.parametrize(("source", "where", "rule"), BROKEN.values(), ids=list(BROKEN))
-def test_a_broken_rule_is_named(source: Definition, where: str, rule: str) -> None:
-    error = refused(source)
-    assert error.field == where
+@pytest.mark.parametrize(("source", "field_path", "rule"), INVALID_DEFINITIONS.values(), ids=list(INVALID_DEFINITIONS))
+def test_invalid_definition_reports_field_rule_and_line(source: Definition, field_path: str, rule: str) -> None:
+    error = catch_schema_error(source)
+    assert error.field == field_path
     assert rule in error.rule
     if error.field:
-        lines = text(source).splitlines()
+        lines = dump_definition(source).splitlines()
         assert error.line is not None
-        assert f'"{error.field.rpartition(".")[2]}"' in lines[error.line - 1]
+        field_name = error.field.split(".")[-1]
+        assert f'"{field_name}"' in lines[error.line - 1]
 
 
-def test_the_text_of_an_error_names_file_line_field_and_rule() -> None:
+def test_text_of_an_error_names_file_line_field_and_rule() -> None:
     source = (
         '{"type": "data", "name": "Sample", "validVersions": "0", "flexibleVersions": "0+", "fields": [\n'
         '{"name": "A", "type": "X", "versions": "0+", "fields": [\n'
         '{"name": "B", "type": "in32", "versions": "0+"}\n]}]}'
     )
-    assert str(refused(source)) == f"{FILE}:3: Sample.A.B: unknown type 'in32', int32 is meant?"
+    assert str(catch_schema_error(source)) == f"{FILE}:3: Sample.A.B: unknown type 'in32', int32 is meant?"
 
 
-# -- what is allowed
-
-
-def test_unlike_keys_are_facts_of_newer_releases() -> None:
-    schema = parse_message(text(definition(field("A", somethingNew=1), andMore=[])), FILE)
-    assert [one.name for one in schema.root.fields] == ["A"]
+def test_unknown_key_is_accepted_unless_it_resembles_a_known_one() -> None:
+    schema = parse_message(dump_definition(build_definition(build_field("A", somethingNew=1), andMore=[])), FILE)
+    assert [spec.name for spec in schema.root.fields] == ["A"]
 
 
 def test_versions_may_be_missing_where_tagged() -> None:
-    schema = parse_message(text(definition({"name": "A", "type": "int8", "tag": 0, "taggedVersions": "1+"})), FILE)
+    schema = parse_message(
+        dump_definition(build_definition({"name": "A", "type": "int8", "tag": 0, "taggedVersions": "1+"})), FILE
+    )
     assert str(schema.root.fields[0].versions) == "1+"
 
 
-def test_a_removed_api_has_no_versions() -> None:
-    schema = parse_message(text({"type": "request", "apiKey": 4, "name": "Gone", "validVersions": "none"}), FILE)
+def test_removed_api_has_no_versions() -> None:
+    schema = parse_message(
+        dump_definition({"type": "request", "apiKey": 4, "name": "Gone", "validVersions": "none"}), FILE
+    )
     assert not schema.valid_versions
     assert not schema.root.fields
 
@@ -328,43 +372,46 @@ def test_a_removed_api_has_no_versions() -> None:
         ("records", None, None),
     ],
 )
-def test_defaults(kind: str, raw: object, value: object) -> None:
-    """`"default": null` is no default; the text "null" is the one that means null (next test)."""
+def test_default_is_converted_to_the_field_type(kind: str, raw: object, value: object) -> None:
+    """JSON's null means that there is no default. Only the string "null" means null."""
     nullable: dict[str, Any] = {"nullableVersions": "0+"} if kind in ("string", "bytes", "[]int32") else {}
-    schema = parse_message(text(definition(field("A", kind, default=raw, **nullable))), FILE)
+    schema = parse_message(dump_definition(build_definition(build_field("A", kind, default=raw, **nullable))), FILE)
     assert schema.root.fields[0].default == value
 
 
 @pytest.mark.parametrize("kind", ["string", "bytes", "records", "[]int32"])
-def test_the_text_null_is_null(kind: str) -> None:
-    schema = parse_message(text(definition(field("A", kind, default="null", nullableVersions="0+"))), FILE)
+def test_string_null_makes_null_the_default(kind: str) -> None:
+    schema = parse_message(
+        dump_definition(build_definition(build_field("A", kind, default="null", nullableVersions="0+"))), FILE
+    )
     assert schema.root.fields[0].default is None
 
 
-@pytest.mark.parametrize(("written", "low", "high"), [("3", 3, 3), ("0-4", 0, 4), ("2+", 2, 32767), (" none ", 0, -1)])
-def test_version_ranges(written: str, low: int, high: int) -> None:
-    versions = Versions.parse(written)
+@pytest.mark.parametrize(
+    ("range_text", "low", "high"), [("3", 3, 3), ("0-4", 0, 4), ("2+", 2, 32767), (" none ", 0, -1)]
+)
+def test_version_range_is_parsed_with_inclusive_bounds(range_text: str, low: int, high: int) -> None:
+    versions = Versions.parse(range_text)
     assert versions.lowest == low
     assert versions.highest == high
-    assert str(versions) == written.strip()
+    assert str(versions) == range_text.strip()
     assert list(versions)[:2] == list(range(low, high + 1))[:2]
     assert (low in versions) == bool(versions)
     assert high + 1 not in versions
     assert "3" not in versions
 
 
-def test_ranges_meet() -> None:
+def test_version_ranges_intersect() -> None:
     assert Versions.parse("0-4") & Versions.parse("2+") == Versions.parse("2-4")
     assert Versions.parse("0-1") & Versions.parse("2+") == NO_VERSIONS
 
 
-def test_names() -> None:
+def test_field_names_are_converted_for_python_and_json() -> None:
     """KRaft is one word in Python, and in JSON only the first letter changes."""
     assert snake_case("KRaftVersionFeature") == "kraft_version_feature"
     assert snake_case("ISRs") == "is_rs"
     assert snake_case("TopicIDs") == "topic_i_ds"
     assert snake_case("ThrottleTimeMs") == "throttle_time_ms"
     assert json_name("KRaftVersionFeature") == "kRaftVersionFeature"
-    assert [attribute_name(name) for name in ("From", "Self", "Schema", "Class", "Name")] == [
-        "from_", "self_", "schema_", "class_", "name",
-    ]  # fmt: skip
+    attributes = [attribute_name(name) for name in ("From", "Self", "Schema", "Class", "Name")]
+    assert attributes == ["from_", "self_", "schema_", "class_", "name"]

@@ -1,4 +1,4 @@
-"""UTF-8 as Kafka's own code reads and writes it; each row was asked of Kafka 4.4.0."""
+"""Tests that UTF-8 is encoded and decoded as in Kafka. The expected values were recorded from Kafka 4.4.0."""
 
 from __future__ import annotations
 
@@ -7,6 +7,13 @@ import pytest
 import kafkaproto
 from kafkaproto.layout.text import read_text, write_text
 from kafkaproto.messages import UnregisterControllerResponse
+
+
+def build_response(error_message: bytes) -> bytes:
+    """Return the bytes of an UnregisterControllerResponse with a short error message."""
+    throttle_time_and_error_code = bytes(6)
+    compact_length = bytes([len(error_message) + 1])
+    return throttle_time_and_error_code + compact_length + error_message + b"\0"
 
 
 @pytest.mark.parametrize(
@@ -23,10 +30,10 @@ from kafkaproto.messages import UnregisterControllerResponse
         ("\ud83d\ud83d\ude00\ude00", "3ff09f98803f"),
     ],
 )
-def test_writing(text: str, data: str) -> None:
+def test_encoding_replaces_only_lone_surrogates(text: str, data: str) -> None:
     assert write_text(text).hex() == data
     encoded = kafkaproto.encode(UnregisterControllerResponse(error_message=text), 0)
-    assert encoded[7:-1].hex() == data
+    assert encoded == build_response(bytes.fromhex(data))
 
 
 @pytest.mark.parametrize(
@@ -50,8 +57,7 @@ def test_writing(text: str, data: str) -> None:
         ("f8888080", "\ufffd\ufffd\ufffd\ufffd"),
     ],
 )
-def test_reading_never_fails(data: str, text: str) -> None:
+def test_decoding_replaces_malformed_sequences(data: str, text: str) -> None:
     assert read_text(bytes.fromhex(data)) == text
-    raw = bytes.fromhex(data)
-    whole = bytes(6) + bytes((len(raw) + 1,)) + raw + b"\0"
-    assert kafkaproto.decode(UnregisterControllerResponse, 0, whole).error_message == text
+    encoded = build_response(bytes.fromhex(data))
+    assert kafkaproto.decode(UnregisterControllerResponse, 0, encoded).error_message == text

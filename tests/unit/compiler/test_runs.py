@@ -1,4 +1,7 @@
-"""K1, K5: arrays whose items are read many at a time – equal shapes, shapes that change, tags and cuts in between."""
+"""Tests the bulk decoding of runs of array elements with the same shape (K1, K5).
+
+The shape of a partition is the lengths of its three arrays: replicas, ISR and offline replicas.
+"""
 
 from __future__ import annotations
 
@@ -16,34 +19,39 @@ from kafkaproto.messages.metadata_response import MetadataResponsePartition, Met
 from tests.property.all_paths import codec_of, read_by_all
 
 
-def partition(source: random.Random, *lengths: int) -> MetadataResponsePartition:
-    numbers = [[source.randrange(-5, 2**31) for _ in range(length)] for length in lengths]
+def draw_node_ids(rng: random.Random, count: int) -> list[int]:
+    return [rng.randrange(-5, 2**31) for _ in range(count)]
+
+
+def build_partition(rng: random.Random, *lengths: int) -> MetadataResponsePartition:
+    replicas, isr, offline = (draw_node_ids(rng, length) for length in lengths)
     return MetadataResponsePartition(
-        error_code=source.randrange(10),
-        partition_index=source.randrange(1000),
-        leader_id=source.randrange(1000),
-        replica_nodes=numbers[0],
-        isr_nodes=numbers[1],
-        offline_replicas=numbers[2],
+        error_code=rng.randrange(10),
+        partition_index=rng.randrange(1000),
+        leader_id=rng.randrange(1000),
+        replica_nodes=replicas,
+        isr_nodes=isr,
+        offline_replicas=offline,
     )
 
 
-def topics(source: random.Random, lengths: Callable[[int], tuple[int, int, int]], sizes: list[int]) -> MetadataResponse:
-    return MetadataResponse(
-        topics=[
-            MetadataResponseTopic(
-                name=f"topic-{number}", partitions=[partition(source, *lengths(index)) for index in range(size)]
-            )
-            for number, size in enumerate(sizes)
-        ]
-    )
+def build_metadata(
+    rng: random.Random, lengths: Callable[[int], tuple[int, int, int]], sizes: list[int]
+) -> MetadataResponse:
+    """Build a topic for each partition count in ``sizes``. ``lengths`` maps a partition's index to its shape."""
+    topics = []
+    for number, size in enumerate(sizes):
+        partitions = [build_partition(rng, *lengths(index)) for index in range(size)]
+        topics.append(MetadataResponseTopic(name=f"topic-{number}", partitions=partitions))
+    return MetadataResponse(topics=topics)
 
 
-def check(message: Message, version: int) -> bytes:
+def check_round_trip(message: Message, version: int) -> bytes:
+    """Check that every codec decodes the message from the middle of a buffer, and return its bytes."""
     data = kafkaproto.encode(message, version)
-    found = read_by_all(type(message).NAME, version, b"\x01" + data + b"\x00\x00", 1)
-    assert found is not None
-    assert found == (message, 1 + len(data))
+    result = read_by_all(type(message).NAME, version, b"\x01" + data + b"\x00\x00", 1)
+    assert result is not None
+    assert result == (message, 1 + len(data))
     return data
 
 
@@ -59,63 +67,67 @@ SHAPES: dict[str, Callable[[int], tuple[int, int, int]]] = {
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-def test_shapes(shape: str, seed: int) -> None:
-    source = random.Random(seed)
+def test_every_sequence_of_shapes_round_trips(shape: str, seed: int) -> None:
+    rng = random.Random(seed)
     for sizes in ([0], [1], [2, 3], [200], [10] * 40, [33, 1, 64, 300]):
-        check(topics(source, SHAPES[shape], sizes), 12)
+        check_round_trip(build_metadata(rng, SHAPES[shape], sizes), 12)
 
 
-def test_a_run_that_is_cut_or_damaged_anywhere(seed: int) -> None:
-    source = random.Random(seed)
+def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) -> None:
+    rng = random.Random(seed)
     codec = codec_of("MetadataResponse", 12)
-    check(topics(source, SHAPES["all alike"], [100] * 3), 12)
-    data = check(topics(source, SHAPES["all alike"], [40]), 12)
+    check_round_trip(build_metadata(rng, SHAPES["all alike"], [100] * 3), 12)
+    data = check_round_trip(build_metadata(rng, SHAPES["all alike"], [40]), 12)
     for end in range(len(data)):
         with pytest.raises(kafkaproto.DecodeError):
             codec.decode(data[:end])
-    for at in range(0, len(data), 1):
+    for offset in range(len(data)):
         damaged = bytearray(data)
-        damaged[at] = source.choice((0, 1, 2, 3, 5, 127, 128, 255))
-        if at % 7 == 0:
+        damaged[offset] = rng.choice((0, 1, 2, 3, 5, 127, 128, 255))
+        if offset % 7 == 0:
             read_by_all("MetadataResponse", 12, bytes(damaged))
 
 
-def test_tagged_fields_inside_a_run(seed: int) -> None:
-    source = random.Random(seed)
-    message = topics(source, SHAPES["all alike"], [100] * 3)
+def test_unknown_tags_inside_a_run_are_kept(seed: int) -> None:
+    rng = random.Random(seed)
+    message = build_metadata(rng, SHAPES["all alike"], [100] * 3)
     for index in (0, 1, 5, 50, 99):
         message.topics[1].partitions[index].unknown_tagged_fields = (UnknownTag(index, bytes(index)),)
-    check(message, 12)
+    check_round_trip(message, 12)
 
 
-def test_items_of_fixed_size(seed: int) -> None:
-    source = random.Random(seed)
-    keys = [ApiVersion(api_key=index, min_version=source.randrange(9), max_version=99) for index in range(300)]
+def test_runs_of_fixed_size_elements_round_trip(seed: int) -> None:
+    rng = random.Random(seed)
+    keys = [ApiVersion(api_key=index, min_version=rng.randrange(9), max_version=99) for index in range(300)]
     for count in (0, 1, 2, 126, 127, 128, 300):
-        data = check(ApiVersionsResponse(api_keys=keys[:count]), 4)
-        check(ApiVersionsResponse(api_keys=keys[:count]), 0)
+        data = check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 4)
+        check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 0)
         for end in range(0, len(data), 5):
             assert read_by_all("ApiVersionsResponse", 4, data[:end]) is None
     keys[7].unknown_tagged_fields = (UnknownTag(3, b"abc"),)
     keys[299].unknown_tagged_fields = (UnknownTag(0, b""), UnknownTag(2**31 - 2, bytes(200)))
-    check(ApiVersionsResponse(api_keys=keys), 4)
+    check_round_trip(ApiVersionsResponse(api_keys=keys), 4)
 
 
-def test_code_for_a_shape_is_written_once_it_is_worth_it_and_not_without_end() -> None:
-    made: list[tuple[int, ...]] = []
+def test_only_frequent_shapes_are_compiled_up_to_a_limit() -> None:
+    compiled_keys: list[tuple[int, ...]] = []
 
-    def make(key: tuple[int, ...]) -> Shape:
-        made.append(key)
+    def compile_shape(key: tuple[int, ...]) -> Shape:
+        compiled_keys.append(key)
         return Shape(1, (), lambda *_: [])
 
-    shapes = Shapes(make)
+    shapes = Shapes(compile_shape)
     for _ in range(Shapes.WORTH - 1):
         assert shapes[4, 4, 1] is None
-    assert not made
+    assert not compiled_keys
+
+    # Each lookup counts as a use of the shape.
     shapes[4, 4, 1]
-    assert made == [(4, 4, 1)]
+    assert compiled_keys == [(4, 4, 1)]
+
     for first in range(1, 128):
         for _ in range(Shapes.WORTH):
             shapes[first, 1, 1]
-            shapes[first, 0, 1], shapes[first, 128, 1]
-    assert len(made) == len(shapes) == Shapes.MOST
+            shapes[first, 0, 1]
+            shapes[first, 128, 1]
+    assert len(compiled_keys) == len(shapes) == Shapes.MOST

@@ -1,4 +1,4 @@
-"""A canary in the place of a secret: messages that hold it, and whether a text does (C8)."""
+"""Builds messages with a canary as the value of a secret config, and detects the canary in output (C8)."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import base64
 from collections.abc import Callable
 
 from kafkaproto import SchemaSet
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     ConfigRecord,
@@ -29,57 +30,60 @@ from kafkaproto.messages.static_configs.register_broker_record import BrokerStat
 
 CANARY = "canary-9b1d"
 CODEC = SchemaSet.bundled("static-configs")
-NAMES = ["ssl.key.password", "listener.name.x.ssl.key.password", "my.own"]
-BROKER = 4
+SECRET_NAMES = ["ssl.key.password", "listener.name.x.ssl.key.password", "my.own"]
+BROKER = ConfigResourceType.BROKER
+
+_CANARY_BYTES = CANARY.encode()
+# Base64 encodes groups of three bytes, so the canary has three possible alignments within longer data.
+# Each fragment consists of the groups that lie entirely inside the canary.
+_BASE64_FRAGMENTS = [base64.b64encode(_CANARY_BYTES[start:end]).decode() for start, end in ((0, 9), (2, 8), (1, 7))]
 
 
 def leaks(text: str) -> bool:
-    """Whether the canary is in a text, as it is or as bytes."""
-    raw = CANARY.encode()
-    packed = "".join(text.split())
+    """Return whether the text contains the canary verbatim, as hex or as base64."""
+    without_spaces = "".join(text.split())
     return (
         CANARY in text
-        or raw.hex() in packed.lower()
-        # Wherever in a longer text it begins, one of the three is in its base64.
-        or any(base64.b64encode(b"\0" * skip + raw)[4 if skip else 0 : 12].decode() in text for skip in range(3))
+        or _CANARY_BYTES.hex() in without_spaces.lower()
+        or any(fragment in text for fragment in _BASE64_FRAGMENTS)
     )
 
 
-def _alter(name: str) -> Message:
+def _build_alter(name: str) -> Message:
     config = alter.AlterableConfig(name=name, value=CANARY)
     return AlterConfigsRequest(resources=[alter.AlterConfigsResource(resource_type=BROKER, configs=[config])])
 
 
-def incremental_alter(name: str) -> Message:
+def build_incremental_alter(name: str) -> Message:
     config = incremental.AlterableConfig(name=name, value=CANARY)
     return IncrementalAlterConfigsRequest(
         resources=[incremental.AlterConfigsResource(resource_type=BROKER, configs=[config])]
     )
 
 
-def _topic(name: str) -> Message:
+def _build_create_topics(name: str) -> Message:
     return CreateTopicsRequest(
         topics=[CreatableTopic(name="t", configs=[CreatableTopicConfig(name=name, value=CANARY)])]
     )
 
 
-def _described(name: str) -> Message:
+def _build_describe_response(name: str) -> Message:
     synonyms = [DescribeConfigsSynonym(name=name, value=CANARY)]
     configs = [DescribeConfigsResourceResult(name=name, value=CANARY, synonyms=synonyms)]
     return DescribeConfigsResponse(results=[DescribeConfigsResult(resource_type=BROKER, configs=configs)])
 
 
-def _created(name: str) -> Message:
+def _build_create_topics_response(name: str) -> Message:
     configs = [CreatableTopicConfigs(name=name, value=CANARY)]
     return CreateTopicsResponse(topics=[CreatableTopicResult(name="t", configs=configs)])
 
 
 MESSAGES: dict[str, Callable[[str], Message]] = {
-    "alter": _alter,
-    "alter incrementally": incremental_alter,
-    "create topics": _topic,
-    "created topics": _created,
-    "described": _described,
+    "alter": _build_alter,
+    "alter incrementally": build_incremental_alter,
+    "create topics": _build_create_topics,
+    "created topics": _build_create_topics_response,
+    "described": _build_describe_response,
     "record": lambda name: ConfigRecord(resource_type=BROKER, name=name, value=CANARY),
     "registration": lambda name: BrokerRegistrationRequest(static_configs=[StaticConfig(name=name, value=CANARY)]),
     "registration record": lambda name: RegisterBrokerRecord(
@@ -88,9 +92,9 @@ MESSAGES: dict[str, Callable[[str], Message]] = {
 }
 
 
-def version_of(message: Message) -> int:
+def get_latest_version(message: Message) -> int:
     return message.schema().valid_versions.highest
 
 
-def data_of(message: Message) -> bytes:
-    return CODEC.encode(message, version_of(message))
+def encode_latest(message: Message) -> bytes:
+    return CODEC.encode(message, get_latest_version(message))

@@ -1,4 +1,4 @@
-"""C3: the configs of Kafka 4.4.0."""
+"""Tests the built-in config definitions against the facts recorded from Kafka 4.4.0 (C3)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ from kafkaproto.config.definitions import NO_DEFAULT, ConfigType, Violation
 from kafkaproto.schema.directories import data_directory
 
 FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
-PARTS = [
+LATEST_LEVEL = 33
+RESOURCES = [
     ("broker", broker_configs),
     ("topic", topic_configs),
     ("group", partial(definitions, "group")),
@@ -30,11 +31,11 @@ PARTS = [
 ]
 
 
-@pytest.mark.parametrize(("part", "of_part"), PARTS)
-def test_every_fact_is_in_the_definitions(part: str, of_part) -> None:  # type: ignore[no-untyped-def]
-    configs = of_part()
-    assert list(configs.keys) == [fact["name"] for fact in FACTS[part]]
-    for fact in FACTS[part]:
+@pytest.mark.parametrize(("resource", "load_definitions"), RESOURCES)
+def test_every_fact_is_in_the_definitions(resource: str, load_definitions) -> None:
+    configs = load_definitions()
+    assert list(configs.keys) == [fact["name"] for fact in FACTS[resource]]
+    for fact in FACTS[resource]:
         key = configs.keys[fact["name"]]
         assert key.type is ConfigType(fact["type"])
         assert key.default_text == fact["default"]
@@ -49,16 +50,18 @@ def test_every_fact_is_in_the_definitions(part: str, of_part) -> None:  # type: 
         assert not key.mv_validators
 
 
-@pytest.mark.parametrize(("part", "of_part"), PARTS)
-def test_no_default_is_a_violation(part: str, of_part) -> None:  # type: ignore[no-untyped-def]
-    configs = of_part()
-    found = [one for key in configs.keys.values() for one in configs.violations(key.name, key.default_text, 33)]
-    required = {fact["name"] for fact in FACTS[part] if fact["required"]}
-    assert {one.config for one in found} == required
-    assert all(one.rule == "must be given: it has no default" for one in found)
+@pytest.mark.parametrize(("resource", "load_definitions"), RESOURCES)
+def test_defaults_are_valid_except_for_required_configs(resource: str, load_definitions) -> None:
+    configs = load_definitions()
+    violations = []
+    for key in configs.keys.values():
+        violations += configs.violations(key.name, key.default_text, LATEST_LEVEL)
+    required = {fact["name"] for fact in FACTS[resource] if fact["required"]}
+    assert {violation.config for violation in violations} == required
+    assert all(violation.rule == "must be given: it has no default" for violation in violations)
 
 
-# What validators of 4.4.0 answer, a class of them each; lists are in the text form.
+# Samples for each class of validator in Kafka 4.4.0. Lists are given as text.
 ACCEPTED = [
     ("compression.gzip.level", "-1"),
     ("controller.quorum.voters", ""),
@@ -69,7 +72,7 @@ ACCEPTED = [
     ("remote.log.manager.task.retry.jitter", "0.5"),
     ("ssl.cipher.suites", ""),
 ]
-REFUSED = [
+REJECTED = [
     ("advertised.listeners", ""),
     ("compression.gzip.level", "0"),
     ("compression.type", "GZIP"),
@@ -88,15 +91,15 @@ REFUSED = [
 
 
 @pytest.mark.parametrize(("name", "text"), ACCEPTED)
-def test_accepted(name: str, text: str) -> None:
+def test_valid_value_is_accepted(name: str, text: str) -> None:
     assert broker_configs().violations(name, text, None) == []
 
 
-@pytest.mark.parametrize(("name", "text"), REFUSED)
-def test_refused(name: str, text: str) -> None:
-    (found,) = broker_configs().violations(name, text, None)
-    assert found.config == name
-    assert found.value == text
+@pytest.mark.parametrize(("name", "text"), REJECTED)
+def test_invalid_value_is_reported_with_its_config(name: str, text: str) -> None:
+    (violation,) = broker_configs().violations(name, text, None)
+    assert violation.config == name
+    assert violation.value == text
 
 
 @pytest.mark.parametrize(
@@ -107,7 +110,9 @@ def test_refused(name: str, text: str) -> None:
         ("controller.quorum.bootstrap.servers", "h:1,h:1", ("h:1", "h:1")),
     ],
 )
-def test_entries_that_stand_twice_are_dropped(name: str, text: str, value: tuple[str, ...]) -> None:
+def test_duplicate_list_entries_are_dropped_where_kafka_drops_them(
+    name: str, text: str, value: tuple[str, ...]
+) -> None:
     """As Kafka does where the config's entries must differ, before it validates."""
     assert broker_configs().parse(name, text) == value
     assert broker_configs().violations(name, text, None) == []
@@ -116,24 +121,33 @@ def test_entries_that_stand_twice_are_dropped(name: str, text: str, value: tuple
 @pytest.mark.parametrize(
     ("text", "accepted"), [("", True), ("*", True), ("0:1,1:2", True), ("0", False), (",", True), ("*,*", False)]
 )
-def test_throttled_replicas(text: str, accepted: bool) -> None:
-    found = topic_configs().violations("leader.replication.throttled.replicas", text, None)
-    assert (found == []) is accepted
+def test_throttled_replicas_must_be_pairs_or_a_wildcard(text: str, accepted: bool) -> None:
+    violations = topic_configs().violations("leader.replication.throttled.replicas", text, None)
+    assert (violations == []) is accepted
 
 
-def test_what_else_is_known() -> None:
-    assert [update_mode(name) for name in ("log.cleaner.threads", "listeners", "node.id", "my.own")] == [
-        "cluster-wide",
-        "per-broker",
-        "read-only",
-        "read-only",
-    ]
+@pytest.mark.parametrize(
+    ("name", "mode"),
+    [
+        ("log.cleaner.threads", "cluster-wide"),
+        ("listeners", "per-broker"),
+        ("node.id", "read-only"),
+        ("my.own", "read-only"),
+    ],
+)
+def test_update_mode_matches_kafka(name: str, mode: str) -> None:
+    assert update_mode(name) == mode
+
+
+def test_topic_and_group_configs_may_have_a_broker_synonym() -> None:
+    assert broker_synonym("consumer.session.timeout.ms", "group") == "group.consumer.session.timeout.ms"
+    assert broker_synonym("share.isolation.level", "group") is None
     assert broker_synonym("segment.bytes") == "log.segment.bytes"
     assert broker_synonym("leader.replication.throttled.replicas") is None
     assert broker_synonym("my.own") is None
 
 
-def test_a_listeners_own_config_is_its_suffix() -> None:
+def test_listener_prefixed_config_uses_the_definition_of_its_suffix() -> None:
     configs = broker_configs()
     name = "listener.name.x.max.connections"
     assert configs.violations(name, "-1", None) == [Violation(name, "-1", ("must be at least 0",))]
@@ -143,37 +157,37 @@ def test_a_listeners_own_config_is_its_suffix() -> None:
     assert topic_configs().key_of("listener.name.x.segment.bytes") is None
 
 
-def test_configs_that_are_named_are_there() -> None:
-    """Every fact that names a config of brokers: its default, its bounds, what else says the same."""
-    brokers = {fact["name"] for fact in FACTS["broker"]}
-    for part, _ in PARTS:
-        for fact in FACTS[part]:
-            named = [fact[key] for key in ("broker_config", "at_least_config", "at_most_config", "one_of_config")
-                     if key in fact]  # fmt: skip
-            named += [one["name"] for one in fact.get("broker_fallbacks", ())] + fact.get("synonyms", [])
-            assert set(named) <= brokers, fact["name"]
+def test_facts_refer_only_to_existing_broker_configs() -> None:
+    reference_keys = ("broker_config", "at_least_config", "at_most_config", "one_of_config")
+    broker_names = {fact["name"] for fact in FACTS["broker"]}
+    for resource, _ in RESOURCES:
+        for fact in FACTS[resource]:
+            references = [fact[key] for key in reference_keys if key in fact]
+            references += [fallback["name"] for fallback in fact.get("broker_fallbacks", ())]
+            references += fact.get("synonyms", [])
+            assert set(references) <= broker_names, fact["name"]
             if "synonyms" in fact:
                 assert fact["name"] in fact["synonyms"]
 
 
-def test_what_else_says_the_same() -> None:
+def test_configs_that_differ_only_in_unit_are_synonyms() -> None:
     family = ("log.retention.ms", "log.retention.minutes", "log.retention.hours")
     assert {synonyms(name) for name in family} == {family}
     assert synonyms("node.id") == ("node.id",)
     assert synonyms("my.own") == ("my.own",)
-    assert broker_fallbacks("retention.ms") == {family[1]: 60_000, family[2]: 3_600_000}
+    assert broker_fallbacks("retention.ms") == {"log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
     assert broker_fallbacks("segment.bytes") == broker_fallbacks("my.own") == {}
-    assert broker_synonym("share.isolation.level", "group") is None
-    assert broker_synonym("consumer.session.timeout.ms", "group") == "group.consumer.session.timeout.ms"
-    assert [only_at_listeners(name) for name in ("ssl.key.password", "ssl.client.auth", "my.own")] == [
-        True,
-        False,
-        False,
-    ]
-    assert [cluster_wide_at_listeners(name) for name in ("max.connections", "ssl.key.password")] == [True, False]
 
 
-OF_GROUPS = [
+def test_listener_scope_of_configs_matches_kafka() -> None:
+    assert only_at_listeners("ssl.key.password")
+    assert not only_at_listeners("ssl.client.auth")
+    assert not only_at_listeners("my.own")
+    assert cluster_wide_at_listeners("max.connections")
+    assert not cluster_wide_at_listeners("ssl.key.password")
+
+
+GROUP_VALUES = [
     ("share.auto.offset.reset", "by_duration:PT0S", True),
     ("share.auto.offset.reset", "by_duration:-PT-1S", True),
     ("share.auto.offset.reset", "by_duration:p1dt1,5s", True),
@@ -196,20 +210,27 @@ OF_GROUPS = [
 ]
 
 
-@pytest.mark.parametrize(("name", "text", "accepted"), OF_GROUPS)
-def test_groups(name: str, text: str, accepted: bool) -> None:
-    """As a real 4.4.0 controller took them, or didn't."""
+@pytest.mark.parametrize(("name", "text", "accepted"), GROUP_VALUES)
+def test_group_configs_are_validated_as_by_kafka(name: str, text: str, accepted: bool) -> None:
+    """The expected results were recorded from a real 4.4.0 controller."""
     assert (definitions("group").violations(name, text, None) == []) is accepted
 
 
 @pytest.mark.parametrize(
     ("text", "accepted"),
     [
-        ("client_id=(?<n>x)\\k<n>", True), ("client_id=\\p{Alpha}+", True), ("client_id=\\Q[\\E", True),
-        ("client_id=[a[b]&&c]", True), ("client_id=a++", True), ("client_id=)", False), ("client_id=*", False),
-        ("client_id=\\", False), ("client_id==x", False), ("=x", False),
+        ("client_id=(?<n>x)\\k<n>", True),
+        ("client_id=\\p{Alpha}+", True),
+        ("client_id=\\Q[\\E", True),
+        ("client_id=[a[b]&&c]", True),
+        ("client_id=a++", True),
+        ("client_id=)", False),
+        ("client_id=*", False),
+        ("client_id=\\", False),
+        ("client_id==x", False),
+        ("=x", False),
     ],
-)  # fmt: skip
-def test_what_clients_are_matched_by(text: str, accepted: bool) -> None:
+)
+def test_client_metrics_match_must_be_a_valid_pattern(text: str, accepted: bool) -> None:
     """Patterns are Java's (KIP-714)."""
     assert (definitions("client_metrics").violations("match", text, None) == []) is accepted

@@ -1,6 +1,6 @@
-"""C8: a canary in the place of a secret is in no view, no output and no error, and is there where it is asked for.
+"""Tests that no view of a message, log or capture shows a secret unless the user asks for it (C8).
 
-Each table below is a list of ways out of the product: a new tool or a new error is one more row.
+A canary stands in for the secret. Add a row to ``VIEWS`` for each new way of showing a message.
 """
 
 from __future__ import annotations
@@ -25,44 +25,55 @@ from kafkaproto.records import Record, encode_batch
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect import kafkaproto_command as kafkaproto_tool
-from tests.unit.captures.conversations import written
-from tests.unit.config.canary import BROKER, CANARY, CODEC, MESSAGES, NAMES, data_of, leaks, version_of
+from tests.unit.captures.conversations import build_pcap
+from tests.unit.config.canary import (
+    BROKER,
+    CANARY,
+    CODEC,
+    MESSAGES,
+    SECRET_NAMES,
+    encode_latest,
+    get_latest_version,
+    leaks,
+)
 
 Capture = pytest.CaptureFixture[str]
 
 
-def test_what_a_leak_is() -> None:
+def test_leak_detection_finds_the_canary_in_every_encoding() -> None:
     raw = b"before " + CANARY.encode() + b" behind"
-    for shown in (raw.decode(), raw.hex(" "), raw.hex(), base64.b64encode(raw).decode(), repr(raw)):
-        assert leaks(shown)
+    for text in (raw.decode(), raw.hex(" "), raw.hex(), base64.b64encode(raw).decode(), repr(raw)):
+        assert leaks(text)
     assert not leaks("canary")
 
 
-# -- views of messages
+def _explain(message: Message, data: bytes | None = None) -> kafkaproto.Explanation:
+    return CODEC.explain(message.NAME, get_latest_version(message), encode_latest(message) if data is None else data)
 
 
-def _explained(message: Message, data: bytes | None = None) -> kafkaproto.Explanation:
-    return CODEC.explain(message.NAME, version_of(message), data_of(message) if data is None else data)
+def _render_invalid(message: Message, data: bytes, show: bool) -> str:
+    explanation = _explain(message, data)
+    assert explanation.fault is not None
+    json_view = str(explanation.to_json(show_secrets=show))
+    if show:
+        return json_view
+    return f"{explanation} {json_view}"
 
 
-def _cut(message: Message, data: bytes, show: bool) -> str:
-    found = _explained(message, data)
-    assert found.fault is not None
-    return f"{found if not show else ''} {found.to_json(show_secrets=show)}"
-
-
-def _form(message: Message, *, show: bool) -> str:
-    form = CODEC.to_json(message, version_of(message))
+def _render_json(message: Message, *, show: bool) -> str:
+    form = CODEC.to_json(message, get_latest_version(message))
     if not show:
         hide_in_form(message, form)
     return json.dumps(form)
 
 
-def _tool(command: str, *options: str) -> Callable[[Message, bool, Capture], str]:
+def _make_tool_view(command: str, *options: str) -> Callable[[Message, bool, Capture], str]:
     def run(message: Message, show: bool, capture: Capture) -> str:
-        words = [command, message.NAME, str(version_of(message)), data_of(message).hex(), *options]
-        overlay = ["--overlay", "static-configs"]
-        assert kafkaproto_tool.main([*overlay, *words, *(["--show-secrets"] if show else [])]) in (0, 1)
+        arguments = [command, message.NAME, str(get_latest_version(message)), encode_latest(message).hex(), *options]
+        if show:
+            arguments.append("--show-secrets")
+        exit_code = kafkaproto_tool.main(["--overlay", "static-configs", *arguments])
+        assert exit_code in (0, 1)
         out, err = capture.readouterr()
         assert ("--show-secrets shows" in err) is not show
         return f"{out} {err}"
@@ -70,50 +81,52 @@ def _tool(command: str, *options: str) -> Callable[[Message, bool, Capture], str
     return run
 
 
+# Each view takes a message, whether to show secrets, and the output capture.
 VIEWS: dict[str, Callable[[Message, bool, Capture], str]] = {
-    "explanation": lambda message, show, _: plain_text(_explained(message), show_secrets=show),
-    "explanation in full": lambda message, show, _: plain_text(_explained(message), full=True, show_secrets=show),
-    "explanation as JSON": lambda message, show, _: str(_explained(message).to_json(show_secrets=show)),
-    "a byte too few": lambda message, show, _: _cut(message, data_of(message)[:-1], show),
-    "a byte too many": lambda message, show, _: _cut(message, data_of(message) + b"x", show),
-    "JSON form": lambda message, show, _: _form(message, show=show),
-    "explain": _tool("explain"),
-    "explain --full": _tool("explain", "--full"),
-    "explain --format json": _tool("explain", "--format", "json"),
-    "decode": _tool("decode"),
-    "decode --compact": _tool("decode", "--compact"),
+    "explanation": lambda message, show, _: plain_text(_explain(message), show_secrets=show),
+    "explanation in full": lambda message, show, _: plain_text(_explain(message), full=True, show_secrets=show),
+    "explanation as JSON": lambda message, show, _: str(_explain(message).to_json(show_secrets=show)),
+    "a byte too few": lambda message, show, _: _render_invalid(message, encode_latest(message)[:-1], show),
+    "a byte too many": lambda message, show, _: _render_invalid(message, encode_latest(message) + b"x", show),
+    "JSON form": lambda message, show, _: _render_json(message, show=show),
+    "explain": _make_tool_view("explain"),
+    "explain --full": _make_tool_view("explain", "--full"),
+    "explain --format json": _make_tool_view("explain", "--format", "json"),
+    "decode": _make_tool_view("decode"),
+    "decode --compact": _make_tool_view("decode", "--compact"),
 }
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SECRET_NAMES)
 @pytest.mark.parametrize("kind", MESSAGES)
 @pytest.mark.parametrize("view", VIEWS)
-def test_no_view_shows_it_unless_it_is_told_to(view: str, kind: str, name: str, capsys: Capture) -> None:
+def test_view_shows_a_secret_only_on_request(view: str, kind: str, name: str, capsys: Capture) -> None:
     message = MESSAGES[kind](name)
     assert not leaks(VIEWS[view](message, False, capsys))
     assert leaks(VIEWS[view](message, True, capsys))
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", SECRET_NAMES)
 @pytest.mark.parametrize("kind", MESSAGES)
-def test_no_repr_shows_it(kind: str, name: str) -> None:
+def test_repr_hides_secrets(kind: str, name: str) -> None:
     message = MESSAGES[kind](name)
-    explained = _explained(message)
-    assert leaks(str(data_of(message)))
+    explained = _explain(message)
+    assert leaks(str(encode_latest(message)))
     assert not leaks(f"{message} {message!r} {explained} {explained!r} {explained.rows!r}")
     if message.schema().api_key is not None and "Request" in message.NAME:
-        frame = CODEC.encode_request(message, version_of(message))
+        frame = CODEC.encode_request(message, get_latest_version(message))
         assert not leaks(f"{CODEC.decode_request(frame)!r} {CODEC.explain_request(frame)}")
 
 
-def test_what_decode_hid_is_told_when_it_is_encoded(capsys: Capture) -> None:
+def test_encode_warns_about_values_that_decode_hid(capsys: Capture) -> None:
     record = ConfigRecord(resource_type=BROKER, resource_name="1", name="my.own", value=CANARY)
-    data = data_of(record).hex()
+    data = encode_latest(record).hex()
     assert kafkaproto_tool.main(["decode", "ConfigRecord", "0", data]) == 0
     out, err = capsys.readouterr()
     assert err == "kafkaproto: hidden: 1 value; --show-secrets shows them\n"
     assert kafkaproto_tool.main(["encode", "ConfigRecord", "0", out]) == 0
     assert "[hidden]" in capsys.readouterr().err
+
     assert kafkaproto_tool.main(["decode", "ConfigRecord", "0", data, "--show-secrets"]) == 0
     out, err = capsys.readouterr()
     assert err == ""
@@ -121,78 +134,80 @@ def test_what_decode_hid_is_told_when_it_is_encoded(capsys: Capture) -> None:
     assert capsys.readouterr() == (f"{data}\n", "")
 
 
-# -- dumps
-
-
 @pytest.mark.parametrize(
     "options",
     [
         (),
-        (
-            "--format",
-            "json",
-        ),
+        ("--format", "json"),
         ("--deep-iteration", "--print-data-log"),
     ],
     ids=str,
 )
-@pytest.mark.parametrize("folder", ["__cluster_metadata-0", "elsewhere-0"])
+@pytest.mark.parametrize("directory", ["__cluster_metadata-0", "elsewhere-0"])
 @pytest.mark.parametrize("kind", ["record", "registration record"])
-def test_no_dump_shows_it(kind: str, folder: str, options: tuple[str, ...], tmp_path: Path, capsys: Capture) -> None:
-    """Neither of a metadata log, nor of one that nobody calls by its name."""
-    messages = [MESSAGES[kind](name) for name in NAMES]
+def test_dump_shows_a_secret_only_on_request(
+    kind: str, directory: str, options: tuple[str, ...], tmp_path: Path, capsys: Capture
+) -> None:
+    """This also holds for a metadata log in a directory with another name."""
+    messages = [MESSAGES[kind](name) for name in SECRET_NAMES]
     records = [
-        Record(encode_metadata_record(CODEC, one, version_of(one)), offset=at) for at, one in enumerate(messages)
+        Record(encode_metadata_record(CODEC, message, get_latest_version(message)), offset=offset)
+        for offset, message in enumerate(messages)
     ]
-    file = tmp_path / folder / f"{0:020}.log"
+    file = tmp_path / directory / f"{0:020}.log"
     file.parent.mkdir()
     file.write_bytes(encode_batch(records))
-    words = [str(file), *options, *([] if folder.startswith("__") else ["--print-data-log"])]
-    assert dump_log.main(words) == 0
+    arguments = [str(file), *options]
+    if directory != "__cluster_metadata-0":
+        arguments.append("--print-data-log")
+
+    assert dump_log.main(arguments) == 0
     out, err = capsys.readouterr()
     assert not leaks(out + err)
     assert out.count("[hidden]") == 3
     assert err == "dump-log: hidden: 3 values; --show-secrets shows them\n"
-    assert dump_log.main([*words, "--show-secrets"]) == 0
+
+    assert dump_log.main([*arguments, "--show-secrets"]) == 0
     out, err = capsys.readouterr()
     assert out.count(CANARY) == 3
     assert err == ""
 
 
-# -- captures
-
-
-def _exchanged(message: Message) -> tuple[bytes, bytes]:
-    """A request and an answer, one of which has this message. Records come in an answer to Fetch."""
-    version = version_of(message)
+def _encode_exchange(message: Message) -> tuple[bytes, bytes]:
+    """Encode a request and its response, one of which is the message. A record is wrapped in a Fetch response."""
+    version = get_latest_version(message)
     if isinstance(message, ConfigRecord | RegisterBrokerRecord):
         batch = encode_batch([Record(encode_metadata_record(CODEC, message, version))])
         topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[PartitionData(records=batch)])
         message = FetchResponse(responses=[topic])
         version = 17
-    key = message.schema().api_key or 0
-    is_request = message.schema().kind is MessageKind.REQUEST
-    request, answer = (message, CODEC.response(key)()) if is_request else (CODEC.request(key)(), message)
-    return CODEC.encode_request(request, version), CODEC.encode_response(answer, version, correlation_id=0)
+    api_key = message.schema().api_key
+    if message.schema().kind is MessageKind.REQUEST:
+        request = message
+        response = CODEC.response(api_key)()
+    else:
+        request = CODEC.request(api_key)()
+        response = message
+    return CODEC.encode_request(request, version), CODEC.encode_response(response, version, correlation_id=0)
 
 
-def test_no_capture_shows_it(tmp_path: Path, capsys: Capture) -> None:
-    """Neither the lines for its requests, nor a request that is opened."""
-    messages = [make(name) for make in MESSAGES.values() for name in NAMES]
+def test_capture_shows_a_secret_only_on_request(tmp_path: Path, capsys: Capture) -> None:
+    """This covers both the list of requests and each request shown with ``--open``."""
+    messages = [build(name) for build in MESSAGES.values() for name in SECRET_NAMES]
     file = tmp_path / "all.pcap"
-    file.write_bytes(written(frame for message in messages for frame in _exchanged(message)))
-    words = ["--overlay", "static-configs", "explain", "--file", str(file)]
+    file.write_bytes(build_pcap(frame for message in messages for frame in _encode_exchange(message)))
+    arguments = ["--overlay", "static-configs", "explain", "--file", str(file)]
 
-    def shown(*options: str) -> str:
-        assert kafkaproto_tool.main([*words, *options]) == 0
+    def run_explain(*options: str) -> str:
+        assert kafkaproto_tool.main([*arguments, *options]) == 0
         out, err = capsys.readouterr()
         return f"{out} {err}"
 
-    assert not leaks(shown())
-    assert not leaks(shown("--full"))
-    assert not leaks(shown("--format", "json"))
-    assert leaks(shown("--format", "json", "--show-secrets"))
+    assert not leaks(run_explain())
+    assert not leaks(run_explain("--full"))
+    assert not leaks(run_explain("--format", "json"))
+    assert leaks(run_explain("--format", "json", "--show-secrets"))
     for number in range(1, len(messages) + 1):
         for options in ((), ("--full",), ("--format", "json")):
-            assert not leaks(shown("--open", str(number), *options))
-            assert leaks(shown("--open", str(number), *options, "--show-secrets"))
+            assert not leaks(run_explain("--open", str(number), *options))
+            assert leaks(run_explain("--open", str(number), *options, "--show-secrets"))

@@ -1,4 +1,4 @@
-"""C3: constraints by metadata.version, Kafka's and users' own."""
+"""Tests config constraints by metadata.version: the bundled examples, and those from TOML and Python files (C3)."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import ConfigError
 from kafkaproto.protocol.releases import release_facts
 
-BROKER = EXAMPLES.broker(broker_configs())
-TOPIC = EXAMPLES.topic(topic_configs())
-LEVELS = [one.level for one in release_facts("4.4").metadata_versions]
+BROKER_EXAMPLES = EXAMPLES.broker(broker_configs())
+TOPIC_EXAMPLES = EXAMPLES.topic(topic_configs())
+LEVELS = [version.level for version in release_facts("4.4").metadata_versions]
 
 
-@pytest.mark.parametrize("configs", [BROKER, TOPIC])
+@pytest.mark.parametrize("configs", [BROKER_EXAMPLES, TOPIC_EXAMPLES])
 def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> None:
     for level in LEVELS:
         for key in configs.keys.values():
@@ -27,36 +27,36 @@ def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> Non
 
 
 def test_every_example_has_a_source() -> None:
-    for one in EXAMPLES.constraints:
-        assert one.source == "illustrative" or one.source.startswith("Kafka 4.4: ")
+    for constraint in EXAMPLES.constraints:
+        assert constraint.source == "illustrative" or constraint.source.startswith("Kafka 4.4: ")
     assert "broker log.segment.bytes from metadata.version 30: must be at least 16777216 (illustrative)" in describe(
         EXAMPLES.constraints
     )
 
 
 @pytest.mark.parametrize(
-    ("configs", "name", "text", "fine", "refused"),
+    ("configs", "name", "text", "valid_level", "invalid_level"),
     [
-        (BROKER, "cordoned.log.dirs", "/d1", 30, 29),
-        (BROKER, "log.segment.bytes", "1048576", 29, 30),
-        (TOPIC, "segment.bytes", "1048576", 29, 33),
-        (BROKER, "min.insync.replicas", "4", 25, 26),
+        (BROKER_EXAMPLES, "cordoned.log.dirs", "/d1", 30, 29),
+        (BROKER_EXAMPLES, "log.segment.bytes", "1048576", 29, 30),
+        (TOPIC_EXAMPLES, "segment.bytes", "1048576", 29, 33),
+        (BROKER_EXAMPLES, "min.insync.replicas", "4", 25, 26),
     ],
 )
-def test_fine_at_one_level_and_not_at_another(
-    configs: ConfigDef, name: str, text: str, fine: int, refused: int
+def test_validity_of_a_value_depends_on_the_level(
+    configs: ConfigDef, name: str, text: str, valid_level: int, invalid_level: int
 ) -> None:
-    assert configs.violations(name, text, fine) == []
-    (found,) = configs.violations(name, text, refused)
-    assert found.config == name
-    assert found.value == text
+    assert configs.violations(name, text, valid_level) == []
+    (violation,) = configs.violations(name, text, invalid_level)
+    assert violation.config == name
+    assert violation.value == text
     assert configs.violations(name, text, None) == []
 
 
-def test_the_definitions_given_stay_as_they_are() -> None:
-    plain = broker_configs()
-    EXAMPLES.broker(plain)
-    assert not any(key.mv_validators for key in plain.keys.values())
+def test_applying_constraints_leaves_the_original_definitions_unchanged() -> None:
+    original = broker_configs()
+    EXAMPLES.broker(original)
+    assert not any(key.mv_validators for key in original.keys.values())
     assert not any(key.mv_validators for key in broker_configs().keys.values())
 
 
@@ -100,7 +100,7 @@ at_most = 64
 """
 
 
-def test_toml(tmp_path: Path) -> None:
+def test_toml_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     path = tmp_path / "constraints.toml"
     path.write_text(TOML, "utf-8")
     loaded = load_constraints(str(path))
@@ -112,12 +112,14 @@ def test_toml(tmp_path: Path) -> None:
         f"topic cleanup.policy from metadata.version 28: {compacted.rule} and must not be empty",
         "broker num.io.threads from metadata.version 30: must be between 2 and 64",
     ]
+
     assert broker.keys["acme.tier"].default_value == "gold"
     assert broker.keys["acme.tier"].documentation == "Where segments lie."
     assert broker.keys["acme.ratio"].default_text == "1.0"
     assert "acme.tier" not in topic.keys
     assert not topic.keys["acme.secret"].has_default
-    assert [one.rules for one in broker.violations("acme.tier", "bronze", 33)] == [
+
+    assert [violation.rules for violation in broker.violations("acme.tier", "bronze", 33)] == [
         ("must be one of gold, silver", "must match s.*")
     ]
     assert broker.violations("acme.tier", "gold", 32) == []
@@ -128,7 +130,7 @@ def test_toml(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "reason"),
     [
         ("[[", "invalid TOML: "),
         ("[[rule]]\n", "rule: expected [[config]] or [[constraint]]"),
@@ -154,12 +156,12 @@ def test_toml(tmp_path: Path) -> None:
         ("[[config]]\nname = 'a'\ntype = 'INT'\ndefault = 1.5", "a: must be a whole number"),
     ],
 )
-def test_a_wrong_file_says_what_is_wrong(tmp_path: Path, text: str, says: str) -> None:
+def test_invalid_toml_file_reports_reason_in_one_line(tmp_path: Path, text: str, reason: str) -> None:
     path = tmp_path / "constraints.toml"
     path.write_text(text, "utf-8")
     with pytest.raises(ConfigError) as error:
         load_constraints(path)
-    assert says in str(error.value)
+    assert reason in str(error.value)
     assert "\n" not in str(error.value)
 
 
@@ -175,7 +177,7 @@ def topic(configs):
 """
 
 
-def test_python(tmp_path: Path) -> None:
+def test_python_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     path = tmp_path / "rules.py"
     path.write_text(PYTHON, "utf-8")
     loaded = load_constraints(path)
@@ -191,7 +193,7 @@ from kafkaproto.config.validators import at_least
 
 
 @pytest.mark.parametrize(
-    ("text", "says"),
+    ("text", "reason"),
     [
         ("1 / 0", "rules.py: ZeroDivisionError: division by zero"),
         ("x = (", "rules.py: SyntaxError: "),
@@ -204,21 +206,21 @@ from kafkaproto.config.validators import at_least
         ("def broker(configs):\n  configs.define('node.id', None)", "node.id: is defined twice"),
     ],
 )
-def test_wrong_python(tmp_path: Path, text: str, says: str) -> None:
+def test_invalid_python_file_reports_reason(tmp_path: Path, text: str, reason: str) -> None:
     path = tmp_path / "rules.py"
     path.write_text(text, "utf-8")
     with pytest.raises(ConfigError) as error:
         load_constraints(path)
-    assert str(error.value).startswith(says)
+    assert str(error.value).startswith(reason)
 
 
 @pytest.mark.parametrize("name", ["none.py", "none.toml"])
-def test_no_file(tmp_path: Path, name: str) -> None:
+def test_missing_file_raises_file_not_found(tmp_path: Path, name: str) -> None:
     with pytest.raises(FileNotFoundError):
         load_constraints(tmp_path / name)
 
 
-def test_constraints_made_in_python() -> None:
+def test_constraint_object_applies_from_its_level() -> None:
     loaded = Constraints((Constraint("node.id", 8, validators.at_least(5)),))
     configs = loaded.broker(broker_configs())
     assert [len(configs.violations("node.id", "4", level)) for level in (7, 8)] == [0, 1]

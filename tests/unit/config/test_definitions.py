@@ -1,4 +1,4 @@
-"""C3: definitions, and which validator applies at which metadata.version."""
+"""Tests config definitions, and which validator applies at each metadata.version (C3)."""
 
 from __future__ import annotations
 
@@ -28,30 +28,33 @@ from kafkaproto.config.validators import Check, Validator
 LEVELS = st.integers(min_value=0, max_value=40)
 
 
-def named(name: object) -> Validator:
-    """One that refuses everything, by a rule to know it by."""
+def make_rejecting_validator(name: object) -> Validator:
+    """Return a validator that rejects every value, with ``name`` in its rule."""
     return Check(f"rule {name}", lambda _: False)
 
 
-def lowest_first_scan(by_level: Mapping[int, Validator], asked: int) -> Validator | None:
-    """Floor choice with nothing clever in it."""
-    return max(((level, one) for level, one in by_level.items() if level <= asked), default=(None, None))[1]
+def find_floor_validator(by_level: Mapping[int, Validator], current_level: int) -> Validator | None:
+    """Return the validator of the highest level up to the current one, by a naive search."""
+    reached_levels = [level for level in by_level if level <= current_level]
+    if not reached_levels:
+        return None
+    return by_level[max(reached_levels)]
 
 
 @given(st.lists(LEVELS, unique=True), LEVELS, st.booleans(), st.randoms(use_true_random=False))
-def test_the_floor_validator_applies_beside_the_base_one(
-    levels: list[int], asked: int, has_base: bool, order: random.Random
+def test_floor_validator_applies_beside_the_base_one(
+    levels: list[int], current_level: int, has_base: bool, rng: random.Random
 ) -> None:
-    order.shuffle(levels)
-    by_level = {level: named(level) for level in levels}
-    base = named("base") if has_base else None
+    rng.shuffle(levels)
+    by_level = {level: make_rejecting_validator(level) for level in levels}
+    base = make_rejecting_validator("base") if has_base else None
     configs = ConfigDef().define("a", ConfigType.INT, NO_DEFAULT, base, by_level)
-    expected = lowest_first_scan(by_level, asked)
+    expected = find_floor_validator(by_level, current_level)
     key = configs.keys["a"]
-    assert key.mv_validator_at(asked) is expected
+    assert key.mv_validator_at(current_level) is expected
     assert list(key.mv_validators) == sorted(levels)
-    rules = tuple(one.rule for one in (base, expected) if one is not None)
-    assert configs.violations("a", "1", asked) == ([Violation("a", "1", rules)] if rules else [])
+    rules = tuple(validator.rule for validator in (base, expected) if validator is not None)
+    assert configs.violations("a", "1", current_level) == ([Violation("a", "1", rules)] if rules else [])
     only_base = [Violation("a", "1", (base.rule,))] if base else []
     assert configs.violations("a", "1", None) == only_base
 
@@ -63,20 +66,23 @@ def test_the_floor_validator_applies_beside_the_base_one(
     LEVELS,
 )
 def test_violations_are_those_of_a_brute_force_check(
-    ranges: dict[int, list[int]], low: int, value: int, asked: int
+    ranges: dict[int, list[int]], low: int, value: int, current_level: int
 ) -> None:
     by_level = {level: validators.range_of(*bounds) for level, bounds in ranges.items()}
     configs = ConfigDef().define("a", ConfigType.LONG, NO_DEFAULT, validators.at_least(low), by_level)
     expected = [] if value >= low else [f"must be at least {low}"]
-    for level in range(asked, -1, -1):
+    for level in range(current_level, -1, -1):
         if level in ranges:
-            if value not in range(ranges[level][0], ranges[level][1] + 1):
-                expected.append(f"must be between {ranges[level][0]} and {ranges[level][1]}")
+            minimum, maximum = ranges[level]
+            if not minimum <= value <= maximum:
+                expected.append(f"must be between {minimum} and {maximum}")
             break
-    assert [rule for one in configs.violations("a", f" {value} ", asked) for rule in one.rules] == expected
+    assert [
+        rule for violation in configs.violations("a", f" {value} ", current_level) for rule in violation.rules
+    ] == expected
 
 
-def test_a_key_has_the_fields_of_kafkas() -> None:
+def test_config_key_and_config_type_match_kafka() -> None:
     assert [field.name for field in dataclasses.fields(ConfigKey)] == [
         "name",
         "type",
@@ -94,13 +100,20 @@ def test_a_key_has_the_fields_of_kafkas() -> None:
         "alternative_string",
         "mv_validators",
     ]
-    assert {one.name for one in ConfigType} == {
-        *("BOOLEAN", "STRING", "INT", "SHORT", "LONG"),
-        *("DOUBLE", "LIST", "CLASS", "PASSWORD"),
+    assert {config_type.name for config_type in ConfigType} == {
+        "BOOLEAN",
+        "STRING",
+        "INT",
+        "SHORT",
+        "LONG",
+        "DOUBLE",
+        "LIST",
+        "CLASS",
+        "PASSWORD",
     }
 
 
-def test_define_keeps_what_it_is_given() -> None:
+def test_define_stores_every_argument() -> None:
     validator = validators.at_least(1)
     later = validators.at_least(2)
     configs = ConfigDef()
@@ -148,9 +161,9 @@ def test_define_keeps_what_it_is_given() -> None:
 
 
 def test_keys_and_validators_are_read_only() -> None:
-    given = {20: validators.at_least(1)}
-    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators=given)
-    given[5] = validators.at_least(5)
+    by_level = {20: validators.at_least(1)}
+    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators=by_level)
+    by_level[5] = validators.at_least(5)
     key = configs.keys["a"]
     assert list(key.mv_validators) == [20]
     with pytest.raises(TypeError):
@@ -161,7 +174,7 @@ def test_keys_and_validators_are_read_only() -> None:
         key.name = "b"  # type: ignore[misc]
 
 
-def test_a_copy_is_independent() -> None:
+def test_copy_is_independent() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, 1)
     copy = configs.copy().constrain("a", {3: validators.at_least(2)}).define("b", ConfigType.INT, 1)
     assert list(configs.keys) == ["a"]
@@ -170,7 +183,7 @@ def test_a_copy_is_independent() -> None:
     assert list(copy.keys["a"].mv_validators) == [3]
 
 
-def test_wrong_definitions() -> None:
+def test_invalid_definition_or_unknown_name_is_rejected() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, 1)
     with pytest.raises(ConfigError, match=r"^a: is defined twice$"):
         configs.define("a", ConfigType.INT, 1)
@@ -185,7 +198,7 @@ def test_wrong_definitions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "given", "value"),
+    ("kind", "default", "value"),
     [
         (ConfigType.DOUBLE, 1, 1.0),
         (ConfigType.LIST, "a,b", ("a", "b")),
@@ -197,22 +210,22 @@ def test_wrong_definitions() -> None:
         (ConfigType.INT, None, None),
     ],
 )
-def test_defaults(kind: ConfigType, given: ConfigValue, value: ConfigValue) -> None:
-    found = ConfigDef().define("a", kind, given).keys["a"].default_value
-    assert found == value
-    assert type(found) is type(value)
+def test_default_is_converted_to_the_config_type(kind: ConfigType, default: ConfigValue, value: ConfigValue) -> None:
+    parsed = ConfigDef().define("a", kind, default).keys["a"].default_value
+    assert parsed == value
+    assert type(parsed) is type(value)
 
 
 @pytest.mark.parametrize(
-    ("kind", "given"),
+    ("kind", "default"),
     [(ConfigType.INT, True), (ConfigType.INT, 1.0), (ConfigType.STRING, ("a",)), (ConfigType.STRING, Password("a"))],
 )
-def test_defaults_of_another_type(kind: ConfigType, given: ConfigValue) -> None:
+def test_default_of_another_type_is_rejected(kind: ConfigType, default: ConfigValue) -> None:
     with pytest.raises(ConfigError, match=r"^a: "):
-        ConfigDef().define("a", kind, given)
+        ConfigDef().define("a", kind, default)
 
 
-def test_no_value() -> None:
+def test_null_is_a_violation_for_required_and_ranged_configs() -> None:
     configs = (
         ConfigDef()
         .define("must", ConfigType.STRING)
@@ -224,23 +237,22 @@ def test_no_value() -> None:
     assert configs.violations("ranged", None, None) == [Violation("ranged", "null", ("must be at least 1",))]
 
 
-def test_a_value_that_breaks_both_rules_is_named_once() -> None:
-    """C3: the base rule and the one of the level, in one line and apart."""
+def test_value_that_breaks_both_rules_is_named_once() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, 5, validators.at_least(5), {7: validators.in_list(["x"])})
-    (found,) = configs.violations("a", "3", 7)
-    assert found.rules == ("must be at least 5", "must be one of x")
-    assert str(found) == "a=3: must be at least 5 and must be one of x"
+    (violation,) = configs.violations("a", "3", 7)
+    assert violation.rules == ("must be at least 5", "must be one of x")
+    assert str(violation) == "a=3: must be at least 5 and must be one of x"
     assert str(configs.violations("a", "3", 6)[0]) == "a=3: must be at least 5"
 
 
-def test_a_text_of_another_type_is_the_only_violation() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators={1: named("later")})
-    (only,) = configs.violations("a", "one", 5)
-    assert str(only) == "a=one: must be a whole number of 32 bits"
+def test_type_error_is_reported_without_running_validators() -> None:
+    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators={1: make_rejecting_validator("later")})
+    (violation,) = configs.violations("a", "one", 5)
+    assert str(violation) == "a=one: must be a whole number of 32 bits"
     assert configs.violations("unknown", "one", 5) == []
 
 
-def test_a_validator_that_raises_refuses() -> None:
+def test_validator_that_raises_rejects_the_value() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, mv_validators={1: Check("rule", lambda value: bool(1 // value))})  # type: ignore[operator]
-    assert [one.rule for one in configs.violations("a", "0", 1)] == ["rule"]
+    assert [violation.rule for violation in configs.violations("a", "0", 1)] == ["rule"]
     assert configs.violations("a", "1", 1) == []

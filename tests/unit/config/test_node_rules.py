@@ -1,4 +1,4 @@
-"""Which release rejects a node's configs, and how they are corrected. tests/differential compares with Kafka."""
+"""Tests which release rejects a node's configs, and the proposed repairs. tests/differential compares with Kafka."""
 
 import pytest
 
@@ -14,17 +14,24 @@ COMBINED = {
     "controller.quorum.voters": "1@a:9093",
 }
 CONTROLLER = {"process.roles": "controller", "listeners": "CONTROLLER://:9093"}
-LISTS = (
-    "log.dirs", "log.dir", "metric.reporters", "kafka.metrics.reporters", "ssl.enabled.protocols", "ssl.cipher.suites",
-    "sasl.enabled.mechanisms", "sasl.kerberos.principal.to.local.rules", "sasl.oauthbearer.expected.audience",
+LIST_CONFIGS = (
+    "log.dirs",
+    "log.dir",
+    "metric.reporters",
+    "kafka.metrics.reporters",
+    "ssl.enabled.protocols",
+    "ssl.cipher.suites",
+    "sasl.enabled.mechanisms",
+    "sasl.kerberos.principal.to.local.rules",
+    "sasl.oauthbearer.expected.audience",
     "listener.name.plaintext.ssl.cipher.suites",
-)  # fmt: skip
+)
 
 
 @pytest.mark.parametrize(
-    ("changes", "first", "repair"),
+    ("changes", "first_release", "repair"),
     [
-        *(({name: "a,"}, "4.2", {name: "a"}) for name in LISTS),
+        *(({name: "a,"}, "4.2", {name: "a"}) for name in LIST_CONFIGS),
         ({"listeners": f"{COMBINED['listeners']},"}, "4.2", {"listeners": COMBINED["listeners"]}),
         ({"group.consumer.assignors": ""}, "4.2", {"group.consumer.assignors": None}),
         ({"log.segment.bytes": "1048575"}, "4.0", {"log.segment.bytes": "1048576"}),
@@ -36,15 +43,15 @@ LISTS = (
         ({"inter.broker.listener.name": "CONTROLLER", **CONTROLLER}, "4.0", {"inter.broker.listener.name": None}),
     ],
 )
-def test_a_value_is_rejected_from_the_release_that_introduced_its_rule(changes, first, repair):
+def test_value_is_rejected_from_the_release_that_introduced_its_rule(changes, first_release, repair):
     values = COMBINED | changes
     name = next(iter(changes))
-    rejected = {
-        release: [violation.config for violation in validate_node(values, release).violations]
-        for release in REGISTERING_RELEASES
-    }
-    index = REGISTERING_RELEASES.index(first)
-    assert list(rejected.values()) == [[]] * index + [[name]] * (len(rejected) - index)
+    first_index = REGISTERING_RELEASES.index(first_release)
+    for release in REGISTERING_RELEASES[:first_index]:
+        assert not validate_node(values, release).violations, release
+    for release in REGISTERING_RELEASES[first_index:]:
+        violations = validate_node(values, release).violations
+        assert [violation.config for violation in violations] == [name], release
     assert repair_node_config(values, name, "4.4") == repair
 
 
@@ -67,20 +74,21 @@ def test_a_value_is_rejected_from_the_release_that_introduced_its_rule(changes, 
         {"listener.name.unused.ssl.client.auth": "perhaps"},
     ],
 )
-def test_every_release_accepts(changes):
-    assert [release for release in REGISTERING_RELEASES if validate_node(COMBINED | changes, release).violations] == []
+def test_valid_config_is_accepted_by_every_release(changes):
+    for release in REGISTERING_RELEASES:
+        assert not validate_node(COMBINED | changes, release).violations, release
 
 
-def test_a_node_without_roles_may_have_any_inter_broker_listener():
+def test_node_without_roles_may_have_any_inter_broker_listener():
     values = COMBINED | {"process.roles": "", "inter.broker.listener.name": "CONTROLLER"}
     assert validate_node(values, "4.0").violations == ()
 
 
-def test_an_unknown_value_is_undecided_only_if_a_rule_needs_it():
+def test_unknown_value_is_undecided_only_if_a_rule_needs_it():
     unknown = dict.fromkeys(["listeners", "num.io.threads", "broker.rack", "ssl.key.password", "acme.token"])
     assert validate_node(COMBINED | unknown, "4.4") == ((), {"listeners", "num.io.threads"})
 
 
-def test_an_excerpt_is_validated_value_by_value():
-    found = validate_node({"num.replica.fetchers": "0"}, "4.4", is_complete=False)
-    assert [violation.config for violation in found.violations] == ["num.replica.fetchers"]
+def test_excerpt_is_validated_value_by_value():
+    result = validate_node({"num.replica.fetchers": "0"}, "4.4", is_complete=False)
+    assert [violation.config for violation in result.violations] == ["num.replica.fetchers"]

@@ -1,4 +1,4 @@
-"""What the package ``kafkaproto.config`` offers under its own name."""
+"""Tests the lazy exports of ``kafkaproto.config``."""
 
 from __future__ import annotations
 
@@ -8,23 +8,26 @@ import importlib
 import pytest
 
 from kafkaproto import config
-from tests.unit.codec.loaded_modules import loaded_after
+from tests.unit.codec.loaded_modules import list_loaded_modules
 
 
-def test_each_name_is_there() -> None:
+def test_every_export_resolves_to_its_module() -> None:
     for name in config.__all__:
-        found = getattr(config, name)
-        home = importlib.import_module(f"kafkaproto.config.{config._MODULE_BY_EXPORT[name]}")
-        assert found is getattr(home, name)
+        exported = getattr(config, name)
+        module = importlib.import_module(f"kafkaproto.config.{config._MODULE_BY_EXPORT[name]}")
+        assert exported is getattr(module, name)
     assert {"ConfigDef", "collect_static_configs", "load_constraints"} <= set(dir(config))
+
+
+def test_unknown_name_raises_attribute_error() -> None:
     with pytest.raises(AttributeError, match="no_such"):
         _ = config.no_such
 
 
-def test_it_loads_nothing_by_itself() -> None:
-    loaded = {name for name in loaded_after("import kafkaproto.config") if name.startswith("kafkaproto.")}
+def test_importing_the_package_loads_no_submodule() -> None:
+    loaded = {name for name in list_loaded_modules("import kafkaproto.config") if name.startswith("kafkaproto.")}
     assert loaded == {"kafkaproto.config", "kafkaproto._aliases", "kafkaproto._compat"}
 
 
-def test_the_example_is_true() -> None:
+def test_docstring_example_passes() -> None:
     assert doctest.testmod(config) == doctest.TestResults(failed=0, attempted=4)

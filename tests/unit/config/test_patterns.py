@@ -1,4 +1,4 @@
-"""K5, C3: a pattern means what it means to ``re``, and no text makes it slow."""
+"""Tests that config patterns match as ``re`` does, in linear time (K5, C3)."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ from kafkaproto.config.builtin import definitions
 from kafkaproto.config.patterns import MAX_REPEATED, Pattern
 from tests.growth import grows_in_proportion
 
-LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
+LATEST_LEVEL = 33
+DNS_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 
-WRITTEN = {
+TEXTS_BY_PATTERN = {
     "gold|silver": ("gold", "silver", "golden", "", "gold "),
     "^gold$|^silver$": ("gold", "silver", "bronze", "gold\n"),
     "(?i)yes|no": ("YES", "No", "maybe"),
@@ -20,7 +21,7 @@ WRITTEN = {
     r"\d+(\.\d+)?": ("12", "1.5", "1.", "٣"),
     r"(?a)\d+": ("12", "٣"),
     r"https?://[^/\s]+(/.*)?": ("https://example.com", "http://a/b c", "ftp://a", "http:// a"),
-    rf"{LABEL}(\.{LABEL})*": ("broker-1.example.com", "-a", "a..b", "a" * 63, "a" * 64),
+    rf"{DNS_LABEL}(\.{DNS_LABEL})*": ("broker-1.example.com", "-a", "a..b", "a" * 63, "a" * 64),
     "([^,]+,)*[^,]+": ("a,b,c", "a,,b", ","),
     ".*SSL.*": ("SASL_SSL", "PLAINTEXT", "a\nSSL"),
     "(?s).*SSL.*": ("a\nSSL",),
@@ -36,22 +37,22 @@ WRITTEN = {
 }
 
 
-@pytest.mark.parametrize(("pattern", "texts"), WRITTEN.items(), ids=list(WRITTEN))
-def test_a_pattern_means_what_it_means_to_re(pattern: str, texts: tuple[str, ...]) -> None:
-    ours = Pattern(pattern)
-    theirs = re.compile(pattern)
-    assert [ours.matches(text) for text in texts] == [theirs.fullmatch(text) is not None for text in texts]
+@pytest.mark.parametrize(("pattern", "texts"), TEXTS_BY_PATTERN.items(), ids=list(TEXTS_BY_PATTERN))
+def test_pattern_matches_the_same_texts_as_re(pattern: str, texts: tuple[str, ...]) -> None:
+    compiled = Pattern(pattern)
+    for text in texts:
+        assert compiled.matches(text) == bool(re.fullmatch(pattern, text)), text
 
 
 @pytest.mark.parametrize("pattern", ["(a+)+b", "(a|a)*b", "(a|aa)+b", ".*a.*a.*b", "(a*)*b", "(?!(a+)+b).*c"])
-def test_no_text_makes_a_pattern_slow(pattern: str) -> None:
-    """Known fault: ``(a+)+b`` took seconds for 26 letters, and twice as long for each letter more."""
-    made = Pattern(pattern)
-    assert grows_in_proportion(lambda size: "a" * size, lambda text: [made.matches(text) for _ in range(10)], 3)
+def test_matching_takes_linear_time(pattern: str) -> None:
+    """Regression: ``(a+)+b`` took seconds for 26 letters, and twice as long for each letter more."""
+    compiled = Pattern(pattern)
+    assert grows_in_proportion(lambda size: "a" * size, lambda text: [compiled.matches(text) for _ in range(10)], 3)
 
 
 @pytest.mark.parametrize(
-    ("pattern", "says"),
+    ("pattern", "reason"),
     [
         ("(", "'(' is not a valid pattern: "),
         ("(" * 5000 + ")" * 5000, "is not a valid pattern: "),
@@ -67,26 +68,26 @@ def test_no_text_makes_a_pattern_slow(pattern: str) -> None:
         ("(((){60000}){60000}){60000}", "repeats more than 4096 parts"),
     ],
 )
-def test_a_pattern_that_is_refused(pattern: str, says: str) -> None:
-    with pytest.raises(ValueError, match=re.escape(says)):
+def test_invalid_or_unsupported_pattern_reports_reason(pattern: str, reason: str) -> None:
+    with pytest.raises(ValueError, match=re.escape(reason)):
         Pattern(pattern)
 
 
 def test_patterns_of_client_metrics_are_not_compiled(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Known fault: 32 KB of ``[Ā-￿]`` in the config ``match``, which any client may send, took eleven seconds."""
+    """Regression: 32 KB of ``[Ā-￿]`` in the config ``match``, which any client may send, took eleven seconds."""
 
-    def compiled(*_: object) -> None:
+    def fail_to_compile(*_: object) -> None:
         raise AssertionError
 
     configs = definitions("client_metrics")
-    monkeypatch.setattr("re._compiler.compile", compiled)
-    assert configs.violations("match", "client_id=[\u0100-\uffff]+", 33) == []
-    assert configs.violations("match", "client_id=[", 33) != []
+    monkeypatch.setattr("re._compiler.compile", fail_to_compile)
+    assert configs.violations("match", "client_id=[\u0100-\uffff]+", LATEST_LEVEL) == []
+    assert configs.violations("match", "client_id=[", LATEST_LEVEL) != []
 
 
-def test_no_class_of_letters_makes_client_metrics_slow() -> None:
-    """Java's ``\\p{L}``, begun again and again."""
+def test_unclosed_character_properties_are_validated_in_linear_time() -> None:
+    """The input repeats the start of Java's ``\\p{L}``."""
     configs = definitions("client_metrics")
     assert grows_in_proportion(
-        lambda size: "client_id=" + r"\p{" * size, lambda text: configs.violations("match", text, 33), 2000
+        lambda size: "client_id=" + r"\p{" * size, lambda text: configs.violations("match", text, LATEST_LEVEL), 2000
     )

@@ -1,4 +1,4 @@
-"""C8: a canary in the place of every value that may not be shown."""
+"""Tests which config values are secret, and that violations, errors and messages hide them (C8)."""
 
 from __future__ import annotations
 
@@ -39,6 +39,7 @@ from kafkaproto.messages.static_configs.register_broker_record import BrokerStat
 
 TOPIC = ConfigResourceType.TOPIC
 BROKER = ConfigResourceType.BROKER
+UNKNOWN_RESOURCE = 0
 CANARY = "canary-\u00e9-7f3a"
 
 FACTS = json.loads(
@@ -58,52 +59,64 @@ HIDDEN_NAMES = [
 
 
 @pytest.mark.parametrize("name", HIDDEN_NAMES)
-def test_a_sensitive_or_unknown_config_is_hidden(name: str) -> None:
-    assert [shown(name, CANARY, kind) for kind in (None, BROKER, TOPIC, 0, 16)] == [HIDDEN] * 5
+def test_sensitive_or_unknown_config_is_hidden(name: str) -> None:
+    for resource_type in (None, BROKER, TOPIC, UNKNOWN_RESOURCE, ConfigResourceType.CLIENT_METRICS):
+        assert shown(name, CANARY, resource_type) == HIDDEN
     assert shown(name, None) == "null"
     assert not broker_configs().is_open(name)
     assert not topic_configs().is_open(name)
 
 
-def test_every_other_config_is_shown() -> None:
-    for part, kind, other in (("broker", BROKER, TOPIC), ("topic", TOPIC, BROKER)):
-        names = {fact["name"] for fact in FACTS[part] if not fact["sensitive"]}
-        assert all(shown(name, "1") == shown(name, "1", kind) == "1" for name in names)
-        # A name is only a config of the resource that has it.
-        elsewhere = {fact["name"] for fact in FACTS["topic" if part == "broker" else "broker"]}
-        assert all(shown(name, "1", other) == HIDDEN for name in names - elsewhere)
+@pytest.mark.parametrize(("resource_type", "other_type"), [(BROKER, TOPIC), (TOPIC, BROKER)])
+def test_other_configs_are_shown_only_for_their_own_resource(resource_type, other_type) -> None:
+    names = {fact["name"] for fact in FACTS[resource_type.name.lower()] if not fact["sensitive"]}
+    other_names = {fact["name"] for fact in FACTS[other_type.name.lower()]}
+    for name in names:
+        assert shown(name, "1") == "1"
+        assert shown(name, "1", resource_type) == "1"
+    for name in names - other_names:
+        assert shown(name, "1", other_type) == HIDDEN
+
+
+def test_listener_prefix_applies_only_to_broker_configs() -> None:
     assert is_open("listener.name.x.ssl.keystore.location", BROKER)
     assert not is_open("listener.name.x.segment.bytes", TOPIC)
 
 
-def _everything_refuses() -> ConfigDef:
-    def loud(value: object) -> bool:
+def _build_rejecting_definitions() -> ConfigDef:
+    """Return definitions that reject the canary for each sensitive config, by another rule at levels 7, 8 and 9."""
+
+    def raise_with_value(value: object) -> bool:
         raise ValueError(f"bad value {value}")
 
-    rules = [validators.in_list(["x"]), validators.regex("x"), Check("a rule of its own", loud)]
-    configs = Constraints(
-        tuple(Constraint(name, level, rule) for name in SENSITIVE for level, rule in zip((7, 8, 9), rules, strict=True))
-    ).broker(broker_configs())
-    return configs.define("own.password", ConfigType.PASSWORD, validator=rules[0], mv_validators={7: rules[2]})
+    list_rule = validators.in_list(["x"])
+    raising_rule = Check("a rule of its own", raise_with_value)
+    rule_by_level = {7: list_rule, 8: validators.regex("x"), 9: raising_rule}
+    constraints = []
+    for name in SENSITIVE:
+        constraints += [Constraint(name, level, rule) for level, rule in rule_by_level.items()]
+    configs = Constraints(tuple(constraints)).broker(broker_configs())
+    return configs.define("own.password", ConfigType.PASSWORD, validator=list_rule, mv_validators={7: raising_rule})
 
 
 @pytest.mark.parametrize("name", [*HIDDEN_NAMES, "own.password"])
-def test_no_violation_holds_it(name: str) -> None:
-    configs = _everything_refuses()
+def test_violation_hides_the_secret(name: str) -> None:
+    configs = _build_rejecting_definitions()
     sensitive = configs.key_of(name) is not None
     for level in (None, 7, 8, 9):
-        found = configs.violations(name, CANARY, level)
-        assert bool(found) == (sensitive and (level is not None or name == "own.password"))
-        assert CANARY not in "".join(f"{one} {one!r}" for one in found)
-        assert {one.value for one in found} <= {HIDDEN}
+        violations = configs.violations(name, CANARY, level)
+        has_rule = level is not None or name == "own.password"
+        assert bool(violations) == (sensitive and has_rule)
+        assert CANARY not in "".join(f"{violation} {violation!r}" for violation in violations)
+        assert {violation.value for violation in violations} <= {HIDDEN}
 
 
-def _bad_escape() -> object:
+def _read_invalid_escape() -> object:
     return collect_static_configs(f"ssl.key.password=\\u{CANARY}")
 
 
-REFUSALS: list[Callable[[], object]] = [
-    _bad_escape,
+FAILING_CALLS: list[Callable[[], object]] = [
+    _read_invalid_escape,
     # A password that landed in the wrong line.
     *[
         partial(collect_static_configs, f"{name}={CANARY}")
@@ -116,47 +129,42 @@ REFUSALS: list[Callable[[], object]] = [
 ]
 
 
-@pytest.mark.parametrize("refuse", REFUSALS)
-def test_no_error_holds_it_nor_what_it_came_from(refuse: Callable[[], object]) -> None:
+@pytest.mark.parametrize("call", FAILING_CALLS)
+def test_config_error_has_neither_the_secret_nor_a_chained_exception(call: Callable[[], object]) -> None:
     with pytest.raises(ConfigError) as error:
-        refuse()
+        call()
     assert error.value.__cause__ is None
     assert error.value.__context__ is None
     assert CANARY not in f"{error.value} {error.value!r}"
     assert CANARY not in "".join(traceback.TracebackException.from_exception(error.value).format_exception_only())
 
 
-def test_a_broker_reports_none_of_it(tmp_path: Path) -> None:
-    """C7, C8."""
+def test_c7_static_configs_report_secrets_as_null(tmp_path: Path) -> None:
     path = tmp_path / "server.properties"
     path.write_bytes("".join(f"{name}={CANARY}\n" for name in HIDDEN_NAMES if name).encode("latin-1"))
-    found = collect_static_configs(path)
-    assert CANARY not in repr(found)
-    assert {name for name, value in found if value is None} == {
+    configs = collect_static_configs(path)
+    assert CANARY not in repr(configs)
+    assert {name for name, value in configs if value is None} == {
         name for name in HIDDEN_NAMES if name.endswith(tuple(SENSITIVE))
     }
 
 
-def test_a_parsed_password_does_not_show_itself() -> None:
+def test_parsed_password_is_hidden_in_str_and_repr() -> None:
     configs = broker_configs()
     parsed = configs.parse("ssl.key.password", CANARY)
     assert CANARY not in f"{parsed} {parsed!r}"
-    own = ConfigDef().define("own", ConfigType.PASSWORD, CANARY).keys["own"]
-    assert CANARY not in f"{own!r} {own.default_text}"
+    key = ConfigDef().define("own", ConfigType.PASSWORD, CANARY).keys["own"]
+    assert CANARY not in f"{key!r} {key.default_text}"
 
 
-def _alter() -> Message:
-    return IncrementalAlterConfigsRequest(
-        resources=[
-            AlterConfigsResource(
-                resource_type=kind, configs=[AlterableConfig(name=name, value=CANARY) for name in HIDDEN_NAMES]
-            )
-            for kind in (TOPIC, BROKER, 8)
-        ]
-    )
+def _build_alter() -> Message:
+    configs = [AlterableConfig(name=name, value=CANARY) for name in HIDDEN_NAMES]
+    resource_types = (TOPIC, BROKER, ConfigResourceType.BROKER_LOGGER)
+    resources = [AlterConfigsResource(resource_type=resource_type, configs=configs) for resource_type in resource_types]
+    return IncrementalAlterConfigsRequest(resources=resources)
 
 
-def _describe() -> Message:
+def _build_describe_response() -> Message:
     synonyms = [DescribeConfigsSynonym(name="ssl.key.password", value=CANARY)]
     configs = [DescribeConfigsResourceResult(name="ssl.key.password", value=CANARY, synonyms=synonyms)]
     return DescribeConfigsResponse(results=[DescribeConfigsResult(resource_type=BROKER, configs=configs)])
@@ -170,31 +178,31 @@ MESSAGES: list[Callable[[], Message]] = [
     lambda: CreateTopicsRequest(
         topics=[CreatableTopic(name="t", configs=[CreatableTopicConfig(name="my.own", value=CANARY)])]
     ),
-    _alter,
-    _describe,
+    _build_alter,
+    _build_describe_response,
 ]
 
 
-@pytest.mark.parametrize("make", MESSAGES)
-def test_messages(make: Callable[[], Message]) -> None:
-    """The repr of a message hides, its JSON form does where it is asked to, and the message keeps what it has."""
-    message = make()
+@pytest.mark.parametrize("build", MESSAGES)
+def test_repr_and_json_form_hide_secrets_without_changing_the_message(build: Callable[[], Message]) -> None:
+    message = build()
     version = message.schema().valid_versions.highest
     form = kafkaproto.to_json(message, version)
-    values = json.dumps(form, ensure_ascii=False).count(CANARY)
-    assert values > 0
+    secret_count = json.dumps(form, ensure_ascii=False).count(CANARY)
+    assert secret_count > 0
     assert CANARY not in repr(message)
-    assert repr(message).count(HIDDEN) == values
+    assert repr(message).count(HIDDEN) == secret_count
+
     assert count_hidden(message, form) == 0
-    assert hide_in_form(message, form) == values
-    assert count_hidden(message, form) == values
+    assert hide_in_form(message, form) == secret_count
+    assert count_hidden(message, form) == secret_count
     assert CANARY not in json.dumps(form, ensure_ascii=False)
-    assert json.dumps(form).count(HIDDEN) == values
-    assert json.dumps(kafkaproto.to_json(message, version), ensure_ascii=False).count(CANARY) == values
+    assert json.dumps(form).count(HIDDEN) == secret_count
+    assert json.dumps(kafkaproto.to_json(message, version), ensure_ascii=False).count(CANARY) == secret_count
 
 
-def test_messages_keep_what_may_be_shown() -> None:
-    records: list[Message] = [
+def test_values_that_are_not_secret_stay_visible() -> None:
+    messages: list[Message] = [
         ConfigRecord(resource_type=BROKER, name="num.io.threads", value="3"),
         ConfigRecord(resource_type=BROKER, name="ssl.key.password", value=None),
         ConfigRecord(resource_type=TOPIC, name="cleanup.policy", value="compact"),
@@ -213,7 +221,7 @@ def test_messages_keep_what_may_be_shown() -> None:
             ]
         ),
     ]
-    for one in records:
-        form = kafkaproto.to_json(one, one.schema().valid_versions.highest)
-        assert hide_in_form(one, form) == 0
-        assert HIDDEN not in f"{one!r} {form}"
+    for message in messages:
+        form = kafkaproto.to_json(message, message.schema().valid_versions.highest)
+        assert hide_in_form(message, form) == 0
+        assert HIDDEN not in f"{message!r} {form}"

@@ -1,4 +1,4 @@
-"""C7: what a broker tells of its static configs."""
+"""Tests the static configs that a broker collects from its properties for its registration (C7)."""
 
 from __future__ import annotations
 
@@ -18,35 +18,32 @@ REQUIRED = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLE
 FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]
 
 
-def test_an_empty_file_gives_every_default() -> None:
-    """From the data itself: no internal name, none without a value, every other."""
+def test_minimal_properties_report_every_default() -> None:
+    """Internal configs and those without a value are omitted."""
     expected = {fact["name"]: fact["default"] for fact in FACTS if not fact["internal"] and fact["default"] is not None}
-    found = collect_static_configs(REQUIRED)
+    configs = collect_static_configs(REQUIRED)
     expected |= {"process.roles": "broker", "node.id": "1", "controller.listener.names": "CONTROLLER"}
-    assert found == sorted(expected.items())
+    assert configs == sorted(expected.items())
 
 
 def test_one_override_differs_in_exactly_that_entry() -> None:
-    """For every config there is: a value of its own."""
-    plain = dict(collect_static_configs(REQUIRED))
+    defaults = dict(collect_static_configs(REQUIRED))
     samples = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
+    normalized = {"TRUE": "true", "a, b": "a,b", "12345678": "1.2345678E7"}
     for fact in FACTS:
         text = samples.get(fact["type"], "1111")
-        found = dict(collect_static_configs(f"{REQUIRED}{fact['name']}={text}\n"))
-        changed = {name for name in plain | found if plain.get(name, "") != found.get(name, "") or name not in plain}
+        configs = dict(collect_static_configs(f"{REQUIRED}{fact['name']}={text}\n"))
         if fact["internal"]:
-            assert found == plain
+            assert configs == defaults
         elif fact["sensitive"]:
-            assert changed == {fact["name"]}
-            assert found[fact["name"]] is None
+            assert fact["name"] not in defaults
+            assert configs == defaults | {fact["name"]: None}
         else:
-            written = {"TRUE": "true", "a, b": "a,b", "12345678": "1.2345678E7"}.get(text, text)
-            assert found[fact["name"]] == written
-            assert changed == ({fact["name"]} if plain.get(fact["name"]) != written else set())
+            assert configs == defaults | {fact["name"]: normalized.get(text, text)}
 
 
-def test_overrides_of_listeners() -> None:
-    found = dict(
+def test_listener_overrides_are_reported_only_for_known_configs() -> None:
+    configs = dict(
         collect_static_configs(
             REQUIRED
             + "listener.name.a.ssl.keystore.location=/k\n"
@@ -60,9 +57,9 @@ def test_overrides_of_listeners() -> None:
             + "my.own.password=canary\n"
         )
     )
-    for name in collect_static_configs(REQUIRED):
-        assert found.pop(name[0]) == name[1]
-    assert found == {
+    for name, default in collect_static_configs(REQUIRED):
+        assert configs.pop(name) == default
+    assert configs == {
         "listener.name.a.ssl.keystore.location": "/k",
         "listener.name.a.ssl.keystore.password": None,
         "listener.name.a.scram-sha-256.sasl.jaas.config": None,
@@ -70,22 +67,25 @@ def test_overrides_of_listeners() -> None:
     }
 
 
-def test_from_a_file(tmp_path: Path) -> None:
+def test_file_is_read_as_java_properties(tmp_path: Path) -> None:
     """Java's form of properties: Latin-1, escapes, continued lines, comments; the last of a name counts."""
     path = tmp_path / "server.properties"
     path.write_bytes(
         "# rack=no\nbroker.rack : b\\\n   \u00e9\\u00e8\nlog.dirs=/a\nlog.dirs=/b,\\\n /c\n".encode("latin-1")
     )
     assert read_properties(path) == {"broker.rack": "b\u00e9\u00e8", "log.dirs": "/b,/c"}
-    found = dict(collect_static_configs(path))
-    assert found["broker.rack"] == "b\u00e9\u00e8"
-    assert found["log.dirs"] == "/b,/c"
-    for none in (tmp_path / "none", str(tmp_path / "none")):
+    configs = dict(collect_static_configs(path))
+    assert configs["broker.rack"] == "b\u00e9\u00e8"
+    assert configs["log.dirs"] == "/b,/c"
+
+
+def test_missing_file_raises_file_not_found(tmp_path: Path) -> None:
+    for missing in (tmp_path / "none", str(tmp_path / "none")):
         with pytest.raises(FileNotFoundError):
-            collect_static_configs(none)
+            collect_static_configs(missing)
 
 
-def test_a_path_a_text_and_entries_say_the_same(tmp_path: Path) -> None:
+def test_path_text_and_mapping_give_the_same_configs(tmp_path: Path) -> None:
     path = tmp_path / "a = b.properties"
     path.write_text(REQUIRED)
     expected = collect_static_configs(path)
@@ -97,25 +97,26 @@ def test_a_path_a_text_and_entries_say_the_same(tmp_path: Path) -> None:
     assert read_properties("x=" + "y" * 5000) == {"x": "y" * 5000}
 
 
-def test_definitions_of_ones_own() -> None:
-    own = broker_configs().define("acme.tier", ConfigType.STRING, "gold").define("acme.key", ConfigType.PASSWORD, "k")
-    found = dict(collect_static_configs(REQUIRED, own))
-    assert found["acme.tier"] == "gold"
-    assert found["acme.key"] is None
+def test_custom_definitions_are_used() -> None:
+    definitions = (
+        broker_configs().define("acme.tier", ConfigType.STRING, "gold").define("acme.key", ConfigType.PASSWORD, "k")
+    )
+    configs = dict(collect_static_configs(REQUIRED, definitions))
+    assert configs["acme.tier"] == "gold"
+    assert configs["acme.key"] is None
     assert collect_static_configs("a=1\nb=2", ConfigDef().define("a", ConfigType.LONG)) == [("a", "1")]
 
 
-def test_a_value_of_the_wrong_type_names_the_config() -> None:
+def test_value_of_the_wrong_type_names_the_config() -> None:
     with pytest.raises(ConfigError, match=r"^num.io.threads: must be a whole number of 32 bits$"):
         collect_static_configs("num.io.threads=canary")
 
 
-def test_any_selection_of_overrides(seed: int) -> None:
-    """Overrides of random configs change those entries and no other."""
-    draw = random.Random(seed)
-    plain = dict(collect_static_configs(REQUIRED))
-    open_texts = [fact["name"] for fact in FACTS if fact["type"] in ("STRING", "CLASS") and not fact["internal"]]
+def test_random_overrides_change_only_their_own_entries(seed: int) -> None:
+    rng = random.Random(seed)
+    defaults = dict(collect_static_configs(REQUIRED))
+    string_configs = [fact["name"] for fact in FACTS if fact["type"] in ("STRING", "CLASS") and not fact["internal"]]
     for _ in range(20):
-        chosen = {name: f"v{draw.randrange(99)}" for name in draw.sample(open_texts, draw.randrange(9))}
-        lines = [f"{name}={value}" for name, value in chosen.items()]
-        assert dict(collect_static_configs(REQUIRED + "\n".join(lines))) == plain | chosen
+        overrides = {name: f"v{rng.randrange(99)}" for name in rng.sample(string_configs, rng.randrange(9))}
+        lines = [f"{name}={value}" for name, value in overrides.items()]
+        assert dict(collect_static_configs(REQUIRED + "\n".join(lines))) == defaults | overrides

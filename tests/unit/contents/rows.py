@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from kafkaproto.explanation.rows import Row, Rows
 
 
-def all_rows(rows: Rows) -> Iterator[Row]:
+def walk_rows(rows: Rows) -> Iterator[Row]:
     for row in rows:
         yield row
-        yield from all_rows(row.inside)
+        yield from walk_rows(row.inside)

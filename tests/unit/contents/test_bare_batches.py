@@ -5,38 +5,43 @@ import tracemalloc
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.explanation import streams
 from kafkaproto.messages import ConfigRecord, NoOpRecord, UserScramCredentialRecord
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records import Compression, Record, encode_batch, iter_batches
+from kafkaproto.records.batch import LENGTH_AT, MAGIC_AT, RecordBatch
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.corpora import rows
 from tests.property.random_messages import BUNDLED
-from tests.unit.records.compression_samples import legacy_message
+from tests.unit.records.compression_samples import build_legacy_message
 from tests.unit.records.samples import RECORDS_AT, sealed
 from tests.unit.user_files.samples import DATA
 
 BATCH = encode_batch([Record(b"hello", timestamp=1_700_000_000_000)])
 SEGMENT = DATA / "every-format.segment"
-PASSWORD = ConfigRecord(resource_type=4, resource_name="1", name="ssl.key.password", value="hunter2-hunter2")
-CREDENTIAL = UserScramCredentialRecord(name="u", salt=b"hunter2", stored_key=b"hunter2", server_key=b"hunter2")
-PASSWORD_VALUE, CREDENTIAL_VALUE, NO_OP_VALUE = (
-    encode_metadata_record(BUNDLED, message, 0) for message in (PASSWORD, CREDENTIAL, NoOpRecord())
+PASSWORD = ConfigRecord(
+    resource_type=ConfigResourceType.BROKER, resource_name="1", name="ssl.key.password", value="hunter2-hunter2"
 )
+CREDENTIAL = UserScramCredentialRecord(name="u", salt=b"hunter2", stored_key=b"hunter2", server_key=b"hunter2")
+PASSWORD_VALUE = encode_metadata_record(BUNDLED, PASSWORD, 0)
+CREDENTIAL_VALUE = encode_metadata_record(BUNDLED, CREDENTIAL, 0)
+NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), 0)
 
 
 def explain(capsys, *arguments):
+    """Run ``explain --json``, check that it recognizes record batches, and return the parsed output."""
     exit_code = main(["explain", "--json", *map(str, arguments)])
-    shown = json.loads(capsys.readouterr().out)
-    assert shown["subject"] == "record batches"
-    assert exit_code == (shown["fault"] is not None)
-    return shown
+    output = json.loads(capsys.readouterr().out)
+    assert output["subject"] == "record batches"
+    assert exit_code == (0 if output["fault"] is None else 1)
+    return output
 
 
-def list_values(shown):
-    return [row["value"] for row in shown["rows"] if row["name"] == "value"]
+def list_values(output):
+    return [row["value"] for row in output["rows"] if row["name"] == "value"]
 
 
 def replace_byte(data, position, value):
@@ -48,53 +53,57 @@ def build_batch(values, compression=Compression.NONE):
 
 
 def shows_secret(data):
-    shown = json.dumps(explain_batches(BUNDLED, data).to_json())
-    return "hunt" in shown or b"hunt".hex() in shown
+    output = json.dumps(explain_batches(BUNDLED, data).to_json())
+    return "hunt" in output or b"hunt".hex() in output
 
 
 def test_consecutive_batches_show_their_records(capsys):
-    shown = explain(capsys, (BATCH * 2).hex())
-    assert list_values(shown) == ["hello"] * 2
-    assert shown["fault"] is None
-    assert shown["rest"] is None
+    output = explain(capsys, (BATCH * 2).hex())
+    assert list_values(output) == ["hello"] * 2
+    assert output["fault"] is None
+    assert output["rest"] is None
 
 
-def test_a_segment_with_every_format_is_covered_completely(capsys):
-    shown = explain(capsys, "--file", SEGMENT)
-    assert shown["fault"] is None
-    assert "".join(row["raw"] for row in shown["rows"]) == SEGMENT.read_bytes().hex()
+def test_segment_with_every_format_is_covered_completely(capsys):
+    output = explain(capsys, "--file", SEGMENT)
+    assert output["fault"] is None
+    assert "".join(row["raw"] for row in output["rows"]) == SEGMENT.read_bytes().hex()
 
 
-def test_an_invalid_checksum_is_an_error_in_every_format(capsys):
+def test_invalid_checksum_is_an_error_in_every_format(capsys):
     for batch in iter_batches(SEGMENT.read_bytes(), legacy=True):
         damaged = replace_byte(batch.raw, batch.CRC_AT, batch.raw[batch.CRC_AT] ^ 1)
-        shown = explain(capsys, (damaged + BATCH).hex())
-        assert shown["fault"]["path"] == "crc"
-        assert shown["fault"]["offset"] == batch.CRC_AT
-        assert list_values(shown)[-1] == "hello"
+        output = explain(capsys, (damaged + BATCH).hex())
+        assert output["fault"]["path"] == "crc"
+        assert output["fault"]["offset"] == batch.CRC_AT
+        assert list_values(output)[-1] == "hello"
 
 
 @pytest.mark.parametrize("before", [b"", BATCH], ids=["first", "last"])
 @pytest.mark.parametrize("size", [23, 60, len(BATCH) - 1])
-def test_a_truncated_batch_is_an_error(before, size, capsys):
-    shown = explain(capsys, (before + BATCH[:size]).hex())
-    assert shown["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
-    assert shown["rest"]["offset"] == len(before)
+def test_truncated_batch_is_an_error(before, size, capsys):
+    output = explain(capsys, (before + BATCH[:size]).hex())
+    assert output["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
+    assert output["rest"]["offset"] == len(before)
 
 
-def test_a_length_that_was_never_filled_in_is_an_error(capsys):
-    assert explain(capsys, replace_byte(BATCH, 11, 0).hex())["fault"]["path"] == "length"
+def test_length_that_was_never_filled_in_is_an_error(capsys):
+    zero_length = replace_byte(BATCH, LENGTH_AT + 3, 0)
+    output = explain(capsys, zero_length.hex())
+    assert output["fault"]["path"] == "length"
 
 
-def test_an_invalid_compressed_record_is_an_error(capsys):
+def test_invalid_compressed_record_is_an_error(capsys):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
-    shown = explain(capsys, sealed(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
-    assert shown["fault"]["path"] == "records"
-    assert shown["fault"]["offset"] == RECORDS_AT
+    output = explain(capsys, sealed(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
+    assert output["fault"]["path"] == "records"
+    assert output["fault"]["offset"] == RECORDS_AT
 
 
-def test_the_option_explains_what_is_not_recognized(capsys):
-    assert explain(capsys, "--records", replace_byte(BATCH, 16, 9).hex())["fault"]["path"] == "magic"
+def test_records_option_explains_an_unrecognized_batch(capsys):
+    unknown_magic = replace_byte(BATCH, MAGIC_AT, 9)
+    output = explain(capsys, "--records", unknown_magic.hex())
+    assert output["fault"]["path"] == "magic"
 
 
 @pytest.mark.parametrize(
@@ -110,12 +119,12 @@ def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
     batch = encode_batch([Record(encode_metadata_record(BUNDLED, PASSWORD, 0))], compression=compression)
     assert "ssl.key.password" in json.dumps(explain(capsys, batch.hex()))
     assert "hunter2" in json.dumps(explain(capsys, "--show-secrets", batch.hex()))
-    damaged_checksum = replace_byte(batch, 17, batch[17] ^ 1)
+    damaged_checksum = replace_byte(batch, RecordBatch.CRC_AT, batch[RecordBatch.CRC_AT] ^ 1)
     damaged_record = batch.replace(b"\x10hunter2", b"\x7fhunter2")
     for data in (batch, batch[:-1], batch + batch[:-1], damaged_checksum, damaged_record):
-        shown = json.dumps(explain(capsys, data.hex()))
-        assert "hunter2" not in shown
-        assert b"hunter2".hex() not in shown
+        output = json.dumps(explain(capsys, data.hex()))
+        assert "hunter2" not in output
+        assert b"hunter2".hex() not in output
 
 
 @pytest.mark.parametrize("before", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
@@ -125,7 +134,7 @@ def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
         build_batch([PASSWORD_VALUE]),
         build_batch([CREDENTIAL_VALUE]),
         build_batch([PASSWORD_VALUE], Compression.LZ4),
-        legacy_message(PASSWORD_VALUE),
+        build_legacy_message(PASSWORD_VALUE),
     ],
     ids=["password", "credential", "lz4", "format 1"],
 )
@@ -136,7 +145,7 @@ def test_no_changed_byte_reveals_a_secret(batch, before):
             assert not shows_secret(before + replace_byte(batch, position, changed)), (position, changed)
 
 
-def test_an_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
+def test_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
     damaged = BATCH.replace(b"hello", b"jello")
     data = (BATCH + damaged + BATCH).hex()
     assert list_values(explain(capsys, data)) == ["hello", "[hidden]", "hello"]
@@ -155,16 +164,16 @@ def test_an_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
         pytest.param(b"\x02" + PASSWORD_VALUE[1:], id="later frame version"),
     ],
 )
-def test_a_record_of_another_release_keeps_its_secret(value, before, compression):
+def test_record_of_another_release_keeps_its_secret(value, before, compression):
     assert not shows_secret(build_batch([*before, value], compression))
 
 
-def test_a_secret_after_the_sample_is_hidden():
+def test_secret_after_the_sample_is_hidden():
     assert not shows_secret(build_batch([*[b"hello"] * 1000, PASSWORD_VALUE]))
 
 
 @pytest.mark.parametrize("start", [500, 7000], ids=["a type with secrets", "a value that decodes"])
-def test_a_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
+def test_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
     values = [number.to_bytes(8, "little") for number in range(start, start + 1000)]
     explanation = explain_batches(BUNDLED, build_batch(values))
     value_rows = [row for row in explanation.rows if row.name == "value"]
@@ -176,10 +185,10 @@ def test_a_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start)
 @pytest.mark.parametrize(
     ("before", "note"), [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")], ids=["alone", "in a log"]
 )
-def test_an_invalid_metadata_record_is_only_a_note(before, note, capsys):
-    shown = explain(capsys, build_batch([*before, PASSWORD_VALUE[:-3]]).hex())
-    value_row = shown["rows"][-2]
-    assert shown["fault"] is None
+def test_invalid_metadata_record_is_only_a_note(before, note, capsys):
+    output = explain(capsys, build_batch([*before, PASSWORD_VALUE[:-3]]).hex())
+    value_row = output["rows"][-2]
+    assert output["fault"] is None
     assert value_row["value"] == "[hidden]"
     assert note in value_row["note"]
 
@@ -193,7 +202,8 @@ def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
         tracemalloc.start()
         try:
             assert explain_batches(BUNDLED, batch * count).fault is None
-            return tracemalloc.get_traced_memory()[1]
+            _, peak = tracemalloc.get_traced_memory()
+            return peak
         finally:
             tracemalloc.stop()
 

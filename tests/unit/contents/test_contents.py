@@ -1,4 +1,4 @@
-"""K4: what fields hold as mere bytes is opened, and stays as secret as it is (C8)."""
+"""Tests that explanations expand the records and messages nested in bytes fields, and hide their secrets (K4, C8)."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import uuid
 import pytest
 
 from kafkaproto import Explanation, Message, SchemaSet
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.constants import METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.contents import expand_nested
 from kafkaproto.explanation.rows import Kind
 from kafkaproto.explanation.text import plain_text
@@ -37,36 +37,40 @@ from kafkaproto.messages.group_metadata_value import MemberMetadata
 from kafkaproto.messages.join_group_request import JoinGroupRequestProtocol
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
 from kafkaproto.messages.sync_group_request import SyncGroupRequestAssignment
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata_record, encode_versioned
 from kafkaproto.records import Compression, Header, Record, encode_batch
 from kafkaproto.records.entries import control_batch, metadata_batch
 from tests.unit.config.canary import CANARY, leaks
-from tests.unit.contents.rows import all_rows
+from tests.unit.contents.rows import walk_rows
+from tests.unit.records.samples import RECORDS_AT
 
 BUNDLED = SchemaSet.bundled()
+LENGTH_PREFIX_BYTES = 4
 
 
-def view(message: Message, version: int) -> Explanation:
+def explain(message: Message, version: int) -> Explanation:
     return expand_nested(BUNDLED, BUNDLED.explain(type(message), version, BUNDLED.encode(message, version)))
 
 
-def produced(records: bytes, topic: str = "orders") -> Explanation:
+def explain_produce(records: bytes, topic: str = "orders") -> Explanation:
     data = TopicProduceData(name=topic, partition_data=[PartitionProduceData(records=records)])
-    return view(ProduceRequest(topic_data=[data]), 9)
+    return explain(ProduceRequest(topic_data=[data]), 9)
 
 
-def fetched(records: bytes, topic_id: uuid.UUID = METADATA_TOPIC_ID) -> Explanation:
+def explain_fetch(records: bytes, topic_id: uuid.UUID = METADATA_TOPIC_ID) -> Explanation:
     data = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
-    return view(FetchResponse(responses=[data]), 17)
+    return explain(FetchResponse(responses=[data]), 17)
 
 
-def values(explanation: Explanation, name: str) -> list[object]:
+def list_values(explanation: Explanation, name: str) -> list[object]:
     """The values of all rows with this name, wherever they are."""
-    return [row.value for row in all_rows(explanation.rows) if row.name == name]
+    return [row.value for row in walk_rows(explanation.rows) if row.name == name]
 
 
-def messages(explanation: Explanation) -> list[tuple[str, object]]:
-    return [(row.name, row.value) for row in all_rows(explanation.rows) if row.kind is Kind.MESSAGE]
+def list_messages(explanation: Explanation) -> list[tuple[str, object]]:
+    """Return the name and version of each nested message."""
+    return [(row.name, row.value) for row in walk_rows(explanation.rows) if row.kind is Kind.MESSAGE]
 
 
 @pytest.mark.parametrize("compression", Compression)
@@ -76,25 +80,28 @@ def test_records_of_topics_are_shown(compression: Compression) -> None:
         Record(b"\xff", offset=6),
         Record(offset=7),
     ]
-    shown = produced(encode_batch(records, base_offset=5, compression=compression))
-    assert values(shown, "value") == ["hello", "v", b"\xff", None]
-    assert values(shown, "key") == ["k", "h", None, None]
-    assert [row.value for row in all_rows(shown.rows) if row.kind is Kind.RECORD] == [5, 6, 7]
-    packed = [row.name for row in all_rows(shown.rows) if row.kind is Kind.COMPRESSED]
-    assert packed == ([] if compression is Compression.NONE else [compression.name.lower()])
+    explanation = explain_produce(encode_batch(records, base_offset=5, compression=compression))
+    assert list_values(explanation, "value") == ["hello", "v", b"\xff", None]
+    assert list_values(explanation, "key") == ["k", "h", None, None]
+    assert [row.value for row in walk_rows(explanation.rows) if row.kind is Kind.RECORD] == [5, 6, 7]
+    compression_names = [row.name for row in walk_rows(explanation.rows) if row.kind is Kind.COMPRESSED]
+    assert compression_names == ([] if compression is Compression.NONE else [compression.name.lower()])
 
 
-def test_offsets_go_on_counting_inside() -> None:
-    """Each row has the bytes that stand at its offset, however deep it is."""
+def test_offsets_of_nested_rows_refer_to_the_outer_data() -> None:
     subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), 1)
     key = encode_coordinator_key(BUNDLED, GroupMetadataKey(group="g"))
     group = GroupMetadataValue(protocol_type="consumer", members=[MemberMetadata(subscription=subscription)])
     value = encode_versioned(BUNDLED, group, 3)
-    shown = produced(encode_batch([Record(value, key=key)]), "__consumer_offsets")
-    assert messages(shown) == [("GroupMetadataKey", 0), ("GroupMetadataValue", 3), ("ConsumerProtocolSubscription", 1)]
-    rows = list(all_rows(shown.rows))
+    explanation = explain_produce(encode_batch([Record(value, key=key)]), "__consumer_offsets")
+    assert list_messages(explanation) == [
+        ("GroupMetadataKey", 0),
+        ("GroupMetadataValue", 3),
+        ("ConsumerProtocolSubscription", 1),
+    ]
+    rows = list(walk_rows(explanation.rows))
     assert len(rows) > 50
-    assert [row for row in rows if shown.data[row.offset : row.end] != row.raw] == []
+    assert [row for row in rows if explanation.data[row.offset : row.end] != row.raw] == []
 
 
 @pytest.mark.parametrize(
@@ -104,101 +111,125 @@ def test_offsets_go_on_counting_inside() -> None:
         ("__transaction_state", TransactionLogKey(transactional_id="x"), TransactionLogValue(producer_id=7)),
     ],
 )
-def test_records_of_coordinators(topic: str, key: Message, value: Message) -> None:
-    """Also where only the topic's id is known, and not in other topics."""
+def test_coordinator_records_are_decoded_unless_the_topic_has_another_name(
+    topic: str, key: Message, value: Message
+) -> None:
     batch = encode_batch([Record(encode_versioned(BUNDLED, value, 1), key=encode_coordinator_key(BUNDLED, key))])
     expected = [(key.NAME, 0), (value.NAME, 1)]
-    assert messages(produced(batch, topic)) == expected
-    assert messages(fetched(batch, uuid.UUID(int=5))) == expected
-    assert messages(produced(batch, "orders")) == []
+    assert list_messages(explain_produce(batch, topic)) == expected
+    assert list_messages(explain_fetch(batch, uuid.UUID(int=5))) == expected
+    assert list_messages(explain_produce(batch, "orders")) == []
 
 
 def test_records_of_the_metadata_log_are_shown_without_their_secrets() -> None:
     records = [
         TopicRecord(name="orders"),
-        ConfigRecord(resource_type=4, name="ssl.key.password", value="hunter2"),
-        ConfigRecord(resource_type=4, name="num.io.threads", value="9"),
+        ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="hunter2"),
+        ConfigRecord(resource_type=ConfigResourceType.BROKER, name="num.io.threads", value="9"),
     ]
-    batch = metadata_batch([(one, 0) for one in records], base_offset=0, leader_epoch=1, timestamp=0)
-    shown = fetched(batch)
-    assert [name for name, _ in messages(shown)] == ["TopicRecord", "ConfigRecord", "ConfigRecord"]
-    text = plain_text(shown, full=True)
+    batch = metadata_batch([(record, 0) for record in records], base_offset=0, leader_epoch=1, timestamp=0)
+    explanation = explain_fetch(batch)
+    assert [name for name, _ in list_messages(explanation)] == ["TopicRecord", "ConfigRecord", "ConfigRecord"]
+    text = plain_text(explanation, full=True)
     assert '"orders"' in text
     assert '"9"' in text
     assert "hunter2" not in text
     assert b"hunter2".hex(" ") not in text
-    assert b"hunter2".hex() not in str(shown.to_json())
-    assert shown.hidden == 1
-    assert "hunter2" in plain_text(shown, show_secrets=True)
+    assert b"hunter2".hex() not in str(explanation.to_json())
+    assert explanation.hidden == 1
+    assert "hunter2" in plain_text(explanation, show_secrets=True)
 
 
-def test_what_is_no_metadata_is_hidden_in_the_metadata_log() -> None:
-    shown = fetched(encode_batch([Record(b"\x01\x7fhunter2")]))
-    assert "hunter2" not in plain_text(shown, full=True)
-    assert "no metadata record has the key 127" in plain_text(shown)
+def test_undecodable_record_of_the_metadata_log_is_hidden() -> None:
+    explanation = explain_fetch(encode_batch([Record(b"\x01\x7fhunter2")]))
+    assert "hunter2" not in plain_text(explanation, full=True)
+    assert "no metadata record has the key 127" in plain_text(explanation)
 
 
-def test_control_records() -> None:
-    shown = fetched(control_batch([LeaderChangeMessage(leader_id=3000)], base_offset=0, leader_epoch=1, timestamp=0))
-    assert messages(shown) == [("LEADER_CHANGE", 0), ("LeaderChangeMessage", 0)]
-    assert values(shown, "leader_id") == [3000]
+def test_control_records_are_decoded() -> None:
+    explanation = explain_fetch(
+        control_batch([LeaderChangeMessage(leader_id=3000)], base_offset=0, leader_epoch=1, timestamp=0)
+    )
+    assert list_messages(explanation) == [("LEADER_CHANGE", 0), ("LeaderChangeMessage", 0)]
+    assert list_values(explanation, "leader_id") == [3000]
 
 
-def test_a_batch_that_is_cut_short_keeps_what_comes_before() -> None:
-    """As Fetch leaves it at the end of an answer."""
+def test_truncated_last_batch_does_not_affect_earlier_batches() -> None:
+    """A Fetch response may end with a partial batch."""
     batch = encode_batch([Record(b"hello")])
-    shown = produced(batch + batch[:40])
-    assert values(shown, "value") == ["hello"]
-    assert f"a batch of {len(batch)} bytes, but only 40 are left" in plain_text(shown)
-    assert shown.fault is None
+    explanation = explain_produce(batch + batch[:40])
+    assert list_values(explanation, "value") == ["hello"]
+    assert f"a batch of {len(batch)} bytes, but only 40 are left" in plain_text(explanation)
+    assert explanation.fault is None
 
 
-@pytest.mark.parametrize("damage", range(61, 75))
-def test_damaged_records_are_no_error(damage: int) -> None:
+@pytest.mark.parametrize("position", range(RECORDS_AT, RECORDS_AT + 14))
+def test_corrupt_records_are_explained_with_a_checksum_note(position: int) -> None:
     batch = bytearray(encode_batch([Record(b"hello", key=b"key", headers=[Header("h", b"v")])]))
-    batch[damage % len(batch)] ^= 0xFF
-    assert "the bytes have" in plain_text(produced(bytes(batch)))
+    batch[position % len(batch)] ^= 0xFF
+    assert "the bytes have" in plain_text(explain_produce(bytes(batch)))
 
 
-def test_what_consumers_tell_each_other() -> None:
+def test_subscription_is_decoded_only_for_the_consumer_protocol() -> None:
     subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), 3)
     protocol = JoinGroupRequestProtocol(name="range", metadata=subscription)
-    assert messages(view(JoinGroupRequest(protocol_type="consumer", protocols=[protocol]), 9)) == [
+    assert list_messages(explain(JoinGroupRequest(protocol_type="consumer", protocols=[protocol]), 9)) == [
         ("ConsumerProtocolSubscription", 3)
     ]
-    assert messages(view(JoinGroupRequest(protocol_type="connect", protocols=[protocol]), 9)) == []
+    assert list_messages(explain(JoinGroupRequest(protocol_type="connect", protocols=[protocol]), 9)) == []
+
+
+def test_assignment_is_decoded_only_if_valid() -> None:
     assignment = SyncGroupRequestAssignment(assignment=encode_versioned(BUNDLED, ConsumerProtocolAssignment(), 0))
-    assert messages(view(SyncGroupRequest(assignments=[assignment]), 3)) == [("ConsumerProtocolAssignment", 0)]
+    assert list_messages(explain(SyncGroupRequest(assignments=[assignment]), 3)) == [("ConsumerProtocolAssignment", 0)]
     assignment.assignment = b"\x00\x01other"
-    assert messages(view(SyncGroupRequest(assignments=[assignment]), 3)) == []
+    assert list_messages(explain(SyncGroupRequest(assignments=[assignment]), 3)) == []
 
 
-def test_what_brokers_hand_on_for_clients() -> None:
-    """The answer in an Envelope is known by the request in the one before."""
-    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), 0)[4:]
-    answer = BUNDLED.encode_response(UnregisterControllerResponse(error_code=136), 0, correlation_id=1)[4:]
-    asked = view(EnvelopeRequest(request_data=request), 0)
-    assert values(asked, "controller_id") == [9990]
-    data = BUNDLED.encode(EnvelopeResponse(response_data=answer), 0)
-    came = BUNDLED.explain("EnvelopeResponse", 0, data)
-    assert values(expand_nested(BUNDLED, came), "error_code") == [0]
-    assert values(expand_nested(BUNDLED, came, request=asked), "error_code") == [136, 0]
+def test_envelope_response_is_decoded_with_the_help_of_its_request() -> None:
+    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), 0)[LENGTH_PREFIX_BYTES:]
+    response = BUNDLED.encode_response(
+        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), 0, correlation_id=1
+    )[LENGTH_PREFIX_BYTES:]
+    explained_request = explain(EnvelopeRequest(request_data=request), 0)
+    assert list_values(explained_request, "controller_id") == [9990]
+    data = BUNDLED.encode(EnvelopeResponse(response_data=response), 0)
+    explained_response = BUNDLED.explain("EnvelopeResponse", 0, data)
+    assert list_values(expand_nested(BUNDLED, explained_response), "error_code") == [ErrorCode.NONE]
+    assert list_values(expand_nested(BUNDLED, explained_response, request=explained_request), "error_code") == [
+        ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+        ErrorCode.NONE,
+    ]
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.GZIP])
 @pytest.mark.extended
-def test_no_damage_brings_out_a_secret(compression: Compression) -> None:
-    """C8: a configured password is in no view, whichever bit of the batch around it is another."""
-    records = [ConfigRecord(resource_type=4, name=name, value=CANARY) for name in ("ssl.key.password", "my.own")]
-    values = [Record(encode_metadata_record(BUNDLED, one, 0), offset=at) for at, one in enumerate(records)]
+def test_c8_no_flipped_bit_reveals_a_secret(compression: Compression) -> None:
+    records = [
+        ConfigRecord(resource_type=ConfigResourceType.BROKER, name=name, value=CANARY)
+        for name in ("ssl.key.password", "my.own")
+    ]
+    values = [
+        Record(encode_metadata_record(BUNDLED, record, 0), offset=offset) for offset, record in enumerate(records)
+    ]
     batch = encode_batch(values, compression=compression)
-    kind = batch.find(b"\x01\x04\x00", 61) + 1
-    assert leaks(str(fetched(batch).to_json(show_secrets=True)))
-    for at in range(kind + 1 if kind else len(batch)):
+    assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
+    if compression is Compression.NONE:
+        config_record_prefix = b"\x01\x04\x00"  # frame version, type, version
+        type_position = batch.index(config_record_prefix, RECORDS_AT) + 1
+        end = type_position + 1
+    else:
+        type_position = None
+        end = len(batch)
+
+    for position in range(end):
         for bit in range(8):
-            damaged = bytes([*batch[:at], batch[at] ^ 1 << bit, *batch[at + 1 :]])
-            shown = fetched(damaged)
-            # Another type would make another record of it.
-            assert at == kind or not leaks(f"{plain_text(shown, full=True)} {shown.to_json()}"), (at, bit)
-            if b"\x1f\x8b" in batch:
-                assert batch[61:].hex() not in str(shown.to_json())
+            damaged = bytearray(batch)
+            damaged[position] ^= 1 << bit
+            explanation = explain_fetch(bytes(damaged))
+            json_view = str(explanation.to_json())
+            # With another type, the record is no longer a ConfigRecord.
+            if position != type_position:
+                assert not leaks(f"{plain_text(explanation, full=True)} {json_view}"), (position, bit)
+            if compression is Compression.GZIP:
+                assert batch[RECORDS_AT:].hex() not in json_view

@@ -1,6 +1,6 @@
-"""The commands on a page of the docs, and what they print.
+"""Finds and runs the example commands in docs/explain.md.
 
-``python -m tests.unit.explanation.docs`` writes the outputs in docs/explain.md anew.
+``python -m tests.unit.explanation.docs`` updates their outputs on that page.
 """
 
 from __future__ import annotations
@@ -17,24 +17,27 @@ PAGE = Path(__file__).resolve().parents[3] / "docs" / "explain.md"
 _BLOCK = re.compile(r"^```console\n\$ kafkaproto (?P<command>.*)\n(?P<output>(?:.*\n)*?)```$", re.MULTILINE)
 
 
-def blocks(text: str) -> list[tuple[str, str]]:
-    """Each command, without the program's name, and the output below it."""
-    return [(found["command"], found["output"]) for found in _BLOCK.finditer(text)]
+def find_examples(text: str) -> list[tuple[str, str]]:
+    """Return each command, without the program's name, and the output below it."""
+    return [(match["command"], match["output"]) for match in _BLOCK.finditer(text)]
 
 
-def output_of(command: str) -> str:
-    """What the command prints on stdout, whatever its exit code."""
+def run_example(command: str) -> str:
+    """Return what the command prints on stdout, whatever its exit code."""
     with contextlib.redirect_stdout(io.StringIO()) as printed:
         main(shlex.split(command))
     return printed.getvalue()
 
 
-def written_anew(text: str) -> str:
-    """The page with the outputs that its commands have now."""
-    return _BLOCK.sub(
-        lambda found: f"```console\n$ kafkaproto {found['command']}\n{output_of(found['command'])}```", text
-    )
+def regenerate(text: str) -> str:
+    """Return the page with the current output of each command."""
+
+    def render_block(match: re.Match[str]) -> str:
+        command = match["command"]
+        return f"```console\n$ kafkaproto {command}\n{run_example(command)}```"
+
+    return _BLOCK.sub(render_block, text)
 
 
 if __name__ == "__main__":
-    PAGE.write_text(written_anew(PAGE.read_text("utf-8")), "utf-8")
+    PAGE.write_text(regenerate(PAGE.read_text("utf-8")), "utf-8")

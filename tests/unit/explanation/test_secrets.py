@@ -1,4 +1,4 @@
-"""C8, K4: the annotated view hides secrets, with their bytes, in whole messages and in broken ones."""
+"""Tests that explanations hide secrets and their bytes, in both valid and corrupt messages (C8, K4)."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 import kafkaproto
 from kafkaproto import Explanation, UnknownTag
 from kafkaproto.config.secrets import hide_in_form
+from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.explanation import Row
 from kafkaproto.explanation.text import plain_text
 from kafkaproto.messages import ConfigRecord, FetchResponse, IncrementalAlterConfigsRequest, UnregisterControllerRequest
@@ -19,24 +20,27 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 
 CANARY = "canary-7f3a"
 
-
-BITS = [1 << place for place in range(8)]
-
-
-def row_at(explanation: Explanation, path: str) -> Row:
-    (found,) = (row for row in explanation.rows if row.path == path)
-    return found
+# Positions in a request frame.
+API_KEY_AT = 4
+API_VERSION_AT = 6
+CORRELATION_ID_AT = 8
+CLIENT_ID_TEXT_AT = 14
 
 
-def _alter_frame(name: str) -> bytes:
+def find_row(explanation: Explanation, path: str) -> Row:
+    (match,) = (row for row in explanation.rows if row.path == path)
+    return match
+
+
+def _encode_alter(name: str) -> bytes:
     configs = [AlterableConfig(name=name, value=CANARY), AlterableConfig(name="num.io.threads", value="8")]
     request = IncrementalAlterConfigsRequest(
-        resources=[AlterConfigsResource(resource_type=4, resource_name="1", configs=configs)]
+        resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=configs)]
     )
     return kafkaproto.encode_request(request, 1, client_id="me")
 
 
-def _views(explanation: Explanation) -> str:
+def _render_all_views(explanation: Explanation) -> str:
     return (
         f"{explanation} {plain_text(explanation, full=True)} {explanation.to_json()} {explanation!r} {explanation.rows}"
     )
@@ -48,92 +52,107 @@ def _leaks(text: str, secret: str = CANARY) -> bool:
 
 
 @pytest.mark.parametrize("name", ["ssl.key.password", "my.own", "listener.name.x.ssl.key.password"])
-def test_a_secret_is_hidden_with_its_bytes(name: str) -> None:
-    found = kafkaproto.explain_request(_alter_frame(name))
-    row = row_at(found, "body.resources[0].configs[0].value")
+def test_secret_is_hidden_with_its_bytes(name: str) -> None:
+    explanation = kafkaproto.explain_request(_encode_alter(name))
+    row = find_row(explanation, "body.resources[0].configs[0].value")
     assert row.hidden is True
     assert row.value == CANARY
     assert row.length == len(CANARY) + 1
-    assert row_at(found, "body.resources[0].configs[1].value").hidden is False
-    assert not _leaks(_views(found))
+    assert find_row(explanation, "body.resources[0].configs[1].value").hidden is False
+    assert not _leaks(_render_all_views(explanation))
     assert row.to_json() == {
-        **row.to_json(show_secrets=True), "raw": row.raw[:1].hex(), "value": "[hidden]", "hidden": True,
-    }  # fmt: skip
-    assert "0c|[hidden]" in str(found)
-    assert found.hidden == 1
-    # The test can fail: asked for, it is there.
-    assert _leaks(plain_text(found, full=True, show_secrets=True))
-    assert _leaks(str(found.to_json(show_secrets=True)))
+        **row.to_json(show_secrets=True),
+        "raw": row.raw[:1].hex(),
+        "value": "[hidden]",
+        "hidden": True,
+    }
+    assert "0c|[hidden]" in str(explanation)
+    assert explanation.hidden == 1
+
+    # The secret is shown on request, which also proves that the leak check works.
+    assert _leaks(plain_text(explanation, full=True, show_secrets=True))
+    assert _leaks(str(explanation.to_json(show_secrets=True)))
 
 
-def test_a_broken_message_shows_no_more_of_it() -> None:
-    """Cut at each byte, each bit changed, and one more behind the end: the value is hidden wherever it lies, also where
-    the wrong length of another text takes it in.
-    """
-    frame = _alter_frame("ssl.key.password")
-    at = frame.index(CANARY.encode())
-    broken = [frame[:end] for end in range(len(frame))]
-    # Another api key would make another message of it.
-    places = [*range(4), *range(6, at)]
-    broken += [frame[:one] + bytes([frame[one] ^ bit]) + frame[one + 1 :] for one in places for bit in BITS]
-    broken += [frame + b"\0", frame[:4] + frame[5:]]
-    for data in broken:
-        found = kafkaproto.explain_request(data)
-        views = _views(found)
-        # No piece of it either.
-        assert not any(_leaks(views, CANARY[start : start + 5]) for start in range(len(CANARY) - 4))
-        shown: dict[str, Any] = dict(found.to_json(show_secrets=True))
-        rest = shown["rest"]["raw"] if shown["rest"] else ""
-        assert "".join(row["raw"] for row in shown["rows"]) + rest == data.hex()
+def _corrupt(frame: bytes) -> list[bytes]:
+    """Return every truncation of the frame, every bit flip before the secret, and a longer and a shorter frame."""
+    variants = [frame[:end] for end in range(len(frame))]
+    # The API key is kept, because another key would make it another message.
+    positions = [*range(API_KEY_AT), *range(API_VERSION_AT, frame.index(CANARY.encode()))]
+    for position in positions:
+        for bit in range(8):
+            flipped = bytearray(frame)
+            flipped[position] ^= 1 << bit
+            variants.append(bytes(flipped))
+    variants.append(frame + b"\0")
+    variants.append(frame[:API_KEY_AT] + frame[API_KEY_AT + 1 :])
+    return variants
 
 
-def test_a_body_that_is_not_read_is_hidden() -> None:
-    """No version of the request, no such request, no length in front."""
-    frame = _alter_frame("ssl.key.password")
-    for start, data in (
-        (4, frame[:6] + b"\0\x63" + frame[8:]),
-        (4, frame[:4] + b"\x70\0" + frame[6:]),
-        (0, frame[4:]),
-        (0, b"\x7f" + frame),
-    ):
-        found = kafkaproto.explain_request(data)
-        assert found.fault is not None
-        assert not _leaks(_views(found))
-        assert found.end + len(found.open_rest) == 14, start
-        assert found.hidden == 1
-    # Nothing that can be shown is lost where there is no secret.
+def test_corrupt_message_reveals_no_part_of_a_secret() -> None:
+    """This includes a corrupt length that makes another string extend over the secret."""
+    fragments = [CANARY[start : start + 5] for start in range(len(CANARY) - 4)]
+    for data in _corrupt(_encode_alter("ssl.key.password")):
+        explanation = kafkaproto.explain_request(data)
+        views = _render_all_views(explanation)
+        assert not any(_leaks(views, fragment) for fragment in fragments)
+
+        document: dict[str, Any] = dict(explanation.to_json(show_secrets=True))
+        rest = document["rest"]["raw"] if document["rest"] else ""
+        assert "".join(row["raw"] for row in document["rows"]) + rest == data.hex()
+
+
+def test_body_that_cannot_be_decoded_is_hidden() -> None:
+    frame = _encode_alter("ssl.key.password")
+    invalid_frames = {
+        "unknown version": frame[:API_VERSION_AT] + b"\0\x63" + frame[CORRELATION_ID_AT:],
+        "unknown API key": frame[:API_KEY_AT] + b"\x70\0" + frame[API_VERSION_AT:],
+        "no length": frame[API_KEY_AT:],
+        "leading byte": b"\x7f" + frame,
+    }
+    for label, data in invalid_frames.items():
+        explanation = kafkaproto.explain_request(data)
+        assert explanation.fault is not None
+        assert not _leaks(_render_all_views(explanation))
+        assert explanation.end + len(explanation.open_rest) == CLIENT_ID_TEXT_AT, label
+        assert explanation.hidden == 1
+
+
+def test_trailing_bytes_are_shown_if_the_message_has_no_secret_field() -> None:
     assert kafkaproto.explain(UnregisterControllerRequest, 0, bytes(5) + b"x").hidden_from is None
 
 
 def test_unknown_tags_are_hidden_where_a_secret_may_be() -> None:
     tagged = UnknownTag(9, CANARY.encode())
-    found = kafkaproto.explain("ConfigRecord", 0, kafkaproto.encode(ConfigRecord(unknown_tagged_fields=(tagged,)), 0))
-    assert not _leaks(_views(found))
-    assert _leaks(plain_text(found, full=True, show_secrets=True))
-    open_one = UnregisterControllerRequest(unknown_tagged_fields=(tagged,))
-    assert _leaks(plain_text(kafkaproto.explain(type(open_one), 0, kafkaproto.encode(open_one, 0)), full=True))
+    explanation = kafkaproto.explain(
+        "ConfigRecord", 0, kafkaproto.encode(ConfigRecord(unknown_tagged_fields=(tagged,)), 0)
+    )
+    assert not _leaks(_render_all_views(explanation))
+    assert _leaks(plain_text(explanation, full=True, show_secrets=True))
+    request = UnregisterControllerRequest(unknown_tagged_fields=(tagged,))
+    assert _leaks(plain_text(kafkaproto.explain(type(request), 0, kafkaproto.encode(request, 0)), full=True))
 
 
 @pytest.mark.parametrize("version", [4, 12, 13, 17])
 def test_records_of_the_metadata_log_are_hidden(version: int) -> None:
-    """Fetch names the topic, or from version 13 on its id; other topics are their users'."""
+    """Fetch identifies the topic by name, or by id from version 13. Records of other topics are shown."""
     for topic, topic_id, hidden in (
-        ("__cluster_metadata", uuid.UUID(int=1), True),
+        (METADATA_TOPIC, METADATA_TOPIC_ID, True),
         ("other", uuid.UUID(int=99), False),
     ):
         partition = PartitionData(records=CANARY.encode())
-        answer = FetchResponse(responses=[FetchableTopicResponse(partitions=[partition])])
+        response = FetchResponse(responses=[FetchableTopicResponse(partitions=[partition])])
         if version < 13:
-            answer.responses[0].topic = topic
+            response.responses[0].topic = topic
         else:
-            answer.responses[0].topic_id = topic_id
-        found = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(answer, version))
-        assert _leaks(_views(found)) is not hidden
-        form = kafkaproto.to_json(answer, version)
-        assert hide_in_form(answer, form) == hidden
+            response.responses[0].topic_id = topic_id
+        explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
+        assert _leaks(_render_all_views(explanation)) is not hidden
+        form = kafkaproto.to_json(response, version)
+        assert hide_in_form(response, form) == hidden
 
 
-def test_secrets_in_themselves_are_hidden() -> None:
+def test_credential_fields_are_always_hidden() -> None:
     messages = {
         "SaslAuthenticateRequest": {"auth_bytes": CANARY.encode()},
         "SaslAuthenticateResponse": {"auth_bytes": CANARY.encode()},
@@ -145,9 +164,9 @@ def test_secrets_in_themselves_are_hidden() -> None:
     for name, values in messages.items():
         message = kafkaproto.SchemaSet.bundled().message(name)(**values)
         version = message.schema().valid_versions.highest
-        found = kafkaproto.explain(name, version, kafkaproto.encode(message, version))
-        assert found.hidden == len(values)
-        assert not _leaks(_views(found))
+        explanation = kafkaproto.explain(name, version, kafkaproto.encode(message, version))
+        assert explanation.hidden == len(values)
+        assert not _leaks(_render_all_views(explanation))
         form = kafkaproto.to_json(message, version)
         assert hide_in_form(message, form) == len(values)
         assert not _leaks(f"{form} {message!r}")

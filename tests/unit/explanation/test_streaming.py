@@ -27,6 +27,7 @@ from tests.seeding import SEED
 
 
 def save_input(tmp_path, shape, count):
+    """Write a large message to a file, and return the arguments that explain it and the expected exit code."""
     build, arguments, exit_code = SHAPES[shape]
     path = tmp_path / "message"
     path.write_bytes(build(count))
@@ -46,7 +47,8 @@ def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monk
             tracemalloc.start()
             try:
                 assert main([*arguments, "--format", output_format]) == exit_code
-                return tracemalloc.get_traced_memory()[1]
+                _, peak = tracemalloc.get_traced_memory()
+                return peak
             finally:
                 tracemalloc.stop()
 
@@ -68,10 +70,10 @@ def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeyp
 
 
 def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
-    source = random.Random(SEED)
-    for name, version in source.sample(PAIRS, 100):
-        valid = BUNDLED.encode(random_message(source, name, version), version)
-        for data in (valid, random_damage(source, valid)):
+    rng = random.Random(SEED)
+    for name, version in rng.sample(PAIRS, 100):
+        valid = BUNDLED.encode(random_message(rng, name, version), version)
+        for data in (valid, random_damage(rng, valid)):
             kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
             with monkeypatch.context() as patch:
                 patch.setattr(streams, "KEPT_BYTES", 0)
@@ -91,13 +93,14 @@ def test_rows_are_nested_tuples_at_any_size(monkeypatch):
     assert isinstance(stream, RowStream)
     copies = [pickle.loads(pickle.dumps(explanation)), copy.copy(explanation), replace(explanation)]
     assert copies == [explanation] * 3
-    assert {type(explanation.rows), *(type(row.inside) for row in explanation.rows)} == {tuple}
+    assert type(explanation.rows) is tuple
+    assert all(type(row.inside) is tuple for row in explanation.rows)
     assert len(stream) == len(explanation.rows)
     assert stream[0] == explanation.rows[0]
 
 
 @pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
-def test_the_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
+def test_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
     monkeypatch.setattr(streams, "KEPT_BYTES", kept_bytes)
     explanation = kafkaproto.explain("MetadataRequest", 1, (100).to_bytes(4) + b"\0\1a" * 100 + b"rest")
     assert explanation.end == 304
@@ -129,18 +132,18 @@ def test_one_pass_finds_the_error_and_the_summary_of_a_stream(monkeypatch):
 def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
     monkeypatch.setattr(text, "_PADDING_CHARACTERS", 1000)
     frame = build_produce_frame(100)
-    shown = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
-    assert sum(len(line) > 300 for line in shown.splitlines()) == 1
+    table = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
+    assert sum(len(line) > 300 for line in table.splitlines()) == 1
 
 
-def test_a_repeated_tag_shows_its_structs_again():
+def test_repeated_tag_shows_its_structs_again():
     feature = "02" + "0261" + "0001" + "0002" + "00"
     data = bytes.fromhex("0000" + "01" + "00000000" + "02" + f"0008{feature}" * 2)
     explanation = kafkaproto.explain("ApiVersionsResponse", 3, data)
     assert [row.path for row in explanation.rows if row.kind is Kind.STRUCT] == ["supported_features[0]"] * 2
 
 
-def test_the_fields_that_describe_nested_content_come_before_it():
+def test_fields_that_describe_nested_content_come_before_it():
     """Rows are expanded in one pass, which could not use a topic's name after its records."""
     checked = 0
     for name, version in PAIRS:
@@ -159,6 +162,6 @@ def test_the_fields_that_describe_nested_content_come_before_it():
 @pytest.mark.parametrize(
     "value", [{}, [], {"a": [], "b": {}}, [[1, "é"], {"c": None}], {"é😀": "\x7f\x9b"}], ids=json.dumps
 )
-def test_streamed_json_is_that_of_the_library(value, capsys):
+def test_streamed_json_equals_json_printed_at_once(value, capsys):
     json_stream.print_json(value)
     assert capsys.readouterr().out == json_text(value, indent=1) + "\n"

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import ConfigRecord, NoOpRecord, PartitionChangeRecord
 from kafkaproto.messages.base import Message
@@ -22,7 +23,7 @@ from kafkaproto.sets import SchemaSet
 pytestmark = pytest.mark.skipif(backend == "pure", reason="only the codec in C reads whole batches")
 
 
-class Pair(NamedTuple):
+class VersionedMessage(NamedTuple):
     message: Message
     version: int
 
@@ -30,44 +31,46 @@ class Pair(NamedTuple):
 MESSAGES: list[tuple[Message, int]] = [
     (NoOpRecord(), 0),
     (PartitionChangeRecord(topic_id=uuid.UUID(int=7), isr=[1, 2], leader=1, last_known_elr=[3]), 2),
-    (ConfigRecord(resource_type=2, resource_name="t", name="n", value="v"), 0),
+    (ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="n", value="v"), 0),
 ]
 
 
-def programs(*messages: tuple[Message, int]) -> Programs:
+def build_programs(*messages: tuple[Message, int]) -> Programs:
     codec = SchemaSet.bundled()
-    found = {}
+    programs = {}
     for message, version in messages:
         program = codec.program(type(message), version)
         assert program is not None
-        found[encode_metadata_record(codec, message, version)[:3]] = program, version
-    return found
+        prefix = encode_metadata_record(codec, message, version)[:3]  # frame version, type, version
+        programs[prefix] = program, version
+    return programs
 
 
-def test_all_at_once_or_not_at_all() -> None:
+def test_batch_is_decoded_only_if_every_record_type_has_a_program() -> None:
     batch = decode_batch(metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9))
-    found = batch.metadata(programs(*MESSAGES), Pair)
-    assert found == tuple(MESSAGES)
-    assert {type(one) for one in found} == {Pair}
-    assert batch.metadata(programs(*MESSAGES[:2]), Pair) is None
+    decoded = batch.metadata(build_programs(*MESSAGES), VersionedMessage)
+    assert decoded == tuple(MESSAGES)
+    assert {type(entry) for entry in decoded} == {VersionedMessage}
+    assert batch.metadata(build_programs(*MESSAGES[:2]), VersionedMessage) is None
 
 
-def test_changed_bytes_are_read_alike_or_refused() -> None:
-    good = metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
-    known = programs(*MESSAGES)
-    source = random.Random(1)
+def test_corrupt_batch_is_declined_or_decoded_as_record_by_record() -> None:
+    intact = metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
+    programs = build_programs(*MESSAGES)
+    rng = random.Random(1)
     agreed = 0
-    for at in range(HEADER.size, len(good)):
+    for offset in range(HEADER.size, len(intact)):
         for _ in range(20):
-            data = bytearray(good)
-            data[at] = source.randrange(256)
+            data = bytearray(intact)
+            data[offset] = rng.randrange(256)
             batch = decode_batch(bytes(data), verify=False)
-            found = batch.metadata(known, Pair)
+            decoded = batch.metadata(programs, VersionedMessage)
             try:
-                expected = tuple((one.message, one.version) for one in read_entries(batch))
+                expected = tuple((entry.message, entry.version) for entry in read_entries(batch))
             except (BatchError, DecodeError):
-                assert found is None
+                assert decoded is None
             else:
-                assert found in (None, expected)
-                agreed += found is not None
+                if decoded is not None:
+                    assert decoded == expected
+                    agreed += 1
     assert agreed > 100

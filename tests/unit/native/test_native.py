@@ -1,4 +1,4 @@
-"""K3, K5: the codec in C runs no Python code while it works, and loses no memory, whatever happens around it.
+"""Tests the limits and the memory safety of the C codec, which must run no Python code while it works (K3, K5).
 
 What it reads and writes is compared with the other codecs in ``tests/property/test_all_paths.py``.
 """
@@ -27,8 +27,10 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.native import backend
 from kafkaproto.records import BatchError, Header, Record, decode_batch, encode_batch
+from kafkaproto.records.batch import HEADER
 from tests.property.all_paths import codec_of
 from tests.property.random_messages import PAIRS, random_damage, random_message
+from tests.unit.codec.samples import varint
 
 pytestmark = pytest.mark.skipif(backend == "pure", reason="the codec in C was not built, or is turned off")
 
@@ -38,7 +40,8 @@ ROOT = Path(__file__).parents[3]
 def read_in_c(name: str, version: int, data: bytes) -> Any:
     native = codec_of(name, version).native
     assert native is not None
-    return native.decode(data, 0)[0]
+    message, _ = native.decode(data, 0)
+    return message
 
 
 def write_in_c(message: Message, version: int) -> bytes:
@@ -47,37 +50,35 @@ def write_in_c(message: Message, version: int) -> bytes:
     return native.encode(message)
 
 
-def run(program: str) -> str:
-    """What a Python process prints that runs this program. A crash is an error."""
+def run_python(program: str) -> str:
+    """Run a program in a new process, check that it does not crash, and return its output."""
     command = [sys.executable, "-X", "faulthandler", "-c", program]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+    process = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
+    assert process.returncode == 0, process.stderr
+    return process.stdout
 
 
 @pytest.mark.parametrize(
-    ("name", "version", "limit", "data"),
+    ("name", "version", "limit", "build_data"),
     [
         ("MetadataRequest", 0, MAX_TEXT, lambda size: b"\0\0\0\1" + size.to_bytes(2, "big") + b"x" * size),
         ("MetadataRequest", 0, MAX_ELEMENTS, lambda count: count.to_bytes(4, "big") + bytes(2 * count)),
-        # A response without api keys, whose unknown tagged fields are empty. Their number is a varint of two bytes.
+        # A response without API keys, whose unknown tagged fields are empty. Their number is a varint of two bytes.
         ("ApiVersionsResponse", 3, MAX_TAGS, lambda count: b"\0\0\1" + bytes(4) + varint(count) + b"\x64\0" * count),
     ],
     ids=["text", "elements", "tags"],
 )
-def test_the_limits_are_those_of_the_layout(name: str, version: int, limit: int, data: Callable[[int], bytes]) -> None:
+def test_limits_are_those_of_the_layout(
+    name: str, version: int, limit: int, build_data: Callable[[int], bytes]
+) -> None:
     """``native.h`` has to repeat them."""
-    read_in_c(name, version, data(limit))
+    read_in_c(name, version, build_data(limit))
     with pytest.raises(Refused):
-        read_in_c(name, version, data(limit + 1))
+        read_in_c(name, version, build_data(limit + 1))
 
 
-def varint(number: int) -> bytes:
-    return bytes((number & 127 | 128, number >> 7))
-
-
-class Hostile(int):
+class MutatingInt(int):
     """A number whose comparison changes the message that it is in."""
 
     message: ApiVersionsResponse
@@ -93,16 +94,16 @@ class Hostile(int):
 
 
 def test_no_comparison_in_python_is_called() -> None:
-    message = ApiVersionsResponse(api_keys=[ApiVersion()], finalized_features_epoch=Hostile(5))
-    Hostile.message = message
+    message = ApiVersionsResponse(api_keys=[ApiVersion()], finalized_features_epoch=MutatingInt(5))
+    MutatingInt.message = message
     with pytest.raises(Refused):
         write_in_c(message, 3)
     assert message.api_keys == [ApiVersion()]
 
 
-def test_garbage_collection_never_sees_what_is_half_made() -> None:
+def test_garbage_collector_never_sees_a_partly_built_list() -> None:
     """Its callbacks look at the last item of each list, which crashes if that item isn't there yet."""
-    seen = run("""
+    output = run_python("""
 import gc
 import kafkaproto
 from kafkaproto.messages import MetadataResponse
@@ -116,9 +117,9 @@ looks = 0
 def look(phase, info):
     global looks
     looks += 1
-    for one in gc.get_objects():
-        if type(one) is list and one:
-            one[-1]
+    for tracked in gc.get_objects():
+        if type(tracked) is list and tracked:
+            tracked[-1]
 
 gc.callbacks.append(look)
 gc.set_threshold(10)
@@ -127,12 +128,12 @@ for _ in range(5):
     assert kafkaproto.encode(message, 12) == data
 print(looks > 0, gc.isenabled())
 """)
-    assert seen == "True True\n"
+    assert output == "True True\n"
 
 
-def test_two_interpreters_in_one_process() -> None:
-    """Each has its own classes, and the objects of one are no messages for the other."""
-    seen = run("""
+def test_codec_works_in_subinterpreters() -> None:
+    """Each interpreter has its own message classes, so the codec must not share state between them."""
+    output = run_python("""
 import sys
 if sys.version_info < (3, 13):
     import _xxsubinterpreters as interpreters
@@ -147,13 +148,14 @@ from kafkaproto.records import Record, decode_batch, encode_batch
 assert kafkaproto.backend == "native"
 for _ in range(100):
     request = kafkaproto.decode(Request, 0, bytes.fromhex("0000270600"))
-    assert type(request) is Request and kafkaproto.encode(request, 0).hex() == "0000270600"
+    assert type(request) is Request
+    assert kafkaproto.encode(request, 0).hex() == "0000270600"
     assert decode_batch(encode_batch([Record(b"a")])).records() == [Record(b"a")]
 '''
 exec(program)
 others = [interpreters.create() for _ in range(2)]
-for one in (*others, others[0]):
-    failed = execute(one, program)
+for interpreter in (*others, others[0]):
+    failed = execute(interpreter, program)
     assert failed is None, failed
 interpreters.destroy(others[0])
 exec(program)
@@ -163,75 +165,76 @@ interpreters.destroy(others[1])
 exec(program)
 print("done")
 """)
-    assert seen == "done\n"
+    assert output == "done\n"
 
 
-def test_threads_that_change_a_message_while_others_write_it() -> None:
+def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
     """Each writes the message as it was at one moment: all its topics, or none."""
     topics = [MetadataRequestTopic(name=f"topic-{number}") for number in range(50)]
     message = MetadataRequest(topics=topics[:])
     whole = write_in_c(message, 12)
     empty = write_in_c(MetadataRequest(topics=[]), 12)
     written: set[bytes] = set()
-    done = threading.Event()
+    writer_finished = threading.Event()
 
     def write() -> None:
         for _ in range(2000):
             written.add(write_in_c(message, 12))
-        done.set()
+        writer_finished.set()
 
     def change() -> None:
-        while not done.is_set():
+        while not writer_finished.is_set():
             message.topics = []
             message.topics = topics[:]
 
-    before = sys.getswitchinterval()
+    switch_interval = sys.getswitchinterval()
     sys.setswitchinterval(1e-6)
     try:
-        threads = [threading.Thread(target=one) for one in (write, write, change)]
+        threads = [threading.Thread(target=target) for target in (write, write, change)]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
     finally:
-        sys.setswitchinterval(before)
+        sys.setswitchinterval(switch_interval)
     assert written <= {whole, empty}
 
 
-def test_nothing_is_lost_however_a_call_ends(seed: int) -> None:
-    """All blocks of memory that calls take are given back, also if bytes or messages are refused anywhere."""
-    source = random.Random(seed)
+def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
+    rng = random.Random(seed)
     inputs = []
-    for name, version in source.sample(PAIRS, 60):
-        message = random_message(source, name, version)
-        data = write_or_refuse(message, version) or b""
-        inputs.append((name, version, message, [data, *(random_damage(source, data) for _ in range(20))]))
-    batch = encode_batch([Record(b"value", key=b"key", headers=[Header("a", b"b")], offset=one) for one in range(20)])
-    batches = [batch, *(batch[:61] + random_damage(source, batch[61:]) for _ in range(50))]
+    for name, version in rng.sample(PAIRS, 60):
+        message = random_message(rng, name, version)
+        data = try_write_in_c(message, version) or b""
+        inputs.append((name, version, message, [data, *(random_damage(rng, data) for _ in range(20))]))
+    batch = encode_batch(
+        [Record(b"value", key=b"key", headers=[Header("a", b"b")], offset=offset) for offset in range(20)]
+    )
+    batches = [batch, *(batch[: HEADER.size] + random_damage(rng, batch[HEADER.size :]) for _ in range(50))]
 
-    def use_all() -> None:
-        for name, version, message, several in inputs:
-            write_or_refuse(message, version)
-            for data in several:
+    def run_all_inputs() -> None:
+        for name, version, message, variants in inputs:
+            try_write_in_c(message, version)
+            for data in variants:
                 with suppress(Refused):
                     read_in_c(name, version, data)
         for data in batches:
             with suppress(BatchError):
                 decode_batch(data, verify=False).records()
 
-    def blocks() -> int:
+    def count_blocks() -> int:
         gc.collect()
         return sys.getallocatedblocks()
 
     for _ in range(3):
-        use_all()
-    before = blocks()
+        run_all_inputs()
+    before = count_blocks()
     for _ in range(10):
-        use_all()
-    assert blocks() - before < 50
+        run_all_inputs()
+    assert count_blocks() - before < 50
 
 
-def write_or_refuse(message: Message, version: int) -> bytes | None:
+def try_write_in_c(message: Message, version: int) -> bytes | None:
     try:
         return write_in_c(message, version)
     except Refused:
@@ -239,7 +242,7 @@ def write_or_refuse(message: Message, version: int) -> bytes | None:
 
 
 def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
-    """A class may hold its own codec. The garbage collector finds such a circle."""
+    """A class may hold its own codec. The garbage collector finds such a cycle."""
     from kafkaproto.native.program import program
 
     class Fresh(UnregisterControllerRequest):
@@ -248,16 +251,16 @@ def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
     codec = program(codec_of("UnregisterControllerRequest", 0).layout, {"UnregisterControllerRequest": Fresh})
     assert type(codec.decode(bytes(5), 0)[0]) is Fresh
     Fresh.kept = codec  # type: ignore[attr-defined]
-    alive = weakref.ref(Fresh)
+    class_reference = weakref.ref(Fresh)
     del codec, Fresh
     gc.collect()
-    assert alive() is None
+    assert class_reference() is None
 
 
-def test_memory_that_ends_at_any_moment_is_an_error_and_no_crash() -> None:
+def test_any_failed_allocation_raises_memory_error() -> None:
     """Python's own test module makes the nth request for memory fail."""
     pytest.importorskip("_testcapi")
-    seen = run("""
+    output = run_python("""
 import _testcapi, random
 from kafkaproto.records import Record, Header
 from kafkaproto.records.backend import _in_c
@@ -265,39 +268,39 @@ from tests.golden.corpora import structs
 from tests.property.all_paths import codec_of
 from tests.property.random_messages import random_message
 
-source = random.Random(5)
+rng = random.Random(5)
 calls = []
 for name, version in (("MetadataResponse", 12), ("ApiVersionsResponse", 4), ("CreateTopicsRequest", 7)):
-    message = random_message(source, name, version)
-    for _, one in structs(message):
-        one.unknown_tagged_fields = ()
+    message = random_message(rng, name, version)
+    for _, struct in structs(message):
+        struct.unknown_tagged_fields = ()
     native = codec_of(name, version).native
     data = native.encode(message)
     calls += [(native.encode, (message,)), (native.decode, (data, 0))]
-records = [Record(b"x" * 3000, key=b"key", headers=(Header("a", b"b"),), offset=one) for one in range(5)]
+records = [Record(b"x" * 3000, key=b"key", headers=(Header("a", b"b"),), offset=offset) for offset in range(5)]
 data = _in_c.write(records, 0, 0)
 calls += [(_in_c.write, (records, 0, 0)), (_in_c.read, (data, 0, 5, 0, 0))]
 failed = 0
-for call, given in calls:
+for call, arguments in calls:
     for number in range(1, 400):
         _testcapi.set_nomemory(number, number + 1)
         try:
-            call(*given)
+            call(*arguments)
         except MemoryError:
             failed += 1
         finally:
             _testcapi.remove_mem_hooks()
 print(failed > 100)
 """)
-    assert seen == "True\n"
+    assert output == "True\n"
 
 
 def test_only_bytes_are_read() -> None:
     native = codec_of("MetadataRequest", 0).native
     assert native is not None
-    for wrong in (bytearray(4), "text", None):
+    for value in (bytearray(4), "text", None):
         with pytest.raises(TypeError, match="where bytes belong"):
-            native.decode(wrong, 0)  # type: ignore[arg-type]
+            native.decode(value, 0)  # type: ignore[arg-type]
     for offset in (-1, 5, 2**62):
         with pytest.raises(Refused):
             native.decode(bytes(4), offset)
@@ -305,12 +308,12 @@ def test_only_bytes_are_read() -> None:
         SchemaSet.bundled().decode(MetadataRequest, 0, bytes(3))
 
 
-def test_requests_are_read_by_the_method_of_the_set_if_c_refuses_them() -> None:
-    """That is so for the first request of a kind, for other types than bytes, and for broken frames."""
+def test_request_decoding_falls_back_to_python() -> None:
+    """The C codec declines the first request of an API, types other than bytes, and invalid frames."""
     codec = SchemaSet(SchemaSet.bundled().definitions)
     frame = codec.encode_request(UnregisterControllerRequest(controller_id=5), 0, correlation_id=7, client_id="me")
-    for one in (frame, frame, bytearray(frame), memoryview(frame)):
-        request = codec.decode_request(one)  # type: ignore[arg-type]
+    for data in (frame, frame, bytearray(frame), memoryview(frame)):
+        request = codec.decode_request(data)  # type: ignore[arg-type]
         assert request.body == UnregisterControllerRequest(controller_id=5)
         assert request.correlation_id == 7
     for broken in (b"", frame[:7], frame[:-1], frame[:4] + b"\x7f\xff" + frame[6:]):

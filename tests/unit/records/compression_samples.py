@@ -17,118 +17,164 @@ TAIL = PLAIN[5:]
 SKIPPABLE = b"\x50\x2a\x4d\x18\2\0\0\0hi"
 EMPTY_LZ4_BLOCK = b"\1\0\0\0\0"
 
+# Values of the flags byte of an LZ4 frame.
+LINKED_BLOCKS = 0x40
+INDEPENDENT_BLOCKS = 0x60
+CHECKSUMS = 0x14
+CONTENT_SIZE = 0x08
+DICTIONARY_ID = 0x01
+
 
 def wrap(compression, data):
+    """Return a batch with a valid header around already compressed records."""
     return sealed(encode_batch(RECORDS, compression=compression)[:RECORDS_AT] + data)
 
 
 def xxhash32(data):
-    """The checksum that ends an LZ4 frame."""
+    """Return the checksum that ends an LZ4 frame."""
     return compress(Compression.LZ4, data)[-4:]
 
 
-def lz4_block(data):
+def build_lz4_block(data):
+    """Build an uncompressed block, which has the highest bit of its size set."""
     return struct.pack("<I", len(data) + 2**31) + data
 
 
-def lz4_frame(*blocks, flags=0x60, block_size=0x40, optional=b"", checksum=b""):
+def build_lz4_frame(*blocks, flags=INDEPENDENT_BLOCKS, block_size=0x40, optional=b"", checksum=b""):
     descriptor = bytes([flags, block_size]) + optional
     return LZ4_MAGIC + descriptor + xxhash32(descriptor)[1:2] + b"".join(blocks) + bytes(4) + checksum
 
 
-def snappy_header(version=1):
+def build_snappy_header(version=1):
     return XERIAL_MAGIC + struct.pack(">ii", version, 1)
 
 
-def snappy_block(data):
+def build_snappy_block(data):
     block = bytes(cramjam.snappy.compress_raw(data))
     return struct.pack(">i", len(block)) + block
 
 
-def zstd_frame(data):
+def build_zstd_frame(data):
     return compress(Compression.ZSTD, data)
 
 
-def draft_zstd_frame(data):
-    """Format 0.7, with one uncompressed block."""
+def build_draft_zstd_frame(data):
+    """Build a frame in format 0.7, with one uncompressed block."""
     return b"\x27\xb5\x2f\xfd\0\0\x40" + len(data).to_bytes(2) + data + b"\xc0\0\0"
 
 
-def legacy_message(value, magic=1, compression=Compression.NONE):
-    body = bytes([magic, compression]) + bytes(8 * magic) + struct.pack(">ii", -1, len(value)) + value
+def build_legacy_message(value, magic=1, compression=Compression.NONE):
+    """Build a message in format 0 or 1, without a key."""
+    timestamp = bytes(8) if magic == 1 else b""
+    body = bytes([magic, compression]) + timestamp + struct.pack(">ii", -1, len(value)) + value
     return struct.pack(">qiI", 0, len(body) + 4, zlib.crc32(body)) + body
 
 
-_WHOLE = lz4_block(PLAIN)
-_FIRST = lz4_block(HEAD)
-_SECOND = lz4_block(TAIL)
-_SNAPPY = snappy_header() + snappy_block(PLAIN)
-_SNAPPY_HEAD = snappy_header() + snappy_block(HEAD)
+_WHOLE = build_lz4_block(PLAIN)
+_FIRST = build_lz4_block(HEAD)
+_SECOND = build_lz4_block(TAIL)
+_SNAPPY = build_snappy_header() + build_snappy_block(PLAIN)
+_SNAPPY_HEAD = build_snappy_header() + build_snappy_block(HEAD)
 _OPTIONS = {
     Compression.LZ4: {
-        "two blocks": (lz4_frame(_FIRST, _SECOND), ""),
-        "blocks of 4 MB": (lz4_frame(_WHOLE, block_size=0x70), ""),
-        "content size": (lz4_frame(_WHOLE, flags=0x68, optional=struct.pack("<Q", len(PLAIN))), ""),
-        "checksums": (lz4_frame(_WHOLE + xxhash32(PLAIN), flags=0x74, checksum=xxhash32(PLAIN)), ""),
-        "trailing empty block": (lz4_frame(_WHOLE, EMPTY_LZ4_BLOCK), ""),
-        "trailing empty frame": (lz4_frame(_WHOLE) + lz4_frame(flags=0x40), ""),
-        "trailing skippable frame": (lz4_frame(_WHOLE) + SKIPPABLE, ""),
-        "linked blocks": (lz4_frame(_WHOLE, flags=0x40), "independent blocks"),
-        "dictionary id": (lz4_frame(_WHOLE, flags=0x61, optional=b"\1\0\0\0"), "dictionary id"),
-        "two frames": (lz4_frame(_FIRST) + lz4_frame(_SECOND), "first LZ4 frame"),
-        "frames around a skippable one": (lz4_frame(_FIRST) + SKIPPABLE + lz4_frame(_SECOND), "first LZ4 frame"),
-        "leading empty frame": (lz4_frame() + lz4_frame(_WHOLE), "first LZ4 frame"),
-        "empty compressed block": (lz4_frame(_FIRST, EMPTY_LZ4_BLOCK, _SECOND), "empty LZ4 block"),
-        "empty uncompressed block": (lz4_frame(lz4_block(b""), _WHOLE), "empty LZ4 block"),
+        "two blocks": (build_lz4_frame(_FIRST, _SECOND), ""),
+        "blocks of 4 MB": (build_lz4_frame(_WHOLE, block_size=0x70), ""),
+        "content size": (
+            build_lz4_frame(_WHOLE, flags=INDEPENDENT_BLOCKS | CONTENT_SIZE, optional=struct.pack("<Q", len(PLAIN))),
+            "",
+        ),
+        "checksums": (
+            build_lz4_frame(_WHOLE + xxhash32(PLAIN), flags=INDEPENDENT_BLOCKS | CHECKSUMS, checksum=xxhash32(PLAIN)),
+            "",
+        ),
+        "trailing empty block": (build_lz4_frame(_WHOLE, EMPTY_LZ4_BLOCK), ""),
+        "trailing empty frame": (build_lz4_frame(_WHOLE) + build_lz4_frame(flags=LINKED_BLOCKS), ""),
+        "trailing skippable frame": (build_lz4_frame(_WHOLE) + SKIPPABLE, ""),
+        "linked blocks": (build_lz4_frame(_WHOLE, flags=LINKED_BLOCKS), "independent blocks"),
+        "dictionary id": (
+            build_lz4_frame(_WHOLE, flags=INDEPENDENT_BLOCKS | DICTIONARY_ID, optional=b"\1\0\0\0"),
+            "dictionary id",
+        ),
+        "two frames": (build_lz4_frame(_FIRST) + build_lz4_frame(_SECOND), "first LZ4 frame"),
+        "frames around a skippable one": (
+            build_lz4_frame(_FIRST) + SKIPPABLE + build_lz4_frame(_SECOND),
+            "first LZ4 frame",
+        ),
+        "leading empty frame": (build_lz4_frame() + build_lz4_frame(_WHOLE), "first LZ4 frame"),
+        "empty compressed block": (build_lz4_frame(_FIRST, EMPTY_LZ4_BLOCK, _SECOND), "empty LZ4 block"),
+        "empty uncompressed block": (build_lz4_frame(build_lz4_block(b""), _WHOLE), "empty LZ4 block"),
     },
     Compression.SNAPPY: {
-        "no header": (snappy_block(PLAIN)[4:], ""),
-        "version 0": (snappy_header(0) + snappy_block(PLAIN), ""),
-        "empty block": (_SNAPPY_HEAD + snappy_block(b"") + snappy_block(TAIL), ""),
-        "second stream": (_SNAPPY_HEAD + snappy_header(2) + snappy_block(TAIL), ""),
-        "second stream of version 0": (_SNAPPY_HEAD + snappy_header(0) + snappy_block(TAIL), "version 0"),
-        "truncated second header": (_SNAPPY + snappy_header()[:10], "inside a stream header"),
+        "no header": (build_snappy_block(PLAIN)[4:], ""),
+        "version 0": (build_snappy_header(0) + build_snappy_block(PLAIN), ""),
+        "empty block": (_SNAPPY_HEAD + build_snappy_block(b"") + build_snappy_block(TAIL), ""),
+        "second stream": (_SNAPPY_HEAD + build_snappy_header(2) + build_snappy_block(TAIL), ""),
+        "second stream of version 0": (_SNAPPY_HEAD + build_snappy_header(0) + build_snappy_block(TAIL), "version 0"),
+        "truncated second header": (_SNAPPY + build_snappy_header()[:10], "inside a stream header"),
     },
     Compression.ZSTD: {
-        "two frames": (zstd_frame(HEAD) + zstd_frame(b"") + zstd_frame(TAIL), ""),
-        "skippable frames": (SKIPPABLE + zstd_frame(PLAIN) + SKIPPABLE, ""),
-        "draft format": (draft_zstd_frame(PLAIN), "before zstd 0.8"),
-        "second frame in a draft format": (zstd_frame(HEAD) + draft_zstd_frame(TAIL), "before zstd 0.8"),
+        "two frames": (build_zstd_frame(HEAD) + build_zstd_frame(b"") + build_zstd_frame(TAIL), ""),
+        "skippable frames": (SKIPPABLE + build_zstd_frame(PLAIN) + SKIPPABLE, ""),
+        "draft format": (build_draft_zstd_frame(PLAIN), "before zstd 0.8"),
+        "second frame in a draft format": (build_zstd_frame(HEAD) + build_draft_zstd_frame(TAIL), "before zstd 0.8"),
     },
     Compression.GZIP: {
         "several members": (gzip.compress(HEAD) + gzip.compress(b"") + gzip.compress(TAIL), ""),
         "file name": (b"\x1f\x8b\x08\x08" + bytes(6) + b"a\0" + gzip.compress(PLAIN)[10:], ""),
     },
 }
-_MESSAGE = legacy_message(RECORDS[0].value)
+_MESSAGE = build_legacy_message(RECORDS[0].value)
 
 BATCHES = {
     f"{compression.name.lower()}, {option}": (wrap(compression, data), reason)
     for compression, options in _OPTIONS.items()
     for option, (data, reason) in options.items()
 } | {
-    "format 1, lz4": (legacy_message(lz4_frame(lz4_block(_MESSAGE)), 1, Compression.LZ4), ""),
-    "format 1, linked lz4": (legacy_message(lz4_frame(lz4_block(_MESSAGE), flags=0x40), 1, Compression.LZ4), "linked"),
-    "format 1, zstd": (legacy_message(zstd_frame(_MESSAGE), 1, Compression.ZSTD), "zstd in message format 1"),
+    "format 1, lz4": (build_legacy_message(build_lz4_frame(build_lz4_block(_MESSAGE)), 1, Compression.LZ4), ""),
+    "format 1, linked lz4": (
+        build_legacy_message(build_lz4_frame(build_lz4_block(_MESSAGE), flags=LINKED_BLOCKS), 1, Compression.LZ4),
+        "linked",
+    ),
+    "format 1, zstd": (
+        build_legacy_message(build_zstd_frame(_MESSAGE), 1, Compression.ZSTD),
+        "zstd in message format 1",
+    ),
 }
 """Each batch, and a part of the reason why Kafka cannot read it; empty if it can."""
 
 
-def random_framing(source):
-    """A batch whose records are split over random blocks, frames or streams, some of them empty."""
-    cuts = sorted(source.choices([0, 1, 5, 9, len(PLAIN)], k=source.randrange(3)))
-    pieces = [PLAIN[start:end] for start, end in zip([0, *cuts], [*cuts, len(PLAIN)], strict=True)]
-    compression = source.choice([Compression.LZ4, Compression.SNAPPY, Compression.ZSTD])
-    if compression is Compression.SNAPPY:
-        headers = [b"", b"", snappy_header(), snappy_header(0)]
-        return wrap(compression, snappy_header() + b"".join(source.choice(headers) + snappy_block(p) for p in pieces))
-    if compression is Compression.ZSTD:
-        forms = [zstd_frame, zstd_frame, lambda piece: SKIPPABLE + zstd_frame(piece), draft_zstd_frame]
-        return wrap(compression, b"".join(source.choice(forms)(piece) for piece in pieces))
+def _frame_as_snappy(rng, pieces):
+    headers = [b"", b"", build_snappy_header(), build_snappy_header(0)]
+    return build_snappy_header() + b"".join(rng.choice(headers) + build_snappy_block(piece) for piece in pieces)
+
+
+def _frame_as_zstd(rng, pieces):
+    builders = [
+        build_zstd_frame,
+        build_zstd_frame,
+        lambda piece: SKIPPABLE + build_zstd_frame(piece),
+        build_draft_zstd_frame,
+    ]
+    return b"".join(rng.choice(builders)(piece) for piece in pieces)
+
+
+def _frame_as_lz4(rng, pieces):
     frames = [[]]
     for piece in pieces:
-        frames[-1].append(lz4_block(piece) if piece else source.choice([EMPTY_LZ4_BLOCK, b""]))
-        frames += [[]] * (source.random() < 0.3)
-    return wrap(
-        compression, b"".join(lz4_frame(*blocks, flags=source.choice([0x60] * 5 + [0x40])) for blocks in frames)
-    )
+        block = build_lz4_block(piece) if piece else rng.choice([EMPTY_LZ4_BLOCK, b""])
+        frames[-1].append(block)
+        if rng.random() < 0.3:
+            frames.append([])
+    weighted_flags = [INDEPENDENT_BLOCKS] * 5 + [LINKED_BLOCKS]
+    return b"".join(build_lz4_frame(*blocks, flags=rng.choice(weighted_flags)) for blocks in frames)
+
+
+_FRAMERS = {Compression.LZ4: _frame_as_lz4, Compression.SNAPPY: _frame_as_snappy, Compression.ZSTD: _frame_as_zstd}
+
+
+def random_framing(rng):
+    """Return a batch whose records are split over random blocks, frames or streams, some of them empty."""
+    cuts = sorted(rng.choices([0, 1, 5, 9, len(PLAIN)], k=rng.randrange(3)))
+    pieces = [PLAIN[start:end] for start, end in zip([0, *cuts], [*cuts, len(PLAIN)], strict=True)]
+    compression = rng.choice(list(_FRAMERS))
+    return wrap(compression, _FRAMERS[compression](rng, pieces))

@@ -1,6 +1,7 @@
 """Producer snapshots and transaction indexes, built without the codec."""
 
 import struct
+from typing import NamedTuple
 
 from crc32c import crc32c
 
@@ -14,10 +15,20 @@ BROKER_SNAPSHOT = bytes.fromhex(
 """Written by a broker after an aborted transaction."""
 
 
+class ProducerEntry(NamedTuple):
+    """The state of a producer, in the order of a snapshot. By default it has no last batch and no open transaction."""
+
+    producer_id: int
+    epoch: int = 0
+    last_sequence: int = -1
+    last_offset: int = -1
+    offset_delta: int = 0
+    timestamp: int = -1
+    coordinator_epoch: int = -1
+    transaction_first_offset: int = -1
+
+
 def build_snapshot(producers, version=1, trailing=b""):
-    """Each producer is id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, and the first
-    offset of its open transaction.
-    """
     body = struct.pack(">i", len(producers)) + b"".join(struct.pack(">qhiqiqiq", *fields) for fields in producers)
     return struct.pack(">hI", version, crc32c(body + trailing)) + body + trailing
 
@@ -26,21 +37,33 @@ def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last
     return struct.pack(">hqqqq", version, producer_id, first_offset, last_offset, last_stable_offset)
 
 
-def random_producer(source):
-    """With or without a last batch and an open transaction. Its sequences may wrap around."""
-    offset = source.randrange(2**40)
-    last_batch = (source.choice([0, 1, 7, 2**31 - 1]), offset, source.choice([0, 3, 500]))
-    first_offset = source.choice([-1, 0, offset])
-    timestamp = source.choice([-1, 2**40])
-    coordinator_epoch = source.choice([-1, 9])
-    identity = source.randrange(2**62), source.randrange(2**15)
-    return (*identity, *source.choice([last_batch, (-1, -1, 0)]), timestamp, coordinator_epoch, first_offset)
+def random_producer(rng):
+    """Draw a producer with or without a last batch and an open transaction. Its sequences may wrap around."""
+    offset = rng.randrange(2**40)
+    last_batch = (rng.choice([0, 1, 7, 2**31 - 1]), offset, rng.choice([0, 3, 500]))
+    first_offset = rng.choice([-1, 0, offset])
+    timestamp = rng.choice([-1, 2**40])
+    coordinator_epoch = rng.choice([-1, 9])
+    producer_id = rng.randrange(2**62)
+    epoch = rng.randrange(2**15)
+    no_batch = (-1, -1, 0)
+    batch_fields = rng.choice([last_batch, no_batch])
+    return ProducerEntry(producer_id, epoch, *batch_fields, timestamp, coordinator_epoch, first_offset)
 
 
-_OPEN = (7, 1, 10, 100, 3, 555, 2, 90)
+OPEN_PRODUCER = ProducerEntry(
+    producer_id=7,
+    epoch=1,
+    last_sequence=10,
+    last_offset=100,
+    offset_delta=3,
+    timestamp=555,
+    coordinator_epoch=2,
+    transaction_first_offset=90,
+)
 DAMAGED = {
     "empty snapshot": (SNAPSHOT_NAME, b"", "at byte 0: version"),
-    "snapshot version": (SNAPSHOT_NAME, build_snapshot([_OPEN], version=2), "at byte 0: version"),
+    "snapshot version": (SNAPSHOT_NAME, build_snapshot([OPEN_PRODUCER], version=2), "at byte 0: version"),
     "snapshot checksum": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-1] + b"\0", "at byte 2: the checksum"),
     "truncated snapshot": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-3], "at byte 48: producer_entries[0].current_txn"),
     "index version": (INDEX_NAME, build_aborted_transaction(version=1), "at byte 0: version"),

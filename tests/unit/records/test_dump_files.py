@@ -23,12 +23,14 @@ from kafkaproto.records.entries import encode_control_record
 from kafkaproto.records.segment import segment_name
 from kafkaproto.tools.inspect import dump_log
 from tests.property.random_messages import BUNDLED
-from tests.unit.records.compression_samples import legacy_message
+from tests.unit.records.compression_samples import build_legacy_message
 from tests.unit.records.producer_samples import (
     BROKER_SNAPSHOT,
     DAMAGED,
     INDEX_NAME,
+    OPEN_PRODUCER,
     SNAPSHOT_NAME,
+    ProducerEntry,
     build_aborted_transaction,
     build_snapshot,
 )
@@ -51,7 +53,7 @@ def dump(tmp_path, capsys, monkeypatch):
     return run
 
 
-def test_producer_files_have_the_lines_of_kafka(dump):
+def test_producer_files_are_printed_as_by_kafka(dump):
     assert dump({INDEX_NAME: build_aborted_transaction(), SNAPSHOT_NAME: BROKER_SNAPSHOT}) == (
         0,
         [
@@ -69,17 +71,17 @@ def test_producer_files_have_the_lines_of_kafka(dump):
 
 
 def test_json_has_the_first_offset_of_an_open_transaction(dump):
-    snapshot = build_snapshot([(7, 1, 1, 100, 3, 555, 2, 90), (8, 0, -1, -1, 0, 5, -1, -1)])
-    _, (_, *lines), _ = dump({SNAPSHOT_NAME: snapshot}, "--format", "json", SNAPSHOT_NAME)
-    is_open, is_idle = (json.loads(line)["entry"] for line in lines)
-    assert is_open["currentTxnFirstOffset"] == 90
-    assert is_open["firstSequence"] == 2**31 - 2
-    assert is_idle["currentTxnFirstOffset"] is None
-    assert "lastOffset" not in is_idle
+    snapshot = build_snapshot([OPEN_PRODUCER._replace(last_sequence=1), ProducerEntry(producer_id=8, timestamp=5)])
+    _, lines, _ = dump({SNAPSHOT_NAME: snapshot}, "--format", "json", SNAPSHOT_NAME)
+    open_entry, idle_entry = (json.loads(line)["entry"] for line in lines[1:])
+    assert open_entry["currentTxnFirstOffset"] == 90
+    assert open_entry["firstSequence"] == 2**31 - 2
+    assert idle_entry["currentTxnFirstOffset"] is None
+    assert "lastOffset" not in idle_entry
 
 
 @pytest.mark.parametrize(("name", "data", "error"), DAMAGED.values(), ids=DAMAGED)
-def test_a_damaged_producer_file_is_an_error(dump, name, data, error):
+def test_damaged_producer_file_is_an_error(dump, name, data, error):
     exit_code, _, err = dump({name: data})
     assert exit_code == 1
     assert err.startswith(f"dump-log: {name}: {error}")
@@ -94,7 +96,7 @@ def test_bytes_after_the_last_producer_are_counted(dump):
 @pytest.mark.parametrize(
     "name", ["__cluster_metadata-0", "meta.properties", "0.log", "0.index", SNAPSHOT_NAME, INDEX_NAME]
 )
-def test_a_missing_path_is_an_error(dump, name):
+def test_missing_path_is_an_error(dump, name):
     exit_code, lines, err = dump({}, f"missing/{name}")
     assert exit_code == 1
     assert lines == []
@@ -120,7 +122,7 @@ def test_skipped_entries_of_a_directory_are_counted(dump, tmp_path):
     assert "skipped 3 entries: .lock (1), *.txnindex (1), subdirectory (1);" in err
 
 
-def test_an_empty_directory_is_reported(dump):
+def test_empty_directory_is_reported(dump):
     assert dump({}, ".") == (0, [], "dump-log: .: contains no segment or metadata snapshot\n")
 
 
@@ -130,7 +132,7 @@ def test_bytes_beyond_the_limit_are_counted(dump):
     assert f"skipped {len(BATCH)} bytes from byte {len(BATCH)} on" in err
 
 
-def test_a_negative_limit_skips_the_file_with_its_released_exit_code(dump):
+def test_negative_limit_skips_the_file_with_its_released_exit_code(dump):
     exit_code, _, err = dump({"0.log": BATCH}, "--max-bytes", "-5", "0.log")
     assert exit_code == 0
     assert err == f"dump-log: 0.log: skipped {len(BATCH)} bytes from byte 0 on (--max-bytes)\n"
@@ -156,23 +158,23 @@ def test_bytes_after_the_message_of_a_control_record_are_counted(dump):
     assert err == "dump-log: 0.log: skipped 3 bytes after the messages in records\n"
 
 
-def test_a_limit_beyond_the_end_does_not_hide_a_truncated_batch(dump):
+def test_limit_beyond_the_end_does_not_hide_a_truncated_batch(dump):
     exit_code, _, err = dump({segment_name(0): BATCH[:-1]}, "--max-bytes", "1000", segment_name(0))
     assert exit_code == 1
     assert "at byte 0" in err
 
 
 @pytest.mark.parametrize("zeros", [8, 8 * 10_000])
-def test_an_index_entry_after_zeros_is_an_error(dump, zeros):
+def test_index_entry_after_zeros_is_an_error(dump, zeros):
     entry = struct.pack(">ii", 5, 800)
     exit_code, _, err = dump({"0.index": entry + bytes(zeros) + entry})
     assert exit_code == 1
     assert f"at byte {8 + zeros}: an entry after" in err
 
 
-def test_an_invalid_checksum_in_a_compressed_legacy_message_is_an_error(dump):
-    inner = legacy_message(b"value").replace(b"value", b"vague")
-    wrapper = legacy_message(compress(Compression.GZIP, inner), compression=Compression.GZIP)
+def test_invalid_checksum_in_a_compressed_legacy_message_is_an_error(dump):
+    inner = build_legacy_message(b"value").replace(b"value", b"vague")
+    wrapper = build_legacy_message(compress(Compression.GZIP, inner), compression=Compression.GZIP)
     exit_code, _, err = dump({segment_name(0): wrapper}, "--deep-iteration", segment_name(0))
     assert exit_code == 1
     assert "the record with offset 0: the checksum" in err

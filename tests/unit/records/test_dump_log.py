@@ -1,4 +1,4 @@
-"""`kafkaproto dump-log`: text as Kafka's tool has it, JSON, exit codes; the marker shows (D13), secrets don't (C8)."""
+"""Tests the text and JSON output and the exit codes of ``kafkaproto dump-log`` (D13, C8)."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
 import kafkaproto
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     EndTxnMarker,
@@ -33,6 +34,13 @@ from kafkaproto.records.log import LogWriter
 from kafkaproto.records.segment import segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.tools.inspect import dump_log
+from tests.unit.records.samples import COUNT_AT, CRC_AT, LEADER_EPOCH_AT, LENGTH_AT, RECORDS_AT
+
+SIGPIPE_EXIT_CODE = 141
+
+# The text output of a segment starts with two heading lines.
+FIRST_BATCH_LINE = 2
+FIRST_RECORD_LINE = 3
 
 NOW = 1_796_022_145_586
 FEATURE = FeatureLevelRecord(name="metadata.version", feature_level=33)
@@ -41,41 +49,47 @@ FEATURE_TEXT = (
 )
 
 
-def marked(controller_id: int = 9990) -> RegisterControllerRecord:
+def build_marked_registration(controller_id: int = 9990) -> RegisterControllerRecord:
     marker = ControllerFeature(name=DECOMMISSION_MARKER, min_supported_version=1, max_supported_version=1)
     return RegisterControllerRecord(controller_id=controller_id, features=[marker])
 
 
-def metadata(*messages: Message, version: int = 0) -> bytes:
+def build_batch(*messages: Message, version: int = 0) -> bytes:
     return metadata_batch([(message, version) for message in messages], base_offset=0, leader_epoch=0, timestamp=NOW)
 
 
-def log_of(folder: Path, *batches: bytes) -> Path:
-    """The segment of a metadata log."""
-    with LogWriter(folder / "__cluster_metadata-0") as log:
+def write_log(directory: Path, *batches: bytes) -> Path:
+    """Write a metadata log, and return the path of its segment."""
+    with LogWriter(directory / "__cluster_metadata-0") as log:
         for batch in batches:
             log.append(batch, 1)
-    return folder / "__cluster_metadata-0" / segment_name(0)
+    return directory / "__cluster_metadata-0" / segment_name(0)
 
 
-Dump = Callable[..., tuple[int, list[str], str]]
+class DumpResult(NamedTuple):
+    code: int
+    lines: list[str]
+    err: str
+
+
+Dump = Callable[..., DumpResult]
 
 
 @pytest.fixture
 def dump(capsys: pytest.CaptureFixture[str]) -> Dump:
-    """Runs the command: (exit code, lines of stdout, stderr)."""
+    """A function that runs the command with the given arguments."""
 
-    def run(*args: object) -> tuple[int, list[str], str]:
+    def run(*args: object) -> DumpResult:
         code = dump_log.main([str(arg) for arg in args])
         captured = capsys.readouterr()
-        return code, captured.out.splitlines(), captured.err
+        return DumpResult(code, captured.out.splitlines(), captured.err)
 
     return run
 
 
-def test_a_metadata_log_as_text(tmp_path: Path, dump: Dump) -> None:
+def test_metadata_log_is_printed_as_by_kafka(tmp_path: Path, dump: Dump) -> None:
     leader = control_batch([LeaderChangeMessage(leader_id=3000)], base_offset=0, leader_epoch=0, timestamp=NOW)
-    path = log_of(tmp_path, leader, metadata(FEATURE))
+    path = write_log(tmp_path, leader, build_batch(FEATURE))
     code, lines, err = dump(path)
     assert code == 0
     assert err == ""
@@ -85,42 +99,43 @@ def test_a_metadata_log_as_text(tmp_path: Path, dump: Dump) -> None:
         "partitionLeaderEpoch: 1 isTransactional: false isControl: true deleteHorizonMs: OptionalLong.empty "
         f"position: 0 CreateTime: {NOW} size: {len(leader)} magic: 2 compresscodec: none crc: "
     )
-    assert lines[2].startswith(batch)
-    assert lines[2].endswith(" isvalid: true")
-    assert lines[3] == (
+    assert lines[FIRST_BATCH_LINE].startswith(batch)
+    assert lines[FIRST_BATCH_LINE].endswith(" isvalid: true")
+    assert lines[FIRST_RECORD_LINE] == (
         f"| offset: 0 CreateTime: {NOW} keySize: 4 valueSize: 9 sequence: -1 headerKeys: [] "
         'LeaderChange: {"version":0,"leaderId":3000,"voters":[],"grantingVoters":[]}'
     )
-    assert lines[5] == (
+    assert lines[FIRST_RECORD_LINE + 2] == (
         f"| offset: 1 CreateTime: {NOW} keySize: -1 valueSize: 23 sequence: -1 headerKeys: [] {FEATURE_TEXT}"
     )
-    assert dump(path, "--skip-record-metadata")[1][5] == f"| {FEATURE_TEXT}"
+    assert dump(path, "--skip-record-metadata").lines[FIRST_RECORD_LINE + 2] == f"| {FEATURE_TEXT}"
 
 
-def test_a_retired_controller_is_shown_as_such(tmp_path: Path, dump: Dump) -> None:
-    path = log_of(tmp_path, metadata(marked(), RegisterControllerRecord(controller_id=1)))
+def test_decommissioned_controller_is_shown_with_its_marker(tmp_path: Path, dump: Dump) -> None:
+    path = write_log(tmp_path, build_batch(build_marked_registration(), RegisterControllerRecord(controller_id=1)))
     _, lines, _ = dump(path)
-    assert lines[3].endswith("}} __decommissioned_controller: 1-1")
-    assert lines[4].endswith("}}")
+    assert lines[FIRST_RECORD_LINE].endswith("}} __decommissioned_controller: 1-1")
+    assert lines[FIRST_RECORD_LINE + 1].endswith("}}")
     _, lines, _ = dump(path, "--format", "json")
     records = [json.loads(line)["record"] for line in lines if line.startswith('{"record"')]
     assert [record.get("marker") for record in records] == ["__decommissioned_controller: 1-1", None]
 
 
-def test_json_has_the_same_facts(tmp_path: Path, dump: Dump) -> None:
-    path = log_of(tmp_path, metadata(FEATURE, NoOpRecord()))
+def test_json_has_a_line_for_each_file_batch_and_record(tmp_path: Path, dump: Dump) -> None:
+    path = write_log(tmp_path, build_batch(FEATURE, NoOpRecord()))
     code, lines, _ = dump("--format", "json", "--files", path)
-    found = [json.loads(line) for line in lines]
+    documents = [json.loads(line) for line in lines]
     assert code == 0
-    assert [next(iter(one)) for one in found] == ["file", "batch", "record", "record", "end"]
-    assert found[0]["file"] == {"path": str(path), "baseOffset": 0}
-    assert found[1]["batch"]["isValid"] is True
-    assert found[2]["record"]["payload"] == {
+    assert [next(iter(document)) for document in documents] == ["file", "batch", "record", "record", "end"]
+    file_line, batch_line, record_line, _, end_line = documents
+    assert file_line["file"] == {"path": str(path), "baseOffset": 0}
+    assert batch_line["batch"]["isValid"] is True
+    assert record_line["record"]["payload"] == {
         "type": "FEATURE_LEVEL_RECORD",
         "version": 0,
         "data": {"name": "metadata.version", "featureLevel": 33},
     }
-    assert found[4]["end"] == {
+    assert end_line["end"] == {
         "path": str(path),
         "validBytes": path.stat().st_size,
         "invalidBytes": 0,
@@ -128,17 +143,17 @@ def test_json_has_the_same_facts(tmp_path: Path, dump: Dump) -> None:
     }
 
 
-def test_a_folder_is_its_snapshots_and_then_its_segments(tmp_path: Path, dump: Dump) -> None:
-    folder = log_of(tmp_path, metadata(FEATURE)).parent
-    with SnapshotWriter(folder, end_offset=1, epoch=1, timestamp=NOW) as snapshot:
+def test_directory_dumps_snapshots_before_segments(tmp_path: Path, dump: Dump) -> None:
+    directory = write_log(tmp_path, build_batch(FEATURE)).parent
+    with SnapshotWriter(directory, end_offset=1, epoch=1, timestamp=NOW) as snapshot:
         snapshot.append(FEATURE, 0)
-    code, lines, err = dump(folder)
+    code, lines, err = dump(directory)
     assert code == 0
-    assert err.startswith(f"dump-log: {folder}: skipped 1 entry: leader-epoch-checkpoint")
+    assert err.startswith(f"dump-log: {directory}: skipped 1 entry: leader-epoch-checkpoint")
     assert [line for line in lines if not line.startswith(("|", "base"))] == [
         f"Dumping {snapshot.path}",
         "Snapshot end offset: 1, epoch: 1",
-        f"Dumping {folder / segment_name(0)}",
+        f"Dumping {directory / segment_name(0)}",
         "Log starting offset: 0",
     ]
     assert sum(FEATURE_TEXT in line for line in lines) == 2
@@ -146,14 +161,14 @@ def test_a_folder_is_its_snapshots_and_then_its_segments(tmp_path: Path, dump: D
 
 def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> None:
     configs = [
-        (4, "", "min.insync.replicas", "shown"),
-        (4, "1", "ssl.key.password", "hidden-1"),
-        (4, "1", "listener.name.external.ssl.key.password", "hidden-2"),
-        (4, "1", "listener.name.external.ssl.keystore.location", "shown"),
-        (4, "1", "my.plugin.token", "hidden-3"),
-        (2, "topic", "cleanup.policy", "shown"),
-        (2, "topic", "ssl.keystore.location", "hidden-4"),
-        (4, "", "sasl.jaas.config", None),
+        (ConfigResourceType.BROKER, "", "min.insync.replicas", "shown"),
+        (ConfigResourceType.BROKER, "1", "ssl.key.password", "hidden-1"),
+        (ConfigResourceType.BROKER, "1", "listener.name.external.ssl.key.password", "hidden-2"),
+        (ConfigResourceType.BROKER, "1", "listener.name.external.ssl.keystore.location", "shown"),
+        (ConfigResourceType.BROKER, "1", "my.plugin.token", "hidden-3"),
+        (ConfigResourceType.TOPIC, "topic", "cleanup.policy", "shown"),
+        (ConfigResourceType.TOPIC, "topic", "ssl.keystore.location", "hidden-4"),
+        (ConfigResourceType.BROKER, "", "sasl.jaas.config", None),
     ]
     records = [
         ConfigRecord(resource_type=kind, resource_name=resource, name=name, value=value)
@@ -168,9 +183,9 @@ def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> N
     )
     codec = kafkaproto.SchemaSet.bundled("static-configs")
     static = metadata_batch([(broker, 5)], base_offset=0, leader_epoch=0, timestamp=NOW, codec=codec)
-    path = log_of(tmp_path, metadata(*records), static)
-    for form in ([], ["--format", "json"]):
-        code, lines, _ = dump(path, *form)
+    path = write_log(tmp_path, build_batch(*records), static)
+    for format_options in ([], ["--format", "json"]):
+        code, lines, _ = dump(path, *format_options)
         text = "\n".join(lines)
         assert code == 0
         assert "hidden-" not in text
@@ -184,62 +199,69 @@ def test_data_logs_show_contents_only_when_asked(tmp_path: Path, dump: Dump) -> 
     records = [Record("é\n\x1b[31m".encode(), key=b"k", headers=[Header("h"), Header("i")], offset=5, timestamp=NOW)]
     path.write_bytes(
         encode_batch(
-            records, compression=Compression.GZIP, transactional=True, producer_id=7, producer_epoch=1,
-            base_sequence=2, delete_horizon_ms=NOW - 1,
+            records,
+            compression=Compression.GZIP,
+            transactional=True,
+            producer_id=7,
+            producer_epoch=1,
+            base_sequence=2,
+            delete_horizon_ms=NOW - 1,
         )
-    )  # fmt: skip
+    )
     _, lines, _ = dump(path)
     assert len(lines) == 3
-    assert "isTransactional: true isControl: false" in lines[2]
-    assert f"deleteHorizonMs: OptionalLong[{NOW - 1}]" in lines[2]
-    assert "compresscodec: gzip" in lines[2]
-    metadata = f"| offset: 5 CreateTime: {NOW} keySize: 1 valueSize: 8 sequence: 2 headerKeys: [h,i]"
-    assert dump(path, "--deep-iteration")[1][3] == metadata
-    # A line stays a line, and a terminal gets no orders.
-    assert dump(path, "--print-data-log")[1][3] == f"{metadata} key: k payload: é\\n\\x1b[31m"
+    assert "isTransactional: true isControl: false" in lines[FIRST_BATCH_LINE]
+    assert f"deleteHorizonMs: OptionalLong[{NOW - 1}]" in lines[FIRST_BATCH_LINE]
+    assert "compresscodec: gzip" in lines[FIRST_BATCH_LINE]
+    record_prefix = f"| offset: 5 CreateTime: {NOW} keySize: 1 valueSize: 8 sequence: 2 headerKeys: [h,i]"
+    assert dump(path, "--deep-iteration").lines[FIRST_RECORD_LINE] == record_prefix
+    # Line breaks and terminal control sequences are escaped.
+    assert dump(path, "--print-data-log").lines[FIRST_RECORD_LINE] == f"{record_prefix} key: k payload: é\\n\\x1b[31m"
     code, lines, err = dump(path, "--cluster-metadata-decoder")
     assert code == 1
-    assert "payload: Error at 5, skipping." in lines[3]
+    assert "payload: Error at 5, skipping." in lines[FIRST_RECORD_LINE]
     assert f"dump-log: {path}: at byte 0: the record with offset 5: " in err
 
 
-def test_transaction_markers_and_types_of_later_releases(tmp_path: Path, dump: Dump) -> None:
+def test_transaction_markers_and_unknown_control_types_are_shown(tmp_path: Path, dump: Dump) -> None:
     commit = encode_control_record(EndTxnMarker(coordinator_epoch=3), kind=ControlRecordType.COMMIT)
-    later = Record(b"?", key=struct.pack(">hh", 0, 99), offset=1)
+    future_record = Record(b"?", key=struct.pack(">hh", 0, 99), offset=1)
     path = tmp_path / segment_name(0)
-    path.write_bytes(encode_batch([commit, later], control=True))
+    path.write_bytes(encode_batch([commit, future_record], control=True))
     code, lines, _ = dump(path, "--deep-iteration")
     assert code == 0
-    assert lines[3].endswith("endTxnMarker: COMMIT coordinatorEpoch: 3")
-    assert lines[4].endswith("controlType: UNKNOWN(99)")
+    assert lines[FIRST_RECORD_LINE].endswith("endTxnMarker: COMMIT coordinatorEpoch: 3")
+    assert lines[FIRST_RECORD_LINE + 1].endswith("controlType: UNKNOWN(99)")
 
 
-def test_a_cut_tail(tmp_path: Path, dump: Dump) -> None:
-    path = log_of(tmp_path, metadata(FEATURE), metadata(FEATURE))
-    size = path.stat().st_size
+def test_truncated_tail_is_reported_with_its_size(tmp_path: Path, dump: Dump) -> None:
+    path = write_log(tmp_path, build_batch(FEATURE), build_batch(FEATURE))
+    batch_size = path.stat().st_size // 2
     path.write_bytes(path.read_bytes()[:-1])
     code, lines, err = dump(path)
     assert code == 1
-    assert lines[-1] == f"Found {size // 2 - 1} invalid bytes at the end of {path.name}"
-    assert err.startswith(f"dump-log: {path}: at byte {size // 2}: ")
-    assert f"but only {size // 2 - 1} are left" in err
-    drops = f"drops the {size // 2 - 1} bytes from byte {size // 2} on"
+    assert lines[-1] == f"Found {batch_size - 1} invalid bytes at the end of {path.name}"
+    assert err.startswith(f"dump-log: {path}: at byte {batch_size}: ")
+    assert f"but only {batch_size - 1} are left" in err
+    drops = f"drops the {batch_size - 1} bytes from byte {batch_size} on"
     assert err.splitlines()[1] == f"dump-log: {path}: a crash can leave this; a node that starts {drops}"
-    end = json.loads(dump(path, "--format", "json")[1][-1])["end"]
-    assert end["validBytes"] == size // 2
-    assert end["invalidBytes"] == size // 2 - 1
+
+    end = json.loads(dump(path, "--format", "json").lines[-1])["end"]
+    assert end["validBytes"] == batch_size
+    assert end["invalidBytes"] == batch_size - 1
     assert len(end["faults"]) == 1
-    # Whoever asks for a part doesn't get the rest as a fault.
-    code, lines, err = dump(path, "--max-bytes", size // 2 + 5)
+
+    # Bytes beyond --max-bytes are not an error.
+    code, lines, err = dump(path, "--max-bytes", batch_size + 5)
     assert code == 0
     assert len(lines) == 4
-    assert err == f"dump-log: {path}: skipped {size // 2 - 1} bytes from byte {size // 2} on (--max-bytes)\n"
+    assert err == f"dump-log: {path}: skipped {batch_size - 1} bytes from byte {batch_size} on (--max-bytes)\n"
 
 
-def test_a_wrong_checksum_is_told_and_the_rest_is_shown(tmp_path: Path, dump: Dump) -> None:
-    path = log_of(tmp_path, metadata(FEATURE), metadata(FEATURE))
+def test_invalid_checksum_is_reported_and_later_batches_are_shown(tmp_path: Path, dump: Dump) -> None:
+    path = write_log(tmp_path, build_batch(FEATURE), build_batch(FEATURE))
     data = bytearray(path.read_bytes())
-    data[20] ^= 1
+    data[CRC_AT + 3] ^= 1
     path.write_bytes(bytes(data))
     code, lines, err = dump(path)
     assert code == 1
@@ -253,13 +275,13 @@ def test_a_wrong_checksum_is_told_and_the_rest_is_shown(tmp_path: Path, dump: Du
     ("change", "reason"),
     [
         (lambda data: b"\0" * 100 + data, "a length of 0 bytes"),
-        (lambda data: data[:8] + b"\xff" * 4 + data[12:], "less than a header's"),
-        (lambda data: data[:57] + b"\xff" * 4 + data[61:], "-1 records"),
-        (lambda data: data[:57] + b"\x7f" * 4 + data[61:], "records, but there are"),
+        (lambda data: data[:LENGTH_AT] + b"\xff" * 4 + data[LEADER_EPOCH_AT:], "less than a header's"),
+        (lambda data: data[:COUNT_AT] + b"\xff" * 4 + data[RECORDS_AT:], "-1 records"),
+        (lambda data: data[:COUNT_AT] + b"\x7f" * 4 + data[RECORDS_AT:], "records, but there are"),
     ],
 )
-def test_broken_files_say_where_and_what(tmp_path: Path, dump: Dump, change: Any, reason: str) -> None:
-    path = log_of(tmp_path, metadata(FEATURE))
+def test_corrupt_file_reports_position_and_reason(tmp_path: Path, dump: Dump, change: Any, reason: str) -> None:
+    path = write_log(tmp_path, build_batch(FEATURE))
     path.write_bytes(change(path.read_bytes()))
     code, _, err = dump(path)
     assert code == 1
@@ -267,31 +289,37 @@ def test_broken_files_say_where_and_what(tmp_path: Path, dump: Dump, change: Any
     assert reason in err
 
 
-def test_files_that_are_none(tmp_path: Path, dump: Dump) -> None:
+def test_missing_file_is_an_error(tmp_path: Path, dump: Dump) -> None:
     code, lines, err = dump(tmp_path / segment_name(0))
     assert code == 1
     assert lines == []
     assert "No such file" in err
+
+
+def test_checkpoint_file_is_skipped(tmp_path: Path, dump: Dump) -> None:
     (tmp_path / "leader-epoch-checkpoint").write_text("0\n0\n")
     code, lines, err = dump(tmp_path / "leader-epoch-checkpoint")
     assert code == 0
     assert lines == []
     assert "skipped" in err
+
+
+def test_missing_argument_is_a_usage_error() -> None:
     with pytest.raises(SystemExit) as caught:
         dump_log.main([])
     assert caught.value.code == 2
 
 
-def test_indexes(tmp_path: Path, dump: Dump) -> None:
+def test_index_entries_are_printed_and_a_partial_entry_is_an_error(tmp_path: Path, dump: Dump) -> None:
     path = tmp_path / "00000000000000000100.index"
     path.write_bytes(struct.pack(">ii", 5, 800) + bytes(64))
     assert dump(path) == (0, [f"Dumping {path}", "offset: 105 position: 800"], "")
     path.write_bytes(bytes(7))
-    assert dump(path)[0] == 1
+    assert dump(path).code == 1
 
 
-def test_a_reader_that_has_seen_enough(tmp_path: Path) -> None:
-    path = log_of(tmp_path, metadata(*[FEATURE] * 5000))
+def test_closed_pipe_ends_the_command_quietly(tmp_path: Path) -> None:
+    path = write_log(tmp_path, build_batch(*[FEATURE] * 5000))
     code = "import sys; from kafkaproto.tools.inspect.dump_log import main; sys.exit(main(sys.argv[1:]))"
     command = [sys.executable, "-c", code, str(path)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
@@ -300,4 +328,4 @@ def test_a_reader_that_has_seen_enough(tmp_path: Path) -> None:
         process.stdout.readline()
         process.stdout.close()
         assert process.stderr.read() == b""
-    assert process.returncode == 141
+    assert process.returncode == SIGPIPE_EXIT_CODE

@@ -1,4 +1,4 @@
-"""K3: the batches in real nodes' fetch and snapshot responses are read, and made again byte for byte."""
+"""Tests that the batches in real Fetch and FetchSnapshot responses are decoded and re-encoded byte for byte (K3)."""
 
 from __future__ import annotations
 
@@ -10,19 +10,18 @@ from typing import Any
 
 import kafkaproto
 from kafkaproto.messages import FetchResponse, FetchSnapshotResponse
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.records import encode_batch, iter_batches
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
 
 _SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
-_FETCH = 1
-_FETCH_SNAPSHOT = 59
 
 
-def _recorded() -> Iterator[bytes]:
+def _iter_recorded_batches() -> Iterator[bytes]:
     with gzip.open(_SESSIONS, "rt", encoding="utf-8") as file:
         for line in file:
             row: dict[str, Any] = json.loads(line)
-            if row["direction"] != "response" or row.get("api_key") not in {_FETCH, _FETCH_SNAPSHOT}:
+            if row["direction"] != "response" or row.get("api_key") not in {ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT}:
                 continue
             body = kafkaproto.decode_response(bytes.fromhex(row["hex"]), row["api_key"], row["api_version"]).body
             if isinstance(body, FetchResponse):
@@ -33,26 +32,31 @@ def _recorded() -> Iterator[bytes]:
             yield from filter(None, parts)
 
 
-def test_recorded_batches_are_made_again() -> None:
+def test_recorded_batches_are_rebuilt_from_their_records_and_messages() -> None:
     count = 0
-    for data in _recorded():
+    for data in _iter_recorded_batches():
         for batch in iter_batches(data):
             records = batch.records()
             base_offset = batch.base_offset
             leader_epoch = batch.leader_epoch
-            now = batch.base_timestamp
-            assert (
-                encode_batch(records, base_offset=base_offset, leader_epoch=leader_epoch, control=batch.is_control)
-                == batch.raw
+            timestamp = batch.base_timestamp
+            from_records = encode_batch(
+                records, base_offset=base_offset, leader_epoch=leader_epoch, control=batch.is_control
             )
+            assert from_records == batch.raw
+
             entries = list(read_entries(batch))
-            assert {record.timestamp for record in records} == {now}
+            assert {record.timestamp for record in records} == {timestamp}
             if batch.is_control:
                 messages = [entry.message for entry in entries if entry.message is not None]
-                made = control_batch(messages, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=now)
+                from_messages = control_batch(
+                    messages, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=timestamp
+                )
             else:
                 pairs = [(entry.message, entry.version) for entry in entries if entry.message is not None]
-                made = metadata_batch(pairs, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=now)
-            assert made == batch.raw
+                from_messages = metadata_batch(
+                    pairs, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=timestamp
+                )
+            assert from_messages == batch.raw
             count += 1
     assert count == 682

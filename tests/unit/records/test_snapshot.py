@@ -1,4 +1,4 @@
-"""K3, S2: snapshots in Kafka's form, read with checks; a registration with the marker survives (D13, known faults)."""
+"""Tests writing and reading metadata snapshots, and the checks of their structure (K3, S2, D13)."""
 
 from __future__ import annotations
 
@@ -30,19 +30,18 @@ from kafkaproto.records.snapshot import (
     snapshots,
 )
 
-NAME = "00000000000000000042-0000000007.checkpoint"
-COMMON = {"leader_epoch": 7, "timestamp": 9}
+SNAPSHOT_NAME = "00000000000000000042-0000000007.checkpoint"
 
 
-def read(path: Path) -> list[object]:
+def read_messages(path: Path) -> list[object]:
     with SnapshotReader(path) as reader:
         return [entry.message for entry in reader]
 
 
-def test_names() -> None:
-    assert SnapshotId(42, 7).file_name == NAME
-    assert snapshot_id(Path("x") / NAME) == SnapshotId(42, 7)
-    assert snapshot_id(Path(f"{NAME}.part")) is None
+def test_snapshot_is_named_by_its_end_offset_and_epoch() -> None:
+    assert SnapshotId(42, 7).file_name == SNAPSHOT_NAME
+    assert snapshot_id(Path("x") / SNAPSHOT_NAME) == SnapshotId(42, 7)
+    assert snapshot_id(Path(f"{SNAPSHOT_NAME}.part")) is None
 
 
 def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
@@ -57,14 +56,18 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
         snapshot.append(NoOpRecord(), 0)
         # Only the finished file has the name of a snapshot.
         assert snapshots(tmp_path) == []
-    assert [path.name for path in tmp_path.iterdir()] == [NAME]
-    assert read(snapshot.path) == [
-        SnapshotHeaderRecord(last_contained_log_timestamp=5), version, voters, marked, NoOpRecord(),
+    assert [path.name for path in tmp_path.iterdir()] == [SNAPSHOT_NAME]
+    assert read_messages(snapshot.path) == [
+        SnapshotHeaderRecord(last_contained_log_timestamp=5),
+        version,
+        voters,
+        marked,
+        NoOpRecord(),
         SnapshotFooterRecord(),
-    ]  # fmt: skip
+    ]
     with BatchFile(snapshot.path) as file:
-        found = [(batch.base_offset, batch.count, batch.is_control, batch.leader_epoch) for _, batch in file]
-    assert found == [(0, 3, True, 7), (3, 2, False, 7), (5, 1, True, 7)]
+        batches = [(batch.base_offset, batch.count, batch.is_control, batch.leader_epoch) for _, batch in file]
+    assert batches == [(0, 3, True, 7), (3, 2, False, 7), (5, 1, True, 7)]
 
 
 def test_large_snapshots_are_several_batches(tmp_path: Path) -> None:
@@ -87,37 +90,37 @@ def test_nothing_is_left_after_an_error(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def header(offset: int = 0) -> bytes:
+def build_header(offset: int = 0) -> bytes:
     return control_batch([SnapshotHeaderRecord()], base_offset=offset, leader_epoch=7, timestamp=9)
 
 
-def footer(offset: int) -> bytes:
+def build_footer(offset: int) -> bytes:
     return control_batch([SnapshotFooterRecord()], base_offset=offset, leader_epoch=7, timestamp=9)
 
 
-def data(offset: int) -> bytes:
+def build_no_op(offset: int) -> bytes:
     return metadata_batch([(NoOpRecord(), 0)], base_offset=offset, leader_epoch=7, timestamp=9)
 
 
 @pytest.mark.parametrize(
-    ("content", "position", "reason"),
+    ("valid_start", "rest", "reason"),
     [
-        (b"", 0, "without its footer"),
-        (header() + data(1), 2, "without its footer"),
-        (data(0) + footer(1), 0, "its header at the start"),
-        (header() + header(1) + footer(2), 1, "and only there"),
-        (header() + data(2) + footer(3), 1, "offset 2, where 1 belongs"),
-        (header() + footer(1) + data(2), 2, "after the footer"),
-        (header() + data(1)[:-1], 1, "are left"),
-        (header() + data(1)[:-1] + b"x", 1, "checksum"),
+        (b"", b"", "without its footer"),
+        (build_header() + build_no_op(1), b"", "without its footer"),
+        (b"", build_no_op(0) + build_footer(1), "its header at the start"),
+        (build_header(), build_header(1) + build_footer(2), "and only there"),
+        (build_header(), build_no_op(2) + build_footer(3), "offset 2, where 1 belongs"),
+        (build_header() + build_footer(1), build_no_op(2), "after the footer"),
+        (build_header(), build_no_op(1)[:-1], "are left"),
+        (build_header(), build_no_op(1)[:-1] + b"x", "checksum"),
     ],
 )
-def test_what_is_not_whole_is_an_error(tmp_path: Path, content: bytes, position: int, reason: str) -> None:
-    path = tmp_path / NAME
-    path.write_bytes(content)
-    starts = [0, len(header()), len(header()) + len(data(1))]
-    starts = [0, len(header()), len(header()) + len(footer(1))] if "after" in reason else starts
+def test_invalid_snapshot_reports_position_and_reason(
+    tmp_path: Path, valid_start: bytes, rest: bytes, reason: str
+) -> None:
+    path = tmp_path / SNAPSHOT_NAME
+    path.write_bytes(valid_start + rest)
     with pytest.raises(LogError, match=reason) as caught:
-        read(path)
-    assert caught.value.position == starts[position]
-    assert str(caught.value).startswith(f"{path}: at byte {starts[position]}: ")
+        read_messages(path)
+    assert caught.value.position == len(valid_start)
+    assert str(caught.value).startswith(f"{path}: at byte {len(valid_start)}: ")

@@ -1,4 +1,4 @@
-"""S2, K3: the small files beside a log, both ways; errors name file and line."""
+"""Tests reading and writing meta.properties, quorum-state and the other state files of a log (S2, K3)."""
 
 from __future__ import annotations
 
@@ -42,21 +42,21 @@ REAL_STATIC_STATE = (
 DIRECTORY_ID = uuid.UUID("8ae52e5a-df77-4e3b-b092-c1bd86ea5964")
 
 
-def test_meta_properties(tmp_path: Path) -> None:
+def test_meta_properties_round_trip(tmp_path: Path) -> None:
     path = tmp_path / "meta.properties"
     path.write_text(REAL_META)
-    found = read_meta_properties(path)
-    assert found == MetaProperties("zbYBjy6jQsecZuWVTQWD4g", 3000, DIRECTORY_ID)
-    write_meta_properties(path, found)
+    properties = read_meta_properties(path)
+    assert properties == MetaProperties("zbYBjy6jQsecZuWVTQWD4g", 3000, DIRECTORY_ID)
+    write_meta_properties(path, properties)
     assert path.read_text() == "\n".join(REAL_META.splitlines()[2:]) + "\n"
-    assert read_meta_properties(path) == found
-    old = MetaProperties("an id: with = signs", 0)
-    write_meta_properties(path, old)
-    assert read_meta_properties(path) == old
+    assert read_meta_properties(path) == properties
+    without_directory_id = MetaProperties("an id: with = signs", 0)
+    write_meta_properties(path, without_directory_id)
+    assert read_meta_properties(path) == without_directory_id
     assert [path.name for path in tmp_path.iterdir()] == ["meta.properties"]
 
 
-def test_quorum_state(tmp_path: Path) -> None:
+def test_quorum_state_round_trips_in_both_versions(tmp_path: Path) -> None:
     path = tmp_path / "quorum-state"
     path.write_text(REAL_STATE)
     assert read_quorum_state(path) == (QuorumStateData(leader_id=3000, leader_epoch=1), 1)
@@ -68,14 +68,14 @@ def test_quorum_state(tmp_path: Path) -> None:
     assert read_quorum_state(path) == (static, 0)
 
 
-def test_partition_metadata(tmp_path: Path) -> None:
+def test_partition_metadata_round_trips(tmp_path: Path) -> None:
     path = tmp_path / "partition.metadata"
     write_partition_metadata(path, METADATA_TOPIC_ID)
     assert path.read_bytes() == b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ"
     assert read_partition_metadata(path) == METADATA_TOPIC_ID
 
 
-def test_leader_epochs(tmp_path: Path) -> None:
+def test_leader_epochs_round_trip(tmp_path: Path) -> None:
     path = tmp_path / "leader-epoch-checkpoint"
     write_leader_epochs(path, [EpochStart(1, 0), EpochStart(4, 90)])
     assert path.read_bytes() == b"0\n2\n1 0\n4 90\n"
@@ -122,11 +122,10 @@ def test_errors_name_file_and_line(
     with pytest.raises(FileError) as caught:
         read(path)
     assert reason in caught.value.reason
-    if reason:
-        assert caught.value.line == line
+    assert caught.value.line == line
     assert str(caught.value).startswith(str(path))
 
 
-def test_a_file_that_is_not_there(tmp_path: Path) -> None:
+def test_missing_file_raises_file_not_found(tmp_path: Path) -> None:
     with pytest.raises(FileNotFoundError):
         read_meta_properties(tmp_path / "meta.properties")

@@ -1,4 +1,4 @@
-"""bash completes the words of every program, by the script that ``kafkaproto completion`` writes."""
+"""Tests that the script of ``kafkaproto completion`` makes bash complete the arguments of every program."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 
-_TRY = """
+_COMPLETE = """
 source ./script
 COMP_WORDS=($1) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 complete -p ${COMP_WORDS[0]} | grep -o '_shtab_[a-z_]*' >function
@@ -19,13 +19,13 @@ echo ${COMPREPLY[@]} $(<error)
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with the script."""
-    folder = tmp_path_factory.mktemp("completion")
-    with pytest.MonkeyPatch.context() as patch, (folder / "script").open("w", encoding="utf-8") as script:
+def script_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A directory with the completion script."""
+    directory = tmp_path_factory.mktemp("completion")
+    with pytest.MonkeyPatch.context() as patch, (directory / "script").open("w", encoding="utf-8") as script:
         patch.setattr("sys.stdout", script)
         assert main(["completion", "bash"]) == 0
-    return folder
+    return directory
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,9 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("kafkaproto kafka-features upgrade --dr", "--dry-run"),
     ],
 )
-def test_each_program_is_completed(typed: str, completed: str, folder: Path) -> None:
-    done = subprocess.run(["bash", "-c", _TRY, "bash", typed], cwd=folder, check=True, capture_output=True, text=True)
-    assert done.stdout == f"{completed}\n"
-    assert done.stderr == ""
+def test_each_program_is_completed(typed: str, completed: str, script_directory: Path) -> None:
+    process = subprocess.run(
+        ["bash", "-c", _COMPLETE, "bash", typed], cwd=script_directory, check=True, capture_output=True, text=True
+    )
+    assert process.stdout == f"{completed}\n"
+    assert process.stderr == ""

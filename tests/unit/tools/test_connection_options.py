@@ -24,64 +24,67 @@ def clusters(tmp_path):
 
 
 @pytest.mark.parametrize("position", ["first", "last"])
-def test_an_inserted_address_overrides_that_of_a_step(clusters, position):
+def test_inserted_address_overrides_that_of_a_step(clusters, position):
     original, rehearsal, report = clusters
     remedy = report["obstacles"][0]["remedy"].removeprefix("if it is gone: ").partition(";")[0]
     for command in (remedy, *(step["command"] for step in report["steps"])):
-        words = command.split()
-        indexes = [index for index, word in enumerate(words) if word == "--fallback"]
-        words.insert(
-            indexes[0] if position == "first" else indexes[-1] + 3, f"--bootstrap-controller {rehearsal.bootstrap}"
-        )
-        assert run_line(" ".join(words))[0] == 0
+        arguments = command.split()
+        indexes = [index for index, argument in enumerate(arguments) if argument == "--fallback"]
+        # Each --fallback is followed by an option and its value.
+        insert_at = indexes[0] if position == "first" else indexes[-1] + 3
+        arguments.insert(insert_at, f"--bootstrap-controller {rehearsal.bootstrap}")
+        assert run_line(" ".join(arguments)).code == 0
     assert 9 not in rehearsal.registrations
     assert not original.received
 
 
 @pytest.mark.parametrize("key", ["steps", "plan"])
-def test_an_unchanged_command_goes_to_the_original_and_pins_it(clusters, key):
+def test_unchanged_command_goes_to_the_original_and_pins_it(clusters, key):
     original, rehearsal, report = clusters
     for step in report[key]:
         assert original.cluster_id in step["command"]
-        assert run_line(step["command"])[0] == 0
+        assert run_line(step["command"]).code == 0
     assert 9 not in original.registrations
     assert not rehearsal.received
 
 
-def test_a_script_can_replace_the_address_with_its_option(clusters):
+def test_script_can_replace_the_address_with_its_option(clusters):
     original, rehearsal, report = clusters
-    old, new = (f"--bootstrap-controller {mock.bootstrap}" for mock in (original, rehearsal))
-    assert {run_line(step["command"].replace(old, new))[0] for step in report["steps"]} == {0}
+    old_option = f"--bootstrap-controller {original.bootstrap}"
+    new_option = f"--bootstrap-controller {rehearsal.bootstrap}"
+    assert report["steps"]
+    for step in report["steps"]:
+        assert run_line(step["command"].replace(old_option, new_option)).code == 0
     assert not original.received
 
 
-def test_a_fallback_mapping_yields_only_to_options_for_the_same_address():
+def test_fallback_mapping_yields_only_to_options_for_the_same_address():
     with running() as original, running() as rehearsal:
-        at = f"--bootstrap-controller {rehearsal.bootstrap}"
+        connection = f"--bootstrap-controller {rehearsal.bootstrap}"
         mapping = f"{rehearsal.bootstrap}={original.bootstrap}"
-        command = f"kafka-cluster cluster-id --fallback {at} --fallback --connect-to {mapping}"
-        assert original.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1")[1]
-        assert rehearsal.cluster_id in run_line(f"{command} {at}")[1]
+        command = f"kafka-cluster cluster-id --fallback {connection} --fallback --connect-to {mapping}"
+        assert original.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1").out
+        assert rehearsal.cluster_id in run_line(f"{command} {connection}").out
 
 
-def test_an_explicit_address_drops_the_rest_of_the_fallback_unless_it_is_the_same():
+def test_explicit_address_drops_the_rest_of_the_fallback_unless_it_is_the_same():
     with running() as mock:
         command = f"kafka-cluster cluster-id -C {mock.bootstrap} --fallback --expect-cluster-id another"
-        assert (
-            run_line(f"{command} --fallback --bootstrap-server HOST:PORT --fallback --command-config missing")[0] == 0
+        other_address = run_line(
+            f"{command} --fallback --bootstrap-server HOST:PORT --fallback --command-config missing"
         )
-        assert (
-            "the expected cluster another"
-            in run_line(f"{command} --fallback --bootstrap-controller {mock.bootstrap}")[2]
-        )
+        same_address = run_line(f"{command} --fallback --bootstrap-controller {mock.bootstrap}")
+    assert other_address.code == 0
+    assert "the expected cluster another" in same_address.err
 
 
 @pytest.mark.parametrize("key", ["steps", "plan"])
 def test_generated_commands_carry_the_mappings(key):
     with running(metadata_version="4.3", advertise="controller.invalid:9090") as mock:
-        at = f"-C controller.invalid:9090 --connect-to Controller.invalid:9090=127.0.0.1:{mock.port}"
-        (step,) = json.loads(run_line(f"explain-upgrade {at} --release-version 4.4 --plan --format json")[1])[key]
-        assert "metadata.version was upgraded to 33" in run_line(step["command"])[1]
+        connection = f"-C controller.invalid:9090 --connect-to Controller.invalid:9090=127.0.0.1:{mock.port}"
+        report = json.loads(run_line(f"explain-upgrade {connection} --release-version 4.4 --plan --format json").out)
+        (step,) = report[key]
+        assert "metadata.version was upgraded to 33" in run_line(step["command"]).out
 
 
 def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
@@ -90,9 +93,11 @@ def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
     ):
         pass
     command = f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
-    assert "0.0.0.0" not in run_line(command)[1]
-    assert "kafka:9090" in run_line(f"{command} --static-voters 3000,1@kafka:9090")[1]
-    assert run_line(f"{command} --expect-cluster-id another")[:2] == (2, "")
+    assert "0.0.0.0" not in run_line(command).out
+    assert "kafka:9090" in run_line(f"{command} --static-voters 3000,1@kafka:9090").out
+    mismatch = run_line(f"{command} --expect-cluster-id another")
+    assert mismatch.code == 2
+    assert mismatch.out == ""
 
 
 @pytest.mark.parametrize(
@@ -106,7 +111,7 @@ def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
         ("--co missing.properties", "missing.properties: No such file"),
     ],
 )
-def test_an_invalid_option_is_named(options, reason):
+def test_invalid_option_is_named(options, reason):
     code, _, err = run_line(f"kafka-features --bootstrap-controller 127.0.0.1:1 {options} describe")
     assert code == 1
     assert reason in err

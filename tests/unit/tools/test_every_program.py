@@ -1,4 +1,4 @@
-"""What all programs have in common: a version, how wrong options are told, and readers that go away."""
+"""Tests what all programs share: ``--version``, hints for misspelled options, and the handling of a closed pipe."""
 
 from __future__ import annotations
 
@@ -20,51 +20,54 @@ from mockcontroller.command import main as mock_controller
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]
 
-KAFKAS: dict[str, Main] = {
+KAFKA_TOOLS: dict[str, Main] = {
     "kafka-cluster": kafka_cluster.main,
     "kafka-configs": kafka_configs.main,
     "kafka-features": kafka_features.main,
     "kafka-metadata-quorum": kafka_metadata_quorum.main,
     "kafka-storage": kafka_storage.main,
 }
-OWN: dict[str, Main] = {
+OWN_PROGRAMS: dict[str, Main] = {
     "kafkaproto": kafkaproto_command.main,
     "kafka-upgrade": kafka_upgrade.main,
     "mock-broker": mock_broker.main,
     "mock-controller": mock_controller.main,
     "real-kafka": real_kafka.main,
 }
-PROGRAMS = {**KAFKAS, **OWN}
+PROGRAMS = {**KAFKA_TOOLS, **OWN_PROGRAMS}
+SIGPIPE_EXIT_CODE = 141
 
 
-def run(program: str, *words: str) -> int:
+def run(program: str, *arguments: str) -> int:
     try:
-        return PROGRAMS[program]([*words])
-    except SystemExit as end:
-        return int(str(end.code))
+        return PROGRAMS[program]([*arguments])
+    except SystemExit as exit_request:
+        return int(str(exit_request.code))
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
-def test_every_program_tells_its_version(program: str, capsys: Capture) -> None:
-    """``kafka-configs`` tells the release of Kafka, as Kafka's own does, and the others tell that of this project.
+def test_every_program_prints_its_version(program: str, capsys: Capture) -> None:
+    if program == "kafka-configs":
+        expected = "4.4.0"  # as Kafka's own tool does
+    elif program == "kafkaproto":
+        expected = f"kafkaproto {version('kafkaproto')} ({backend})"
+    else:
+        expected = f"{program} {version('kafkaproto')}"
 
-    ``kafkaproto`` tells the codec that is used as well.
-    """
-    told = "4.4.0" if program == "kafka-configs" else f"{program} {version('kafkaproto')}"
-    told += f" ({backend})" if program == "kafkaproto" else ""
-    assert (run(program, "--version"), *capsys.readouterr()) == (0, f"{told}\n", "")
+    assert run(program, "--version") == 0
+    assert capsys.readouterr() == (f"{expected}\n", "")
 
 
-@pytest.mark.parametrize("tool", KAFKAS)
-def test_kafkas_tools_have_a_second_name_that_kafka_lacks_and_their_help_tells_it(tool: str, capsys: Capture) -> None:
+@pytest.mark.parametrize("tool", KAFKA_TOOLS)
+def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsys: Capture) -> None:
     assert run("kafkaproto", tool, "--help") == run(tool, "--help")
-    told = capsys.readouterr().out
-    assert told.startswith(f"usage: {tool} ")
-    assert told.count(f"not Kafka's own. It is also there as: kafkaproto {tool}\n") == 2
+    help_text = capsys.readouterr().out
+    assert help_text.startswith(f"usage: {tool} ")
+    assert help_text.count(f"not Kafka's own. It is also there as: kafkaproto {tool}\n") == 2
 
 
 @pytest.mark.parametrize(
-    ("command", "told"),
+    ("command", "hint"),
     [
         ("kafka-cluster cluster-id --bootstrap-controler x:1", "--bootstrap-controler (did you mean --bootstrap-c"),
         ("kafka-features --bootstrap-controler x:1 describe", "--bootstrap-controler (did you mean --bootstrap-c"),
@@ -82,14 +85,12 @@ def test_kafkas_tools_have_a_second_name_that_kafka_lacks_and_their_help_tells_i
         ("kafka-cluster --bootstrap-server x:1 cluster-id", "--bootstrap-server must come after the command"),
     ],
 )
-def test_a_misspelt_option_is_named_and_not_the_one_that_is_missing_then(
-    command: str, told: str, capsys: Capture
-) -> None:
-    program, *words = command.split()
-    assert run(program, *words) == (1 if program in KAFKAS else 2)
+def test_misspelled_option_is_reported_instead_of_the_missing_one(command: str, hint: str, capsys: Capture) -> None:
+    program, *arguments = command.split()
+    assert run(program, *arguments) == (1 if program in KAFKA_TOOLS else 2)
     out, err = capsys.readouterr()
     assert out == ""
-    assert told in err
+    assert hint in err
     assert "required" not in err
 
 
@@ -101,21 +102,21 @@ def test_a_misspelt_option_is_named_and_not_the_one_that_is_missing_then(
         ("kafkaproto.tools.kafka.kafka_features", "--help", 0),
         ("kafkaproto.tools.kafka.kafka_features", "version-mapping", 0),
         ("kafkaproto.tools.kafka.kafka_features", "feature-dependencies --feature share.version=1 --feature no=1", 1),
-        ("kafkaproto.tools.inspect.kafkaproto_command", "schemas list", 141),
+        ("kafkaproto.tools.inspect.kafkaproto_command", "schemas list", SIGPIPE_EXIT_CODE),
         ("mockcontroller", "--help", 0),
-        ("mockcontroller", "explain-upgrade --from DIRECTORY --release-version 4.2", 141),
+        ("mockcontroller", "explain-upgrade --from DIRECTORY --release-version 4.2", SIGPIPE_EXIT_CODE),
     ],
 )
-def test_a_reader_that_goes_away_as_head_does_is_no_traceback(
+def test_closed_pipe_prints_no_traceback(
     tmp_path: Path, unbuffered: tuple[str, ...], module: str, arguments: str, code: int
 ) -> None:
-    """Of Kafka's tools the exit code is the same as ever, of others that of a shell for SIGPIPE."""
+    """Kafka's tools keep their usual exit code. The other programs exit as if killed by SIGPIPE."""
     if "DIRECTORY" in arguments:
         with running(data_dir=tmp_path, metadata_version="3.9", register="9990=4.0"):
             pass
-    words = arguments.replace("DIRECTORY", str(tmp_path)).split()
+    argv = arguments.replace("DIRECTORY", str(tmp_path)).split()
     with subprocess.Popen(
-        [sys.executable, *unbuffered, "-m", module, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        [sys.executable, *unbuffered, "-m", module, *argv], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as process:
         assert process.stdout is not None
         assert process.stderr is not None

@@ -17,8 +17,8 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 decommission.SILENCE_S = 0
 sys.exit(main())
 """
-REMOVE = "metadata_quorum {at} remove-controller -i 9 -d MvDxzVmcRsaTz33bUuRU6A"
-REREGISTER = "cluster decommission-controller {at} --id 9 --reregister"
+REMOVE = "metadata_quorum {connection} remove-controller -i 9 -d MvDxzVmcRsaTz33bUuRU6A"
+REREGISTER = "cluster decommission-controller {connection} --id 9 --reregister"
 
 
 @pytest.mark.parametrize(
@@ -26,19 +26,23 @@ REREGISTER = "cluster decommission-controller {at} --id 9 --reregister"
     [
         (REREGISTER, "DescribeConfigs", False),
         (REREGISTER, "ControllerRegistration", True),
-        ("cluster unregister {at} --id 1", "UnregisterBroker", True),
-        ("features {at} upgrade --feature metadata.version=29", "UpdateFeatures", True),
+        ("cluster unregister {connection} --id 1", "UnregisterBroker", True),
+        ("features {connection} upgrade --feature metadata.version=29", "UpdateFeatures", True),
         # With kraft.version, the first request only validates.
-        ("features {at} upgrade --release-version 4.2", "UpdateFeatures", False),
+        ("features {connection} upgrade --release-version 4.2", "UpdateFeatures", False),
         (REMOVE, "DescribeQuorum", False),
         (REMOVE, "RemoveRaftVoter", True),
-        ("configs {at} --alter --broker-defaults --add-config log.retention.ms=1", "IncrementalAlterConfigs", True),
+        (
+            "configs {connection} --alter --broker-defaults --add-config log.retention.ms=1",
+            "IncrementalAlterConfigs",
+            True,
+        ),
     ],
 )
-def test_an_interrupted_command_says_whether_it_sent_its_request(command, held_api, was_sent):
+def test_interrupted_command_says_whether_it_sent_its_request(command, held_api, was_sent):
     with running(release="4.2", behaviour="vanilla", register="9=4.2") as mock:
         fault = mock.fault(f"{held_api} hold")
-        tool, *arguments = command.format(at=f"--bootstrap-controller {mock.bootstrap}").split()
+        tool, *arguments = command.format(connection=f"--bootstrap-controller {mock.bootstrap}").split()
         argv = [sys.executable, "-c", PROGRAM.format(tool=tool), *arguments]
         with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             fault.wait(timeout=60)
@@ -49,5 +53,6 @@ def test_an_interrupted_command_says_whether_it_sent_its_request(command, held_a
                 assert lines[3] == "  ok: registered\n"
             process.send_signal(signal.SIGINT)
             _, err = process.communicate()
-    assert process.returncode == 130
-    assert (f"the request was sent ({held_api})" if was_sent else "the request was not sent") in err
+    assert process.returncode == 128 + signal.SIGINT
+    expected = f"the request was sent ({held_api})" if was_sent else "the request was not sent"
+    assert expected in err

@@ -17,10 +17,11 @@ from tests.unit.user_files.samples import DATA
 FULL_DEVICE = Path("/dev/full")
 SEGMENT = DATA / "every-format.segment"
 TEXT = "é日😀"
+WRITE_ERROR_EXIT_CODE = 120
 
 
-def print_as(encoding, run):
-    """The bytes that ``run`` prints to a stdout with this encoding."""
+def capture_with_encoding(encoding, run):
+    """Return the bytes that ``run`` prints to a stdout with this encoding."""
     stdout = io.TextIOWrapper(io.BytesIO(), encoding=encoding)
     with redirect_stdout(stdout):
         assert run() == 0
@@ -32,17 +33,17 @@ def print_as(encoding, run):
 def test_json_is_valid_in_any_encoding(command, encoding):
     name = TEXT.encode()
     request = (1).to_bytes(4) + len(name).to_bytes(2) + name
-    printed = print_as(encoding, lambda: main([*command, "MetadataRequest", "1", request.hex()]))
+    printed = capture_with_encoding(encoding, lambda: main([*command, "MetadataRequest", "1", request.hex()]))
     assert TEXT in json.dumps(json.loads(printed), ensure_ascii=False)
     assert printed.isascii() == (encoding != "UTF8")
 
 
-def test_the_json_of_kafkas_tools_is_valid_in_any_encoding():
+def test_json_of_kafkas_tools_is_valid_in_any_encoding():
     async def command():
         print(json_text([TEXT]))
         return 0
 
-    assert json.loads(print_as("cp1252", lambda: run_tool("tool", command))) == [TEXT]
+    assert json.loads(capture_with_encoding("cp1252", lambda: run_tool("tool", command))) == [TEXT]
 
 
 @pytest.mark.skipif(not FULL_DEVICE.exists(), reason="needs /dev/full")
@@ -58,14 +59,20 @@ def test_the_json_of_kafkas_tools_is_valid_in_any_encoding():
         "--version",
     ],
 )
-def test_a_full_disk_is_a_one_line_error(command, unbuffered, tmp_path):
+def test_full_disk_is_a_one_line_error(command, unbuffered, tmp_path):
     (tmp_path / "0.log").write_bytes(SEGMENT.read_bytes())
     program = Path(sys.executable).with_name("kafkaproto")
     environment = {**os.environ, "PYTHONUNBUFFERED": unbuffered}
     with FULL_DEVICE.open("wb") as stdout:
-        done = subprocess.run(
-            [program, *command.split()], stdout=stdout, stderr=subprocess.PIPE, text=True, cwd=tmp_path,
-            env=environment, timeout=60, check=False,
-        )  # fmt: skip
-    assert done.returncode == 120
-    assert done.stderr == "kafkaproto: cannot write the output: No space left on device\n"
+        process = subprocess.run(
+            [program, *command.split()],
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            text=True,
+            cwd=tmp_path,
+            env=environment,
+            timeout=60,
+            check=False,
+        )
+    assert process.returncode == WRITE_ERROR_EXIT_CODE
+    assert process.stderr == "kafkaproto: cannot write the output: No space left on device\n"

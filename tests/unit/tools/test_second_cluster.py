@@ -19,33 +19,33 @@ CLUSTER = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0", "metada
 STALE_ADDRESS = "127.0.0.1:1"
 DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
 COMMANDS = [
-    "explain-upgrade {at} --release-version 4.4 --plan",
-    "kafka-upgrade ok-to-stop {at} --node-id 3",
-    "kafka-cluster cluster-id {at}",
-    "kafka-cluster list-endpoints {at}",
-    "kafka-cluster api-versions {at}",
-    "kafka-cluster decommission-controller {at} --id 9 --reregister",
-    "kafka-cluster decommission-controller {at} --id 9",
-    "kafka-cluster unregister-controller {at} --id 9",
-    "kafka-cluster unregister {at} --id 8",
-    "kafka-features {at} describe",
-    "kafka-features {at} describe --node-id 1",
-    "kafka-features {at} describe --node-id 3",
-    "kafka-features {at} describe --node-id 9",
-    "kafka-features {at} upgrade --release-version 4.1",
-    "kafka-features {at} downgrade --feature transaction.version=1",
-    "kafka-features {at} disable --feature group.version",
-    "kafka-metadata-quorum {at} describe --status",
-    "kafka-metadata-quorum {at} describe --replication",
-    "kafka-metadata-quorum {at} add-controller",
-    f"kafka-metadata-quorum {{at}} remove-controller -i 3 -d {DIRECTORY_ID} --unregister",
-    f"kafka-metadata-quorum {{at}} remove-controller -i 3 -d {DIRECTORY_ID} --dry-run",
-    "kafka-configs {at} --describe --entity-type brokers --all",
-    "kafka-configs {at} --describe --entity-type groups",
-    "kafka-configs {at} --alter --topic t --add-config retention.ms=1",
-    "kafka-configs {at} --alter --broker 1 --add-config log.cleaner.threads=2",
-    "kafka-configs {at} --alter --broker-logger 3 --add-config root=DEBUG",
-    "kafka-configs {at} --alter --user alice --add-config producer_byte_rate=1",
+    "explain-upgrade {connection} --release-version 4.4 --plan",
+    "kafka-upgrade ok-to-stop {connection} --node-id 3",
+    "kafka-cluster cluster-id {connection}",
+    "kafka-cluster list-endpoints {connection}",
+    "kafka-cluster api-versions {connection}",
+    "kafka-cluster decommission-controller {connection} --id 9 --reregister",
+    "kafka-cluster decommission-controller {connection} --id 9",
+    "kafka-cluster unregister-controller {connection} --id 9",
+    "kafka-cluster unregister {connection} --id 8",
+    "kafka-features {connection} describe",
+    "kafka-features {connection} describe --node-id 1",
+    "kafka-features {connection} describe --node-id 3",
+    "kafka-features {connection} describe --node-id 9",
+    "kafka-features {connection} upgrade --release-version 4.1",
+    "kafka-features {connection} downgrade --feature transaction.version=1",
+    "kafka-features {connection} disable --feature group.version",
+    "kafka-metadata-quorum {connection} describe --status",
+    "kafka-metadata-quorum {connection} describe --replication",
+    "kafka-metadata-quorum {connection} add-controller",
+    f"kafka-metadata-quorum {{connection}} remove-controller -i 3 -d {DIRECTORY_ID} --unregister",
+    f"kafka-metadata-quorum {{connection}} remove-controller -i 3 -d {DIRECTORY_ID} --dry-run",
+    "kafka-configs {connection} --describe --entity-type brokers --all",
+    "kafka-configs {connection} --describe --entity-type groups",
+    "kafka-configs {connection} --alter --topic t --add-config retention.ms=1",
+    "kafka-configs {connection} --alter --broker 1 --add-config log.cleaner.threads=2",
+    "kafka-configs {connection} --alter --broker-logger 3 --add-config root=DEBUG",
+    "kafka-configs {connection} --alter --user alice --add-config producer_byte_rate=1",
 ]
 
 
@@ -63,8 +63,8 @@ def settings(tmp_path):
 
 def assert_only_asked_for_its_id(cluster, command):
     for request in cluster.received:
-        verifies = request.body.NAME == "FetchRequest" and request.body.cluster_id is not None
-        assert verifies or request.body.NAME in ("ApiVersionsRequest", "DescribeClusterRequest"), command
+        verifies_id = request.body.NAME == "FetchRequest" and request.body.cluster_id is not None
+        assert verifies_id or request.body.NAME in ("ApiVersionsRequest", "DescribeClusterRequest"), command
 
 
 def list_addresses(cluster):
@@ -76,29 +76,33 @@ def list_addresses(cluster):
 @pytest.mark.parametrize("other_level", ["4.0", "3.6"])
 def test_no_command_uses_a_second_cluster_at_a_discovered_address(settings, taken_over, other_level):
     with (
-        running_cluster(**CLUSTER, register=["9=4.0"]) as ours,
-        running_cluster(**CLUSTER | {"metadata_version": other_level}) as other,
+        running_cluster(**CLUSTER, register=["9=4.0"]) as own_cluster,
+        running_cluster(**CLUSTER | {"metadata_version": other_level}) as other_cluster,
     ):
-        advertised = list_addresses(ours).get(taken_over, STALE_ADDRESS)
-        mapping = f"{advertised}={list_addresses(other).get(taken_over, other.active.bootstrap)}"
+        advertised = list_addresses(own_cluster).get(taken_over, STALE_ADDRESS)
+        target = list_addresses(other_cluster).get(taken_over, other_cluster.active.bootstrap)
+        mapping = f"{advertised}={target}"
         # Its ApiVersions response is the only one that a command gets to see.
-        other.fault("ApiVersions", edit={"finalizedFeaturesEpoch": 987654321}, times="always")
-        record_count = len(other.records)
-        follower = ours.node(2)
+        other_cluster.fault("ApiVersions", edit={"finalizedFeaturesEpoch": 987654321}, times="always")
+        record_count = len(other_cluster.records)
+        follower = own_cluster.node(2)
         for bootstrap in (f"controller {follower.bootstrap}", f"server {follower.bootstrap_server}"):
             for command in COMMANDS:
-                _, out, _ = run_line(command.format(at=f"--bootstrap-{bootstrap} --connect-to {mapping} {settings}"))
-                assert_only_asked_for_its_id(other, command)
+                _, out, _ = run_line(
+                    command.format(connection=f"--bootstrap-{bootstrap} --connect-to {mapping} {settings}")
+                )
+                assert_only_asked_for_its_id(other_cluster, command)
                 assert "987654321" not in out
-                assert other.cluster_id not in out.replace(f"belongs to cluster {other.cluster_id}", "")
+                assert other_cluster.cluster_id not in out.replace(f"belongs to cluster {other_cluster.cluster_id}", "")
+
         try:
             with running(from_controller=follower.bootstrap, connect_to=mapping) as copy:
-                assert copy.cluster_id == ours.cluster_id
+                assert copy.cluster_id == own_cluster.cluster_id
         except ClusterIdError:
             assert taken_over == "controller 1"
-        assert_only_asked_for_its_id(other, "--from-controller")
-        assert other.received, "the address was never discovered"
-        assert len(other.records) == record_count
+        assert_only_asked_for_its_id(other_cluster, "--from-controller")
+        assert other_cluster.received, "the address was never discovered"
+        assert len(other_cluster.records) == record_count
 
 
 @pytest.mark.parametrize("level", ["4.0", "3.6"])
@@ -108,10 +112,13 @@ def test_every_command_fails_on_another_id_than_the_expected_one(settings, level
     with running_cluster(**CLUSTER | {"metadata_version": level}) as cluster:
         for bootstrap in (f"controller {cluster.bootstrap}", f"server {cluster.bootstrap_server}"):
             for command in COMMANDS:
-                code, out, err = run_line(command.format(at=f"--bootstrap-{bootstrap} {' '.join(pin)} {settings}"))
+                code, out, err = run_line(
+                    command.format(connection=f"--bootstrap-{bootstrap} {' '.join(pin)} {settings}")
+                )
                 assert code != 0, command
                 needs_other_role = "requires --bootstrap-controller" in err or "require --bootstrap-server" in err
                 assert "the expected cluster -vDxz" in out + err or needs_other_role, command
+
         address = cluster.active.bootstrap
         for main, *arguments in (
             (mock_broker.main, "-C", address, "--id", 7),
@@ -127,8 +134,8 @@ def test_every_command_fails_on_another_id_than_the_expected_one(settings, level
 
 
 @pytest.mark.parametrize("same_id", [False, True])
-def test_a_leading_bootstrap_address_wins_over_the_advertised_one(same_id):
-    stuck = {
+def test_leading_bootstrap_address_wins_over_the_advertised_one(same_id):
+    options = {
         "release": "3.9",
         "behaviour": "vanilla",
         "quorum": "static",
@@ -136,48 +143,53 @@ def test_a_leading_bootstrap_address_wins_over_the_advertised_one(same_id):
         "register": "9=3.7",
     }
     with (
-        running(**stuck) as other,
-        running(**stuck, advertise=other.bootstrap, cluster_id=other.cluster_id if same_id else None) as ours,
+        running(**options) as other_cluster,
+        running(
+            **options, advertise=other_cluster.bootstrap, cluster_id=other_cluster.cluster_id if same_id else None
+        ) as own_cluster,
     ):
-        at = f"--bootstrap-controller 127.0.0.1:{ours.port}"
-        report = json.loads(run_line(f"explain-upgrade {at} --release-version 3.9 --plan --format json")[1])
-        assert report["clusterId"] == ours.cluster_id
-        assert [run_line(step["command"])[0] for step in report["plan"]] == [0, 0]
-        assert "FinalizedVersionLevel: 3.9-IV0" in run_line(f"kafka-features {at} describe --node-id 3000")[1]
-        assert not other.received
+        connection = f"--bootstrap-controller 127.0.0.1:{own_cluster.port}"
+        report = json.loads(run_line(f"explain-upgrade {connection} --release-version 3.9 --plan --format json").out)
+        assert report["clusterId"] == own_cluster.cluster_id
+        assert [run_line(step["command"]).code for step in report["plan"]] == [0, 0]
+        assert "FinalizedVersionLevel: 3.9-IV0" in run_line(f"kafka-features {connection} describe --node-id 3000").out
+        assert not other_cluster.received
 
 
 @contextmanager
-def follower_without_id():
+def start_cluster_without_id():
+    """Yield a cluster too old to report its id, and a command that reports on it through a follower."""
     with running_cluster(nodes="1=4.4,2=4.4", metadata_version="3.6") as cluster:
         yield cluster, f"explain-upgrade -C {cluster.node(2).bootstrap} --release-version 4.4"
 
 
-def test_a_report_is_unverified_unless_a_known_id_is_confirmed_by_fetch():
-    with follower_without_id() as (cluster, command):
-        assert "Cluster ID: unverified" in run_line(command)[1]
-        report = json.loads(run_line(f"{command} --format json")[1])
+def test_report_is_unverified_unless_a_known_id_is_confirmed_by_fetch():
+    with start_cluster_without_id() as (cluster, command):
+        assert "Cluster ID: unverified" in run_line(command).out
+        report = json.loads(run_line(f"{command} --format json").out)
         assert report["clusterId"] is None
         assert report["complete"] is False
-        assert f"Cluster ID: {cluster.cluster_id}" in run_line(f"{command} --expect-cluster-id {cluster.cluster_id}")[1]
+        assert (
+            f"Cluster ID: {cluster.cluster_id}" in run_line(f"{command} --expect-cluster-id {cluster.cluster_id}").out
+        )
 
 
-def test_a_bootstrap_node_without_an_id_still_denies_that_of_another_cluster():
-    with follower_without_id() as (cluster, command), running(node_id=1) as other:
-        code, out, err = run_line(f"{command} --connect-to {cluster.active.bootstrap}={other.bootstrap}")
+def test_bootstrap_node_without_an_id_still_denies_that_of_another_cluster():
+    with start_cluster_without_id() as (cluster, command), running(node_id=1) as other_cluster:
+        code, out, err = run_line(f"{command} --connect-to {cluster.active.bootstrap}={other_cluster.bootstrap}")
     assert code == 2
     assert out == ""
-    assert f"belongs to cluster {other.cluster_id}" in err
+    assert f"belongs to cluster {other_cluster.cluster_id}" in err
 
 
-def test_the_pin_fails_if_neither_request_is_permitted():
+def test_pin_fails_if_neither_request_is_permitted():
     with running(authorizer="standard") as mock:
         code, _, err = run_line(f"kafka-cluster cluster-id -C {mock.bootstrap} --expect-cluster-id {mock.cluster_id}")
     assert code == 1
     assert "can't be verified" in err
 
 
-def test_the_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
+def test_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
     with forwarding() as stale:
         options = {"nodes": "11=4.4,12=4.4", "register": f"1=4.0@{stale.address}", "api_versions": "Fetch=4-16"}
         with running_cluster(**options) as cluster:
@@ -187,19 +199,24 @@ def test_the_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
     assert stale.connections == 0
 
 
-def test_the_brokers_in_an_unverified_log_show_whose_it_is():
-    old = CLUSTER | {"metadata_version": "3.6"}
-    with running_cluster(**old) as ours, running_cluster(**old) as other:
-        command = f"explain-upgrade -C {ours.node(2).bootstrap} --release-version 3.9 --plan"
-        assert f"Cluster ID: {ours.cluster_id}" in run_line(command)[1]
-        code, out, err = run_line(f"{command} --connect-to {ours.active.bootstrap}={other.active.bootstrap}")
+def test_brokers_in_an_unverified_log_identify_its_cluster():
+    old_options = CLUSTER | {"metadata_version": "3.6"}
+    with running_cluster(**old_options) as own_cluster, running_cluster(**old_options) as other_cluster:
+        command = f"explain-upgrade -C {own_cluster.node(2).bootstrap} --release-version 3.9 --plan"
+        assert f"Cluster ID: {own_cluster.cluster_id}" in run_line(command).out
+        code, out, err = run_line(
+            f"{command} --connect-to {own_cluster.active.bootstrap}={other_cluster.active.bootstrap}"
+        )
     assert code == 2
     assert out == ""
     assert "another cluster" in err
 
 
-def test_a_command_never_has_a_rejected_address_without_a_pin():
-    old = {"metadata_version": "3.6", "broker_listen": "127.0.0.1:0"}
-    with running(**old) as other, running(**old, broker_advertise=other.bootstrap_server) as ours:
-        _, out, _ = run_line(f"explain-upgrade -C {ours.bootstrap} --release-version 3.9 --plan")
+def test_command_never_has_a_rejected_address_without_a_pin():
+    old_options = {"metadata_version": "3.6", "broker_listen": "127.0.0.1:0"}
+    with (
+        running(**old_options) as other_cluster,
+        running(**old_options, broker_advertise=other_cluster.bootstrap_server) as own_cluster,
+    ):
+        _, out, _ = run_line(f"explain-upgrade -C {own_cluster.bootstrap} --release-version 3.9 --plan")
     assert "kafka-features --bootstrap-server HOST:PORT " in out

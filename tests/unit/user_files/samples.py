@@ -18,9 +18,11 @@ ENCODINGS = {
 }
 every_encoding = pytest.mark.parametrize("encode", ENCODINGS.values(), ids=ENCODINGS)
 
-PROVIDERS = {"config.providers": "e,f,d"} | {
-    f"config.providers.{kind[0].lower()}.class": f"org.apache.kafka.common.config.provider.{kind}ConfigProvider"
-    for kind in ("EnvVar", "File", "Directory")
+PROVIDERS = {
+    "config.providers": "e,f,d",
+    "config.providers.e.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+    "config.providers.f.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
+    "config.providers.d.class": "org.apache.kafka.common.config.provider.DirectoryConfigProvider",
 }
 
 
@@ -30,7 +32,10 @@ def save(path, data):
 
 
 def provider_cases(directory, monkeypatch):
-    """Extra provider settings, a value, and its result; ``None`` where Kafka cannot resolve it."""
+    """Create variables and files for the providers, and return the cases that use them.
+
+    A case is extra provider settings, a value, and its result, which is ``None`` if Kafka cannot resolve it.
+    """
     monkeypatch.setenv("PW", "builder")
     monkeypatch.setenv("NESTED", "${e:PW}")
     file = save(directory / "secrets", "a=été\nb\\:c=colon\n")

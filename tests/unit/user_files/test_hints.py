@@ -23,7 +23,7 @@ from kafkaproto.tools.inspect.kafkaproto_command import main
         ("kafka-cluster -C a:1 cluster-id", "-C must come after the command"),
     ],
 )
-def test_a_misspelled_command_is_not_blamed_on_its_options(arguments, message, capsys):
+def test_misspelled_command_is_not_blamed_on_its_options(arguments, message, capsys):
     with pytest.raises(SystemExit):
         main(arguments.split())
     assert message in capsys.readouterr().err
@@ -33,17 +33,17 @@ def test_a_misspelled_command_is_not_blamed_on_its_options(arguments, message, c
     ("overlay", "name"),
     [(overlay, name) for overlay, names in OVERLAYS.items() for name in names if name not in MESSAGES],
 )
-def test_a_message_of_an_overlay_names_the_overlay(overlay, name):
+def test_message_of_an_overlay_names_the_overlay(overlay, name):
     with pytest.raises(UnknownMessageError, match=f"--overlay {overlay}"):
         SchemaSet.bundled().schema(name)
 
 
-def test_an_api_of_an_overlay_names_its_request_and_the_overlay(capsys):
+def test_api_of_an_overlay_names_its_request_and_the_overlay(capsys):
     assert main(["encode", "DecommissionController", "0", "{}"]) == 2
     assert "DecommissionControllerRequest is in an overlay: use --overlay decommission" in capsys.readouterr().err
 
 
-def test_an_overlay_that_is_in_use_is_not_suggested():
+def test_overlay_that_is_in_use_is_not_suggested():
     with pytest.raises(UnknownMessageError, match=r"DecommissionControllerRe[a-z]+ is meant"):
         SchemaSet.bundled("decommission").schema("DecommissionController")
 
@@ -64,12 +64,12 @@ def test_an_overlay_that_is_in_use_is_not_suggested():
         ('A {\n m required a="hunter2;\n};', r"quote.*\(line 2\)"),
     ],
 )
-def test_an_error_in_a_jaas_file_names_its_line(text, message, line_break):
+def test_error_in_a_jaas_file_names_its_line(text, message, line_break):
     with pytest.raises(ConfigError, match=message) as caught:
         parse_jaas_file(text.replace("\n", line_break))
     assert "hunter2" not in str(caught.value)
 
 
-def test_a_jaas_property_has_no_lines():
+def test_error_in_a_jaas_property_has_no_line_number():
     with pytest.raises(ConfigError, match=r"must end with a semicolon$"):
         parse_jaas('m required a="b"')

@@ -1,17 +1,17 @@
-"""Past a limit comes a one-line error or a 4xx. Commands run with at most 500 MB of memory and 10 s of CPU time."""
+"""Tests that oversized input is rejected cleanly. Commands run with at most 500 MB of memory and 10 s of CPU time."""
 
 import subprocess
 import sys
 import tarfile
+from http import HTTPStatus
 
 import pytest
 
 from mockcontroller.node.plan import Plan
 from tests.unit.control.harness import control_port
+from tests.unit.user_files.samples import ANY_PORT, save
 
-from .samples import ANY_PORT, save
-
-CAPPED = """
+MAIN_WITH_RESOURCE_LIMITS = """
 import resource, sys
 resource.setrlimit(resource.RLIMIT_CPU, (10, 10))
 if sys.platform == "linux":
@@ -19,7 +19,7 @@ if sys.platform == "linux":
 from mockcontroller.command.main import main
 sys.exit(main())
 """
-DEEP = "[" * 50_000 + "]" * 50_000
+DEEP_ARRAY = "[" * 50_000 + "]" * 50_000
 TOPICS = [f"t{number}:10000" for number in range(5_000)]
 NODES = [f"{number}=4.4" for number in range(20_000)]
 
@@ -29,7 +29,7 @@ NODES = [f"{number}=4.4" for number in range(20_000)]
     [
         (["--scenario", "deep.toml"], "more than 100 levels"),
         (["--config-constraints", "dotted.toml"], "more than 100 levels"),
-        (["--fault", f'drop=before where={{"a":{DEEP}}}'], "too deeply nested"),
+        (["--fault", f'drop=before where={{"a":{DEEP_ARRAY}}}'], "too deeply nested"),
         (["--config", "huge"], "larger than 16 MiB"),
         (["--from", "huge.tar"], "more than 8 GiB"),
         (["--topic", "t:100000000"], "from 1 to 10000"),
@@ -37,28 +37,37 @@ NODES = [f"{number}=4.4" for number in range(20_000)]
         (["--nodes", ",".join(NODES[:101])], "1 to 100 nodes"),
     ],
 )
-def test_commands(arguments, error, tmp_path):
-    save(tmp_path / "deep.toml", f"a = {DEEP}")
+def test_command_rejects_oversized_input_in_one_line(arguments, error, tmp_path):
+    save(tmp_path / "deep.toml", f"a = {DEEP_ARRAY}")
     save(tmp_path / "dotted.toml", "a." * 100_000 + "a = 1")
     with (tmp_path / "huge").open("wb") as file:
         file.truncate(600 * 2**20)
     member = tarfile.TarInfo(f"{0:020}.log")
     member.size = 2**40
     save(tmp_path / "huge.tar", member.tobuf())
-    command = [sys.executable, "-c", CAPPED, "--listen", ANY_PORT, *arguments]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)
-    (line,) = done.stderr.splitlines()
+    command = [sys.executable, "-c", MAIN_WITH_RESOURCE_LIMITS, "--listen", ANY_PORT, *arguments]
+    process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)
+    (line,) = process.stderr.splitlines()
     assert error in line
-    assert done.returncode in (1, 2)
+    assert process.returncode in (1, 2)
 
 
-def test_control_port():
-    bodies = [DEEP.encode(), {"topic": TOPICS}, {"nodes": NODES}, {"nodes": []}, {"register": NODES}, {"config": 1}]
+def test_control_port_rejects_oversized_or_invalid_bodies_and_keeps_serving():
+    bodies = [
+        DEEP_ARRAY.encode(),
+        {"topic": TOPICS},
+        {"nodes": NODES},
+        {"nodes": []},
+        {"register": NODES},
+        {"config": 1},
+        {"voters": [*range(5_000)]},
+        {"behaviour": "\ud800"},
+    ]
     with control_port() as port:
-        for body in [*bodies, {"voters": [*range(5_000)]}, {"behaviour": "\ud800"}]:
-            assert port.ask("POST", "/clusters", body).status == 400
-        assert port.ask("GET", "/clusters").status == 200
+        for body in bodies:
+            assert port.ask("POST", "/clusters", body).status == HTTPStatus.BAD_REQUEST
+        assert port.ask("GET", "/clusters").status == HTTPStatus.OK
 
 
-def test_the_limits_themselves_are_accepted():
+def test_limits_themselves_are_accepted():
     assert len(Plan.of({"topic": TOPICS[:50], "nodes": NODES[:100]}).nodes) == 100

@@ -11,13 +11,12 @@ from mockcontroller import running
 from mockcontroller.mock_broker.settings import BrokerSettings
 from mockcontroller.node.plan import Plan
 from tests.certificates import PASSWORD, Certificates
+from tests.unit.user_files.samples import ANY_PORT, CLUSTER_ID, DATA, PROVIDERS, provider_cases, save
 
-from .samples import ANY_PORT, CLUSTER_ID, DATA, PROVIDERS, provider_cases, save
-
-OVERRIDES = [*map("=".join, PROVIDERS.items())]
+OVERRIDES = [f"{name}={value}" for name, value in PROVIDERS.items()]
 
 
-def test_values(tmp_path, monkeypatch):
+def test_placeholders_resolve_as_in_kafka(tmp_path, monkeypatch):
     for extra, value, expected in provider_cases(tmp_path, monkeypatch):
         properties = ResolvedProperties(PROVIDERS | extra | {"name": value})
         if expected is not None:
@@ -32,7 +31,9 @@ def test_values(tmp_path, monkeypatch):
     ("file", "variable", "value", "directory", "node"),
     [("env-logdirs", "DATA_DIR", "resolved", "resolved", 1), ("env-nodeid", "NODE_ID", "7", "data", 7)],
 )
-def test_format(tmp_path, monkeypatch, capsys, file, variable, value, directory, node):
+def test_format_resolves_variables_and_reports_missing_ones(
+    tmp_path, monkeypatch, capsys, file, variable, value, directory, node
+):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv(variable, raising=False)
     command = ["format", "-t", CLUSTER_ID, "-s", "-c", str(DATA / f"{file}.properties")]
@@ -44,7 +45,7 @@ def test_format(tmp_path, monkeypatch, capsys, file, variable, value, directory,
     assert f"node.id={node}\n" in (tmp_path / directory / "meta.properties").read_text()
 
 
-def test_passwords_of_server_and_client(monkeypatch, capsys):
+def test_passwords_resolve_on_server_and_client(monkeypatch, capsys):
     monkeypatch.setenv("PW", "builder")
     with running(config=DATA / "env-password-server.properties", listen=ANY_PORT) as mock:
         command = ["cluster-id", "-C", f"SASL_PLAINTEXT://{mock.bootstrap}", "--command-config"]
@@ -71,11 +72,11 @@ def test_only_used_values_must_resolve(tmp_path, monkeypatch):
 
 def test_errors_do_not_show_resolved_values(monkeypatch):
     monkeypatch.setenv("PW", "s3cret")
-    with pytest.raises(ValueError, match="listeners") as server:
+    with pytest.raises(ValueError, match="listeners") as server_error:
         Plan.of({"override": [*OVERRIDES, "listeners=${e:PW}"]})
-    with pytest.raises(ClientError, match="retries") as client:
+    with pytest.raises(ClientError, match="retries") as client_error:
         ClientConfig.from_properties(PROVIDERS | {"retries": "${e:PW}"})
-    assert "s3cret" not in f"{server.value} {client.value}"
+    assert "s3cret" not in f"{server_error.value} {client_error.value}"
 
 
 def test_placeholders_in_a_cluster_stay_text(tmp_path, monkeypatch, capsys):

@@ -24,12 +24,12 @@ def test_every_path_expands_the_home_directory(name, write_scenario, tmp_path, m
     assert read_scenario(write_scenario(f'{name} = "~/zz"')) == {name: str(tmp_path / "zz")}
 
 
-def test_an_empty_path_is_an_error(write_scenario):
+def test_empty_path_is_an_error(write_scenario):
     with pytest.raises(OptionError, match="data_dir: expected a path"):
         read_scenario(write_scenario('data_dir = ""'))
 
 
-def test_the_home_directory_of_an_unknown_user_is_an_error(write_scenario):
+def test_home_directory_of_an_unknown_user_is_an_error(write_scenario):
     with pytest.raises(OptionError, match="data_dir: unknown home directory ~no-such-user"):
         read_scenario(write_scenario('data_dir = "~no-such-user/zz"'))
 

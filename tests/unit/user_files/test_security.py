@@ -8,8 +8,7 @@ from kafkaproto.security.stores import ssl_context
 from kafkaproto.tools.kafka import kafka_cluster
 from mockcontroller import running
 from mockcontroller.node.plan import Plan
-
-from .samples import ANY_PORT, DATA, save
+from tests.unit.user_files.samples import ANY_PORT, DATA, save
 
 KEY_STORE = {
     "ssl.keystore.location": str(DATA / "keystore.jks"),
@@ -27,7 +26,7 @@ KafkaClient { org.apache.kafka.common.security.plain.PlainLoginModule required u
 """
 
 
-def protocols(**options):
+def list_listener_protocols(**options):
     return [(listener.name, listener.protocol) for listener in Plan.of(options).listeners]
 
 
@@ -35,28 +34,30 @@ def protocols(**options):
 def test_broker_listen_keeps_the_security(name, monkeypatch):
     monkeypatch.setenv("PW", "builder")
     config = DATA / f"{name}.properties"
-    brokers = "" if name.startswith("env") else f",CLIENT://127.0.0.1:1,INTERNAL://{ANY_PORT}"
-    with running(config=config, override=f"listeners=CONTROLLER://{ANY_PORT}{brokers}", broker_listen=ANY_PORT) as mock:
+    broker_listeners = "" if name.startswith("env") else f",CLIENT://127.0.0.1:1,INTERNAL://{ANY_PORT}"
+    with running(
+        config=config, override=f"listeners=CONTROLLER://{ANY_PORT}{broker_listeners}", broker_listen=ANY_PORT
+    ) as mock:
         command = ["cluster-id", "-b", mock.bootstrap_server]
         assert kafka_cluster.main([*command, "--command-config", str(DATA / "bob-client.properties")]) == 0
         assert kafka_cluster.main(command) == 1
 
 
-def test_a_prefix_selects_a_listener_and_cannot_promise_security():
-    found = protocols(config=DATA / "bitnami.properties", broker_listen=f"INTERNAL://{ANY_PORT}")
-    assert found == [(name, "SASL_PLAINTEXT") for name in ("CONTROLLER", "INTERNAL", "CLIENT")]
-    found = protocols(listen=f"CONTROLLER://{ANY_PORT}", broker_listen=f"PLAINTEXT://{ANY_PORT}")
-    assert found == [("CONTROLLER", "PLAINTEXT"), ("PLAINTEXT", "PLAINTEXT")]
+def test_prefix_selects_a_listener_but_must_match_its_protocol():
+    protocols = list_listener_protocols(config=DATA / "bitnami.properties", broker_listen=f"INTERNAL://{ANY_PORT}")
+    assert protocols == [(name, "SASL_PLAINTEXT") for name in ("CONTROLLER", "INTERNAL", "CLIENT")]
+    protocols = list_listener_protocols(listen=f"CONTROLLER://{ANY_PORT}", broker_listen=f"PLAINTEXT://{ANY_PORT}")
+    assert protocols == [("CONTROLLER", "PLAINTEXT"), ("PLAINTEXT", "PLAINTEXT")]
     with pytest.raises(ValueError, match="the prefix is SASL_SSL://, but it uses PLAINTEXT"):
-        protocols(broker_listen=f"SASL_SSL://{ANY_PORT}")
+        list_listener_protocols(broker_listen=f"SASL_SSL://{ANY_PORT}")
 
 
-def test_a_client_file_is_no_server_file():
+def test_client_properties_are_rejected_as_a_server_config():
     with pytest.raises(ValueError, match=r"expected a server\.properties"):
-        protocols(config=DATA / "bob-client.properties")
+        list_listener_protocols(config=DATA / "bob-client.properties")
 
 
-def test_a_listener_without_host_advertises_loopback():
+def test_listener_without_host_advertises_loopback():
     (listener,) = Plan.of({"override": "listeners=CONTROLLER://:9093"}).listeners
     assert str(listener.advertised) == "127.0.0.1:9093"
 
@@ -71,16 +72,21 @@ def test_a_listener_without_host_advertises_loopback():
         ("leftover-listener", {}, "there is no listener EXTERNAL"),
     ],
 )
-def test_warnings(name, options, warning, caplog):
-    protocols(config=DATA / f"{name}.properties", **options)
-    assert warning in caplog.text if warning else not caplog.text
+def test_ignored_security_settings_get_a_warning(name, options, warning, caplog):
+    list_listener_protocols(config=DATA / f"{name}.properties", **options)
+    if warning:
+        assert warning in caplog.text
+    else:
+        assert not caplog.text
 
 
-def test_jks_and_a_jaas_file_on_both_sides(tmp_path, monkeypatch):
-    monkeypatch.setenv("KAFKA_OPTS", f"-Xmx1g -Dwho=bob -Djava.security.auth.login.config={save(tmp_path / 'j', JAAS)}")
+def test_jks_stores_and_a_jaas_file_work_on_server_and_client(tmp_path, monkeypatch):
+    jaas_file = save(tmp_path / "jaas.conf", JAAS)
+    monkeypatch.setenv("KAFKA_OPTS", f"-Xmx1g -Dwho=bob -Djava.security.auth.login.config={jaas_file}")
     server = ["listener.security.protocol.map=CONTROLLER:SASL_SSL", "sasl.enabled.mechanisms=PLAIN"]
+    server += [f"{name}={value}" for name, value in KEY_STORE.items()]
     client = f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.location={DATA / 'truststore.jks'}"
-    with running(override=[*server, *map("=".join, KEY_STORE.items())]) as mock:
+    with running(override=server) as mock:
         file = save(tmp_path / "client", client)
         assert kafka_cluster.main(["cluster-id", "-C", mock.bootstrap, "--command-config", str(file)]) == 0
         assert mock.received[-1].principal == "User:bob"

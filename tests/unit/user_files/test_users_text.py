@@ -1,4 +1,4 @@
-"""Users' text stays text in reports, and passwords stay out."""
+"""Tests that the reports of ``every-fault`` escape the user's text and hide passwords."""
 
 import re
 import sys
@@ -8,10 +8,9 @@ import pytest
 
 from mockcontroller.command import every_fault
 from mockcontroller.failure_points.redaction import Redactor
+from tests.unit.user_files.samples import DATA
 
-from .samples import DATA
-
-CLIENT = """
+CLIENT_SCRIPT = """
 import socket, sys
 print("wonderland", *sys.argv[2:])
 with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
@@ -20,10 +19,18 @@ with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
 """
 
 
-def test_every_fault_reports(tmp_path, monkeypatch, capsys):
+def test_every_report_format_hides_passwords_and_xml_escapes_markup(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     options = "--override ssl.key.password=wonderland --faults drop=before --repeat 2 --html r.html --junit-xml r.xml"
-    client = [sys.executable, "-Sc", CLIENT, "{bootstrap_controller}", "\x1b[1m<b>", "--password", "it's hunter2"]
+    client = [
+        sys.executable,
+        "-Sc",
+        CLIENT_SCRIPT,
+        "{bootstrap_controller}",
+        "\x1b[1m<b>",
+        "--password",
+        "it's hunter2",
+    ]
     assert every_fault.main([*options.split(), "--", *client]) == 1
     printed = capsys.readouterr()
     assert "at least 2 runs" in printed.err
@@ -44,5 +51,5 @@ def test_every_fault_reports(tmp_path, monkeypatch, capsys):
         ({}, ["kafka://bob:builder@host"]),
     ],
 )
-def test_where_passwords_are_found(options, command):
+def test_passwords_are_found_in_options_and_in_the_command(options, command):
     assert Redactor(options, command).text("bob=builder, builders") == "bob=[hidden], builders"

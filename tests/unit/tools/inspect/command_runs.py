@@ -1,4 +1,4 @@
-"""Runs of the command ``kafkaproto`` in this process, and what is given to them."""
+"""Runs ``kafkaproto`` in this process, and provides a sample request for it."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ NAME = "UnregisterControllerRequest"
 FRAME = "00000012005e00000000000700026d65000000270600"
 
 
-def failure(capsys: Capture, code: int, *words: str) -> str:
-    """The one line on stderr of a run that ends with this exit code, and prints nothing else."""
+def failure(capsys: Capture, expected_code: int, *arguments: str) -> str:
+    """Run a command that must fail with this exit code and print only one error line, and return that line."""
     try:
-        found: object = main(words)
-    except SystemExit as end:
-        found = end.code
+        exit_code: object = main(arguments)
+    except SystemExit as exit_request:
+        exit_code = exit_request.code
     printed = capsys.readouterr()
-    assert found == code
+    assert exit_code == expected_code
     assert printed.out == ""
     assert printed.err.startswith("kafkaproto: ")
     assert printed.err.endswith("\n")

@@ -6,7 +6,7 @@ from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.command_runs import Capture
 
 
-def run(capsys: Capture, *words: object) -> str:
-    """What the command prints. Nothing may be wrong with the input."""
-    assert main([str(word) for word in words]) == 0
+def run(capsys: Capture, *arguments: object) -> str:
+    """Run a command that must succeed, and return its stdout."""
+    assert main([str(argument) for argument in arguments]) == 0
     return capsys.readouterr().out

@@ -1,5 +1,7 @@
 """``kafkaproto check-fork`` passes servers that implement API key 94, and names the defects of others."""
 
+from typing import NamedTuple
+
 import pytest
 
 from kafkaproto.client import observer
@@ -14,6 +16,12 @@ from tests.unit.tools.in_process import run
 
 FORK = {"release": "4.2", "metadata_version": "4.0"}
 THREE_FORKS = {"nodes": "1=4.2,2=4.2,3=4.2", "metadata_version": "4.0"}
+STATUS_WIDTH = 12
+
+
+class CheckResult(NamedTuple):
+    status: str
+    detail: str
 
 
 @pytest.fixture(autouse=True)
@@ -34,8 +42,8 @@ def check_fork(mock, *arguments):
     assert [line for line in stderr.splitlines() if "; trying again" not in line] == []
     results = {}
     for line in stdout.splitlines()[:-1]:
-        name, _, detail = line[13:].partition(": ")
-        results[name] = (line[:12].strip(), detail)
+        name, _, detail = line[STATUS_WIDTH + 1 :].partition(": ")
+        results[name] = CheckResult(line[:STATUS_WIDTH].strip(), detail)
     return code, results
 
 
@@ -45,7 +53,7 @@ def find_metadata_version(mock):
 
 
 def list_checks(results, status):
-    return [name for name, (found_status, _) in results.items() if found_status == status]
+    return [name for name, result in results.items() if result.status == status]
 
 
 @pytest.mark.parametrize(
@@ -57,23 +65,23 @@ def list_checks(results, status):
         ({"release": "4.4", "metadata_version": "32"}, "encoding A+G"),
     ],
 )
-def test_a_fork_passes_and_its_encoding_is_named(options, record):
+def test_fork_passes_and_its_encoding_is_named(options, record):
     with running(**options) as mock:
         level = find_metadata_version(mock)
         code, results = check_fork(mock)
         assert find_metadata_version(mock) == level + 1
     assert code == 0
     assert list_checks(results, "FAILED") == []
-    assert record in results["record"][1]
+    assert record in results["record"].detail
     assert list_checks(results, "not checked") == ["not the active controller", "authorization", "voter"]
 
 
-def test_an_upgrade_is_not_checked_where_no_feature_can_be_raised():
+def test_upgrade_is_not_checked_where_no_feature_can_be_raised():
     with running(behaviour="vanilla", register="9990=4.0") as mock:
         code, results = check_fork(mock)
         assert sorted(mock.registrations) == [3000, 9990]
     assert code == 0
-    assert "UnregisterControllerRecord" in results["record"][1]
+    assert "UnregisterControllerRecord" in results["record"].detail
     assert {"upgrade is blocked", "upgrade is unblocked"} <= set(list_checks(results, "not checked"))
 
 
@@ -86,17 +94,17 @@ def test_an_upgrade_is_not_checked_where_no_feature_can_be_raised():
         ({"quorum": "static", "guards": "none"}, "FAILED", "although it is in controller.quorum.voters"),
     ],
 )
-def test_the_voter_guard_is_judged_by_the_kind_of_quorum(options, status, detail):
+def test_voter_guard_is_judged_by_the_kind_of_quorum(options, status, detail):
     with running_cluster(**THREE_FORKS, **options) as cluster:
         code, results = check_fork(cluster)
     assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
-    assert results["voter"][0] == status
-    assert detail in results["voter"][1]
+    assert results["voter"].status == status
+    assert detail in results["voter"].detail
     assert code == (1 if status == "FAILED" else 0)
 
 
 @pytest.mark.parametrize(("super_users", "status"), [("User:admin", "ok"), ("User:admin;User:guest", "FAILED")])
-def test_a_principal_without_permission_must_be_rejected(tmp_path, super_users, status):
+def test_principal_without_permission_must_be_rejected(tmp_path, super_users, status):
     for user in ("admin", "guest"):
         (tmp_path / user).write_text(
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
@@ -107,12 +115,12 @@ def test_a_principal_without_permission_must_be_rejected(tmp_path, super_users, 
         _, results = check_fork(
             cluster, "--command-config", tmp_path / "admin", "--unauthorized-config", tmp_path / "guest"
         )
-    assert results["authorization"][0] == status
+    assert results["authorization"].status == status
     assert list_checks(results, "not checked") == []
 
 
 @pytest.mark.parametrize("times", [1, "always"])
-def test_a_server_that_acknowledges_an_unknown_id_fails(times):
+def test_server_that_acknowledges_an_unknown_id_fails(times):
     with running(**FORK) as mock:
         mock.fault("UnregisterController", error="INVALID_REQUEST", edit={"errorCode": 0}, times=times)
         code, results = check_fork(mock)
@@ -125,7 +133,7 @@ def test_a_server_that_acknowledges_an_unknown_id_fails(times):
     assert results["record"] == ("not checked", "it depends on the check 'unknown id'")
 
 
-def test_a_voter_removal_that_is_only_acknowledged_fails():
+def test_voter_removal_that_is_only_acknowledged_fails():
     with running_cluster(**THREE_FORKS) as cluster:
         cluster.fault("UnregisterController", where={"controllerId": 2}, edit={"errorCode": 0})
         code, results = check_fork(cluster)
@@ -133,14 +141,17 @@ def test_a_voter_removal_that_is_only_acknowledged_fails():
     assert results["voter"] == ("FAILED", "removing 2 succeeded, but nothing was written")
 
 
-def test_a_second_run_accepts_a_voter_that_the_first_one_marked():
+def test_second_run_accepts_a_voter_that_the_first_one_marked():
     with running_cluster(**THREE_FORKS, guards="static") as cluster:
-        assert [check_fork(cluster)[0] for _ in range(2)] == [0, 0]
+        first_code, _ = check_fork(cluster)
+        second_code, _ = check_fork(cluster)
+    assert first_code == 0
+    assert second_code == 0
 
 
 @pytest.mark.parametrize("skip", range(9))
 @pytest.mark.parametrize("disturbance", [{"elect": True}, {"drop": "before"}, {"drop": "after"}], ids=str)
-def test_an_election_or_a_lost_response_is_no_failure_of_the_server(disturbance, skip):
+def test_election_or_lost_response_interrupts_without_failing_a_check(disturbance, skip):
     with running_cluster(**THREE_FORKS) as cluster:
         cluster.fault("UnregisterController", skip=skip, **disturbance)
         code, results = check_fork(cluster)
@@ -150,7 +161,7 @@ def test_an_election_or_a_lost_response_is_no_failure_of_the_server(disturbance,
 
 
 @pytest.mark.parametrize("api", ["Fetch", "DescribeQuorum"])
-def test_a_lost_read_is_retried_and_does_not_interrupt(api):
+def test_lost_read_is_retried_and_does_not_interrupt(api):
     with running(**FORK) as mock:
         fault = mock.fault(api, drop="after", skip=4)
         code, _ = check_fork(mock)
@@ -159,7 +170,7 @@ def test_a_lost_read_is_retried_and_does_not_interrupt(api):
 
 
 @pytest.mark.parametrize("api", ["UpdateFeatures", "ControllerRegistration", "UnregisterController"])
-def test_a_timeout_interrupts_the_run(api):
+def test_timeout_interrupts_the_run(api):
     with running(**FORK) as mock:
         mock.fault(api, error="REQUEST_TIMED_OUT")
         code, results = check_fork(mock)
@@ -168,15 +179,15 @@ def test_a_timeout_interrupts_the_run(api):
     assert len(list_checks(results, "interrupted")) == 1
 
 
-def test_an_unexpected_error_of_update_features_fails():
+def test_unexpected_error_of_update_features_fails():
     with running(**FORK) as mock:
         mock.fault("UpdateFeatures", error="CLUSTER_AUTHORIZATION_FAILED")
         code, results = check_fork(mock)
     assert code == 1
-    assert "metadata.version=26 gave CLUSTER_AUTHORIZATION_FAILED (31)" in results["stale registration"][1]
+    assert "metadata.version=26 gave CLUSTER_AUTHORIZATION_FAILED (31)" in results["stale registration"].detail
 
 
-def test_an_unusable_unauthorized_config_stops_before_any_change(tmp_path):
+def test_unusable_unauthorized_config_stops_before_any_change(tmp_path):
     (tmp_path / "tls").write_text("security.protocol=SSL\n")
     with running(**FORK) as mock:
         connection = ["--bootstrap-controller", mock.bootstrap, f"--disposable-cluster-id={mock.cluster_id}"]
@@ -211,17 +222,17 @@ DEFECTIVE_RECORDS = {
 
 
 @pytest.mark.parametrize("detail", DEFECTIVE_RECORDS)
-def test_a_defective_record_fails(monkeypatch, detail):
+def test_defective_record_fails(monkeypatch, detail):
     build_record = DEFECTIVE_RECORDS[detail]
     monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: build_record(old, facts))
     with running(**FORK) as mock:
         code, results = check_fork(mock)
     assert code == 1
     assert list_checks(results, "FAILED") == ["record"]
-    assert detail in results["record"][1]
+    assert detail in results["record"].detail
 
 
-def test_a_repeat_that_writes_the_same_record_fails(monkeypatch):
+def test_repeat_that_writes_the_same_record_fails(monkeypatch):
     monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: mark(old, facts).record())
     with running(**FORK) as mock:
         code, results = check_fork(mock)
@@ -229,12 +240,12 @@ def test_a_repeat_that_writes_the_same_record_fails(monkeypatch):
     assert list_checks(results, "FAILED") == ["repeat"]
 
 
-def test_a_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
+def test_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
     monkeypatch.setattr(ControllerRegistration, "decommissioned", property(lambda registration: False))
     with running(**FORK, encoding="A") as mock:
         code, results = check_fork(mock)
     assert code == 1
-    assert "INVALID_UPDATE_VERSION (95) instead of NONE" in results["upgrade is unblocked"][1]
+    assert "INVALID_UPDATE_VERSION (95) instead of NONE" in results["upgrade is unblocked"].detail
 
 
 @pytest.mark.parametrize(
@@ -244,16 +255,16 @@ def test_a_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
         ({"metadata_version": "4.3"}, "unknown id", "stock Kafka needs 4.4-IV2"),
     ],
 )
-def test_a_cluster_that_cannot_serve_key_94_fails_unchanged(options, check, detail):
+def test_cluster_that_cannot_serve_key_94_fails_unchanged(options, check, detail):
     with running(behaviour="vanilla", **options) as mock:
         code, results = check_fork(mock)
         assert list(mock.registrations) == [3000]
     assert code == 1
     assert list_checks(results, "FAILED") == [check]
-    assert detail in results[check][1]
+    assert detail in results[check].detail
 
 
-def test_a_cluster_with_another_id_gets_no_change():
+def test_cluster_with_another_id_gets_no_change():
     with running(**FORK) as mock:
         code, stdout, stderr = run(
             main, "check-fork", "--bootstrap-controller", mock.bootstrap, "--disposable-cluster-id", "another"

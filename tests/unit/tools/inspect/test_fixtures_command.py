@@ -21,6 +21,7 @@ MAX_SAFE_INTEGER = 2**53 - 1
 
 
 def export(directory, *arguments):
+    """Run the command, check that it succeeds, and return the written documents by their paths."""
     code, _, stderr = run(main, "fixtures", "--out", directory, *arguments)
     assert code == 0
     assert stderr == ""
@@ -34,6 +35,11 @@ def read_bytes(directory):
 def write_definition(directory, **definition):
     directory.mkdir(exist_ok=True)
     (directory / f"{definition['name']}.json").write_text(json.dumps(definition))
+
+
+def find_valid_vector(document, name, version):
+    (match,) = [vector for vector in document["valid"] if vector["name"] == name and vector["version"] == version]
+    return match
 
 
 @pytest.fixture(scope="module")
@@ -58,7 +64,7 @@ def test_every_version_of_every_request_response_and_record_has_vectors(generate
     assert {(document["name"], vector["version"]) for document, vector in vectors} == expected
 
 
-def test_a_name_identifies_a_vector_within_its_version(full_export):
+def test_name_identifies_a_vector_within_its_version(full_export):
     for document in read_documents(full_export).values():
         vectors = [*document.get("valid", ()), *document.get("invalid", ())]
         assert len({(vector["version"], vector["name"]) for vector in vectors}) == len(vectors)
@@ -75,7 +81,7 @@ def test_every_file_follows_the_json_schema(full_export):
     assert not validator.is_valid(documents["requests/MetadataRequest.json"])
 
 
-def test_the_json_schema_lists_every_category(full_export):
+def test_json_schema_lists_every_category(full_export):
     definitions = json.loads(JSON_SCHEMA.read_text("ascii"))["$defs"]
     documents = read_documents(full_export)
     for section in ("valid", "invalid"):
@@ -92,23 +98,25 @@ def test_no_number_exceeds_what_javascript_holds_exactly(full_export):
     assert f'"{2**63 - 1}"' in (full_export / "requests/FetchRequest.json").read_text("ascii")
 
 
-def test_the_vector_with_all_fields_leaves_none_at_its_default(generated):
+def test_vector_with_all_fields_leaves_none_at_its_default(generated):
     def list_default_fields(struct, value):
         blank = type(struct)()
+        json_names = {name.lower() for name in value}
         for attribute in struct.FIELDS:
-            content = getattr(struct, attribute)
-            (json_name,) = [key for key in value if key.lower() == attribute.replace("_", "").lower()] or [None]
-            if json_name is not None and content == getattr(blank, attribute):
+            is_in_version = attribute.replace("_", "").lower() in json_names
+            if is_in_version and getattr(struct, attribute) == getattr(blank, attribute):
                 yield attribute
 
-    vectors = [pair for pair in list_vectors(generated, "valid") if pair[1]["name"] == "all-fields"]
+    vectors = [
+        (document, vector) for document, vector in list_vectors(generated, "valid") if vector["name"] == "all-fields"
+    ]
     assert len(vectors) > 600
     for document, vector in vectors:
         message = BUNDLED.decode(document["name"], vector["version"], bytes.fromhex(vector["body"]))
         assert list(list_default_fields(message, vector["value"])) == []
 
 
-def test_an_export_without_the_c_extension_is_identical(full_export, tmp_path):
+def test_export_without_the_c_extension_is_identical(full_export, tmp_path):
     environment = {**os.environ, "KAFKAPROTO_PURE": "1", "PYTHONHASHSEED": "1"}
     command = [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command"]
     version = subprocess.run([*command, "--version"], env=environment, capture_output=True, text=True, check=True)
@@ -125,7 +133,7 @@ def test_an_export_without_the_c_extension_is_identical(full_export, tmp_path):
         (["END_TXN_REQUEST", "TopicRecord"], ["metadata-records/TopicRecord.json", "requests/EndTxnRequest.json"]),
     ],
 )
-def test_a_selection_has_the_same_files_as_the_full_export(generated, tmp_path, arguments, paths):
+def test_selection_has_the_same_files_as_the_full_export(generated, tmp_path, arguments, paths):
     assert export(tmp_path, *arguments) == {path: generated[path] for path in paths}
 
 
@@ -150,7 +158,7 @@ def test_schemas_exports_the_versions_that_kafka_4_removed(tmp_path):
     assert {(vector["version"], vector["headerVersion"]) for vector in vectors} == {(0, 0), (1, 1), (2, 1), (3, 2)}
 
 
-def test_a_version_that_cannot_be_encoded_is_reported(tmp_path):
+def test_version_that_cannot_be_encoded_is_reported(tmp_path):
     write_definition(
         tmp_path / "overlay",
         name="ProbeRequest",
@@ -180,14 +188,14 @@ def test_a_version_that_cannot_be_encoded_is_reported(tmp_path):
         (["--overlay", "decommission", "UnregisterController"], "replaces it with DecommissionControllerRequest"),
     ],
 )
-def test_an_api_without_fixtures_is_rejected_before_anything_is_written(tmp_path, arguments, error):
+def test_api_without_fixtures_is_rejected_before_anything_is_written(tmp_path, arguments, error):
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat", *arguments)
     assert code == 2
     assert error in stderr
     assert not (tmp_path / "out").exists()
 
 
-def test_an_earlier_export_is_overwritten_and_other_files_are_kept(tmp_path):
+def test_earlier_export_is_overwritten_and_other_files_are_kept(tmp_path):
     first = export(tmp_path, "Heartbeat")
     (tmp_path / "requests/notes.txt").write_text("mine")
     (tmp_path / "requests/HeartbeatRequest.json").write_text('{"format": "kafkaproto-fixtures", "trunca')
@@ -195,7 +203,7 @@ def test_an_earlier_export_is_overwritten_and_other_files_are_kept(tmp_path):
     assert (tmp_path / "requests/notes.txt").read_text() == "mine"
 
 
-def test_a_foreign_file_of_the_same_name_stops_the_export(tmp_path):
+def test_foreign_file_of_the_same_name_stops_the_export(tmp_path):
     foreign = tmp_path / "responses/HeartbeatResponse.json"
     foreign.parent.mkdir()
     foreign.write_text('{"apiKey": 12}')
@@ -205,32 +213,32 @@ def test_a_foreign_file_of_the_same_name_stops_the_export(tmp_path):
     assert read_bytes(tmp_path) == {foreign.relative_to(tmp_path): b'{"apiKey": 12}'}
 
 
-def test_a_dangling_link_is_not_followed(tmp_path):
+def test_dangling_link_is_not_followed(tmp_path):
     (tmp_path / "out").mkdir()
     (tmp_path / "out" / JSON_SCHEMA.name).symlink_to(tmp_path / "elsewhere")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
     assert code == 1
-    assert (tmp_path / "elsewhere").exists() is False
+    assert not (tmp_path / "elsewhere").exists()
     assert "is a link to a missing file" in stderr
 
 
 @pytest.mark.parametrize("directory", ["", "~no-such-user/out"])
-def test_an_unusable_directory_name_is_a_usage_error(directory):
+def test_unusable_directory_name_is_a_usage_error(directory):
     code, _, stderr = run(main, "fixtures", "--out", directory, "Heartbeat")
     assert code == 2
-    assert stderr[:18] == "kafkaproto: --out:"
+    assert stderr.startswith("kafkaproto: --out:")
 
 
-def test_a_request_without_an_api_key_is_reported(tmp_path):
+def test_request_without_an_api_key_is_reported(tmp_path):
     definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
     assert code == 1
-    assert (tmp_path / "out").exists() is False
+    assert not (tmp_path / "out").exists()
     assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
 
 
-def test_an_open_range_of_versions_is_rejected(tmp_path):
+def test_open_range_of_versions_is_rejected(tmp_path):
     definition = {"type": "request", "apiKey": 999, "validVersions": "0+", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
@@ -238,24 +246,20 @@ def test_an_open_range_of_versions_is_rejected(tmp_path):
     assert "ProbeRequest.json: validVersions is 0+" in stderr
 
 
-def test_a_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
-    vectors = generated["requests/FetchRequest.json"]["valid"]
-    (value,) = [
-        vector["value"] for vector in vectors if (vector["version"], vector["name"]) == (15, "only-unknown-tags")
-    ]
+def test_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
+    value = find_valid_vector(generated["requests/FetchRequest.json"], "only-unknown-tags", version=15)["value"]
     assert value["replicaState"].pop("_unknownTaggedFields")
     assert value["replicaState"] == {"replicaId": -1, "replicaEpoch": "-1"}
 
 
 @pytest.mark.parametrize("length", [126, 127])
 def test_records_have_vectors_on_both_sides_of_a_two_byte_length(generated, length):
-    vectors = generated["requests/ProduceRequest.json"]["valid"]
-    (body,) = [vector["body"] for vector in vectors if (vector["version"], vector["name"]) == (9, f"length-{length}")]
+    body = find_valid_vector(generated["requests/ProduceRequest.json"], f"length-{length}", version=9)["body"]
     request = BUNDLED.decode("ProduceRequest", 9, bytes.fromhex(body))
     assert len(request.topic_data[0].partition_data[0].records) == length
 
 
-def test_a_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
+def test_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
     (tmp_path / "out").write_text("")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
     assert code == 1

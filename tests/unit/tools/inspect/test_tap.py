@@ -1,4 +1,4 @@
-"""K4: ``kafkaproto tap`` hands on what clients and nodes say, and tells of it."""
+"""Tests that ``kafkaproto tap`` forwards traffic between clients and nodes, and reports each exchange (K4)."""
 
 from __future__ import annotations
 
@@ -20,141 +20,149 @@ from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.messages import HeartbeatRequest, HeartbeatResponse, MetadataRequest, MetadataResponse, ProduceRequest
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
-from tests.unit.captures.conversations import pairs, request
+from tests.unit.captures.conversations import encode_request, pairs
 from tests.unit.captures.skipped_packets import PROBE
 from tests.unit.tools.inspect.command_runs import Capture, failure
 
 BUNDLED = SchemaSet.bundled()
 HOST = "127.0.0.1"
 
-Speak = Callable[[trio.SocketStream], Awaitable[None]]
+Handler = Callable[[trio.SocketStream], Awaitable[None]]
 
 
-async def node(nursery: trio.Nursery, speak: Speak) -> Address:
-    """A node that does this with each connection."""
+async def start_node(nursery: trio.Nursery, serve: Handler) -> Address:
+    """Start a node that handles each connection with ``serve``, and return its address."""
     (listener,) = await trio.open_tcp_listeners(0, host=HOST)
-    nursery.start_soon(partial(trio.serve_listeners, speak, [listener]))
+    nursery.start_soon(partial(trio.serve_listeners, serve, [listener]))
     return Address(HOST, listener.socket.getsockname()[1])
 
 
-async def exactly(stream: trio.SocketStream, size: int) -> bytes:
+async def receive_exactly(stream: trio.SocketStream, size: int) -> bytes:
     data = b""
     while len(data) < size:
-        data += await stream.receive_some(size - len(data)) or pytest.fail(f"the connection ended after {data!r}")
+        chunk = await stream.receive_some(size - len(data))
+        assert chunk, f"the connection ended after {data!r}"
+        data += chunk
     return data
 
 
-async def frame(stream: trio.SocketStream) -> bytes:
-    head = await exactly(stream, 4)
-    return head + await exactly(stream, int.from_bytes(head, "big"))
+async def receive_frame(stream: trio.SocketStream) -> bytes:
+    head = await receive_exactly(stream, 4)
+    return head + await receive_exactly(stream, int.from_bytes(head, "big"))
 
 
-class Tapped:
-    """A tap in front of a node, what it told, and what it saved."""
+class RecordingTap:
+    """A tap with the exchanges and notes that it has reported, and the capture that it has saved."""
 
     def __init__(self, nursery: trio.Nursery) -> None:
-        self.told: list[str] = []
+        self.exchanges: list[str] = []
         self.notes: list[str] = []
         self.file = io.BytesIO()
-        self.tap = Tap(
-            BUNDLED, nursery,
-            lambda number, _, one: self.told.append(f"{number} {one.api_key} {'answered' if one.answer else 'silent'}"),
-            self.notes.append, CaptureWriter(self.file),
-        )  # fmt: skip
+        self.tap = Tap(BUNDLED, nursery, self._record_exchange, self.notes.append, CaptureWriter(self.file))
+
+    def _record_exchange(self, number, _connection, exchange) -> None:
+        outcome = "with response" if exchange.answer else "without response"
+        self.exchanges.append(f"{number} {ApiKey(exchange.api_key).name} {outcome}")
 
     @asynccontextmanager
-    async def client(self, server: Address) -> AsyncIterator[trio.SocketStream]:
-        """A client that is connected to the server through the tap."""
-        door = await self.tap.listen(Address(HOST, 0), server)
-        async with await trio.open_tcp_stream(*door) as stream:
+    async def connect(self, server: Address) -> AsyncIterator[trio.SocketStream]:
+        """Connect to the server through the tap."""
+        tap_address = await self.tap.listen(Address(HOST, 0), server)
+        async with await trio.open_tcp_stream(*tap_address) as stream:
             yield stream
 
 
-async def test_clients_stay_with_the_tap(nursery: trio.Nursery) -> None:
-    """An answer names two nodes: that behind ``--to``, whose address is kept, and another one, which gets a port."""
+async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nursery) -> None:
+    """The node given by ``--to`` gets the tap's own address, and any other node gets a new port."""
+    empty_response = kafkaproto.encode_response(MetadataResponse(), 12, correlation_id=7)
 
-    alone = kafkaproto.encode_response(MetadataResponse(), 12, correlation_id=7)
-
-    async def other(stream: trio.SocketStream) -> None:
+    async def serve_second(stream: trio.SocketStream) -> None:
         async with stream:
-            await frame(stream)
-            await stream.send_all(alone)
+            await receive_frame(stream)
+            await stream.send_all(empty_response)
 
-    async def first(stream: trio.SocketStream) -> None:
-        await frame(stream)
-        addresses = [Address("localhost", stream.socket.getsockname()[1]), second]
+    async def serve_first(stream: trio.SocketStream) -> None:
+        await receive_frame(stream)
+        addresses = [Address("localhost", stream.socket.getsockname()[1]), second_address]
         brokers = [
-            MetadataResponseBroker(node_id=number, host=one.host, port=one.port) for number, one in enumerate(addresses)
+            MetadataResponseBroker(node_id=number, host=address.host, port=address.port)
+            for number, address in enumerate(addresses)
         ]
-        answer = kafkaproto.encode_response(MetadataResponse(brokers=brokers), 12, correlation_id=7)
-        for byte in range(len(answer)):
-            await stream.send_all(answer[byte : byte + 1])
+        response = kafkaproto.encode_response(MetadataResponse(brokers=brokers), 12, correlation_id=7)
+        for position in range(len(response)):
+            await stream.send_all(response[position : position + 1])
 
-    second = await node(nursery, other)
-    tapped = Tapped(nursery)
-    asked = request(MetadataRequest(), 12, 7)
-    async with tapped.client(await node(nursery, first)) as client:
-        await client.send_all(asked)
-        body = kafkaproto.decode_response(await frame(client), 3, 12).body
+    second_address = await start_node(nursery, serve_second)
+    tapped = RecordingTap(nursery)
+    request_frame = encode_request(MetadataRequest(), 12, correlation_id=7)
+    async with tapped.connect(await start_node(nursery, serve_first)) as client:
+        await client.send_all(request_frame)
+        body = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, 12).body
         assert isinstance(body, MetadataResponse)
-        doors = [Address(one.host, one.port) for one in body.brokers]
-        assert doors[0] == Address(*client.socket.getpeername())
-    assert doors[1] != second
-    assert tapped.notes == [f"listening on {doors[1]} for {second}"]
-    assert tapped.told == ["1 3 answered"]
+        first_proxy, second_proxy = (Address(broker.host, broker.port) for broker in body.brokers)
+        assert first_proxy == Address(*client.socket.getpeername())
+    assert second_proxy != second_address
+    assert tapped.notes == [f"listening on {second_proxy} for {second_address}"]
+    assert tapped.exchanges == ["1 METADATA with response"]
 
-    async with await trio.open_tcp_stream(*doors[1]) as client:
-        await client.send_all(asked)
-        assert await frame(client) == alone
-    (saved, answer), later = pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
-    assert saved == asked
-    assert answer is not None
-    assert str(second.port) in str(kafkaproto.decode_response(answer, 3, 12).body)
-    assert later == (asked, alone)
+    async with await trio.open_tcp_stream(*second_proxy) as client:
+        await client.send_all(request_frame)
+        assert await receive_frame(client) == empty_response
+
+    # The capture keeps the original addresses.
+    (saved_request, response), second_exchange = pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
+    assert saved_request == request_frame
+    assert response is not None
+    assert str(second_address.port) in str(kafkaproto.decode_response(response, ApiKey.METADATA, 12).body)
+    assert second_exchange == (request_frame, empty_response)
 
 
-async def test_requests_without_an_answer_are_told(nursery: trio.Nursery) -> None:
-    """Produce with acks 0 when the next answer comes, and what is open when the node ends the connection."""
+async def test_requests_without_a_response_are_reported(nursery: trio.Nursery) -> None:
+    """Produce with acks=0 is reported at the next response, and a pending request when the connection closes."""
 
-    async def speak(stream: trio.SocketStream) -> None:
+    async def serve(stream: trio.SocketStream) -> None:
         for _ in range(2):
-            await frame(stream)
+            await receive_frame(stream)
         await stream.send_all(kafkaproto.encode_response(MetadataResponse(), 12, correlation_id=2))
-        await frame(stream)
+        await receive_frame(stream)
         await stream.aclose()
 
-    tapped = Tapped(nursery)
-    async with tapped.client(await node(nursery, speak)) as client:
-        await client.send_all(request(ProduceRequest(acks=0), 9, 1) + request(MetadataRequest(), 12, 2))
-        await frame(client)
-        assert tapped.told == ["1 0 silent", "2 3 answered"]
-        await client.send_all(request(MetadataRequest(), 12, 3))
+    tapped = RecordingTap(nursery)
+    async with tapped.connect(await start_node(nursery, serve)) as client:
+        await client.send_all(
+            encode_request(ProduceRequest(acks=0), 9, correlation_id=1)
+            + encode_request(MetadataRequest(), 12, correlation_id=2)
+        )
+        await receive_frame(client)
+        assert tapped.exchanges == ["1 PRODUCE without response", "2 METADATA with response"]
+        await client.send_all(encode_request(MetadataRequest(), 12, correlation_id=3))
         assert await client.receive_some() == b""
-    assert tapped.told[2:] == ["3 3 silent"]
+    assert tapped.exchanges[2:] == ["3 METADATA without response"]
 
 
-async def test_what_waits_when_the_tap_ends_is_told(nursery: trio.Nursery) -> None:
-    asked = trio.Event()
+async def test_pending_request_is_reported_when_the_tap_stops(nursery: trio.Nursery) -> None:
+    request_received = trio.Event()
 
-    async def speak(stream: trio.SocketStream) -> None:
-        await frame(stream)
-        asked.set()
+    async def serve(stream: trio.SocketStream) -> None:
+        await receive_frame(stream)
+        request_received.set()
         await trio.sleep_forever()
 
-    server = await node(nursery, speak)
-    async with trio.open_nursery() as of_tap:
-        tapped = Tapped(of_tap)
-        async with tapped.client(server) as client:
-            await client.send_all(request(MetadataRequest(), 12, 2))
-            await asked.wait()
-            of_tap.cancel_scope.cancel()
-    assert tapped.told == ["1 3 silent"]
+    server = await start_node(nursery, serve)
+    async with trio.open_nursery() as tap_nursery:
+        tapped = RecordingTap(tap_nursery)
+        async with tapped.connect(server) as client:
+            await client.send_all(encode_request(MetadataRequest(), 12, correlation_id=2))
+            await request_received.wait()
+            tap_nursery.cancel_scope.cancel()
+    assert tapped.exchanges == ["1 METADATA without response"]
 
 
 @pytest.mark.parametrize(
-    ("hello", "note"),
+    ("data", "note"),
     [
         (bytes.fromhex("16030100050100000100"), "is encrypted by TLS"),
         (b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol"),
@@ -163,27 +171,27 @@ async def test_what_waits_when_the_tap_ends_is_told(nursery: trio.Nursery) -> No
         pytest.param(b"PROXY UNKNOWN\r\n" * 1000, "more than 16 headers in a row", id="chain of PROXY headers"),
     ],
 )
-async def test_what_cannot_be_read_is_handed_on(nursery: trio.Nursery, hello: bytes, note: str) -> None:
-    async def speak(stream: trio.SocketStream) -> None:
-        await stream.send_all(await exactly(stream, len(hello)))
+async def test_unreadable_traffic_is_forwarded_with_a_note(nursery: trio.Nursery, data: bytes, note: str) -> None:
+    async def serve(stream: trio.SocketStream) -> None:
+        await stream.send_all(await receive_exactly(stream, len(data)))
 
-    tapped = Tapped(nursery)
-    async with tapped.client(await node(nursery, speak)) as client:
-        await client.send_all(hello)
-        assert await exactly(client, len(hello)) == hello
+    tapped = RecordingTap(nursery)
+    async with tapped.connect(await start_node(nursery, serve)) as client:
+        await client.send_all(data)
+        assert await receive_exactly(client, len(data)) == data
     assert note in tapped.notes[0]
-    assert tapped.told == []
+    assert tapped.exchanges == []
 
 
-async def test_a_node_that_is_not_there_is_told(nursery: trio.Nursery) -> None:
-    tapped = Tapped(nursery)
-    async with tapped.client(Address(HOST, 1)) as client:
+async def test_unreachable_node_is_reported(nursery: trio.Nursery) -> None:
+    tapped = RecordingTap(nursery)
+    async with tapped.connect(Address(HOST, 1)) as client:
         assert await client.receive_some() == b""
     assert tapped.notes[0].startswith("127.0.0.1:1 can't be reached: ")
 
 
 @pytest.mark.parametrize(
-    ("code", "words", "text"),
+    ("code", "arguments", "text"),
     [
         (2, ["--listen", "x", "--to", "127.0.0.1:1"], "--listen: 'x' has no port"),
         (2, ["--listen", ":0", "--to", ":1"], "--to: ':1': an address to connect to needs a host"),
@@ -191,51 +199,54 @@ async def test_a_node_that_is_not_there_is_told(nursery: trio.Nursery) -> None:
         (1, ["--listen", ":0", "--to", "127.0.0.1:1", "--save", "/nowhere/x"], "/nowhere/x: No such file"),
     ],
 )
-def test_wrong_arguments(capsys: Capture, code: int, words: list[str], text: str) -> None:
-    assert text in failure(capsys, code, "tap", *words)
+def test_invalid_argument_reports_reason(capsys: Capture, code: int, arguments: list[str], text: str) -> None:
+    assert text in failure(capsys, code, "tap", *arguments)
 
 
 async def test_nothing_is_kept_of_finished_requests(nursery):
     async def respond(stream):
         for _ in range(50):
-            await frame(stream)
-            number = kafkaproto.decode_request(await frame(stream)).correlation_id
+            await receive_frame(stream)
+            number = kafkaproto.decode_request(await receive_frame(stream)).correlation_id
             await stream.send_all(kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=number))
         await trio.sleep_forever()
 
-    tapped = Tapped(nursery)
-    earlier = [found for found in gc.get_objects() if type(found) is Conversation]
-    async with tapped.client(await node(nursery, respond)) as client:
+    tapped = RecordingTap(nursery)
+    earlier = [tracked for tracked in gc.get_objects() if type(tracked) is Conversation]
+    async with tapped.connect(await start_node(nursery, respond)) as client:
         for number in range(0, 100, 2):
             await client.send_all(
-                request(ProduceRequest(acks=0), 9, number) + request(HeartbeatRequest(), 4, number + 1)
+                encode_request(ProduceRequest(acks=0), 9, correlation_id=number)
+                + encode_request(HeartbeatRequest(), 4, number + 1)
             )
-            await frame(client)
+            await receive_frame(client)
         await trio.testing.wait_all_tasks_blocked()
-        (conversation,) = [found for found in gc.get_objects() if type(found) is Conversation and found not in earlier]
-        assert len(tapped.told) == 100
+        (conversation,) = [
+            tracked for tracked in gc.get_objects() if type(tracked) is Conversation and tracked not in earlier
+        ]
+        assert len(tapped.exchanges) == 100
         assert conversation._pending == {}
 
 
 @pytest.mark.parametrize("name", PROXY_HEADERS)
-async def test_a_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: trio.Nursery, name: str) -> None:
-    header, named = PROXY_HEADERS[name]
-    sent = header + request(HeartbeatRequest(), 4, 7)
+async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: trio.Nursery, name: str) -> None:
+    header, original_client = PROXY_HEADERS[name]
+    sent = header + encode_request(HeartbeatRequest(), 4, correlation_id=7)
     response = kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=7)
 
-    async def speak(stream: trio.SocketStream) -> None:
+    async def serve(stream: trio.SocketStream) -> None:
         async with stream:
-            assert await exactly(stream, len(sent)) == sent
+            assert await receive_exactly(stream, len(sent)) == sent
             await stream.send_all(response)
 
-    tapped = Tapped(nursery)
+    tapped = RecordingTap(nursery)
     reported = []
     tapped.tap.exchanged = lambda _, connection, exchange: reported.append((connection.client, exchange.api_key))
-    async with tapped.client(await node(nursery, speak)) as client:
+    async with tapped.connect(await start_node(nursery, serve)) as client:
         await client.send_all(sent)
-        assert await frame(client) == response
+        assert await receive_frame(client) == response
         assert await client.receive_some() == b""
-        assert reported == [(named or Address(*client.socket.getsockname()), 12)]
+        assert reported == [(original_client or Address(*client.socket.getsockname()), ApiKey.HEARTBEAT)]
     assert tapped.notes == []
     assert pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
 
@@ -243,22 +254,22 @@ async def test_a_proxy_protocol_header_is_forwarded_and_names_the_client(nursery
 @pytest.mark.parametrize("size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])
 @pytest.mark.parametrize("probes", [1, 3])
 async def test_addresses_are_rewritten_after_an_unrecognized_request(nursery, probes, size):
-    sent = PROBE * probes + request(MetadataRequest(topics=[]), 1, 2)
+    sent = PROBE * probes + encode_request(MetadataRequest(topics=[]), 1, correlation_id=2)
 
     async def respond(stream):
         async with stream:
-            assert await exactly(stream, len(sent)) == sent
+            assert await receive_exactly(stream, len(sent)) == sent
             broker = MetadataResponseBroker(host=HOST, port=stream.socket.getsockname()[1])
             await stream.send_all(kafkaproto.encode_response(MetadataResponse(brokers=[broker]), 1, correlation_id=2))
 
-    tapped = Tapped(nursery)
-    async with tapped.client(await node(nursery, respond)) as client:
+    tapped = RecordingTap(nursery)
+    async with tapped.connect(await start_node(nursery, respond)) as client:
         for start in range(0, len(sent), size):
             await client.send_all(sent[start : start + size])
             await trio.testing.wait_all_tasks_blocked()
-        (broker,) = kafkaproto.decode_response(await frame(client), 3, 1).body.brokers
+        (broker,) = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, 1).body.brokers
         assert broker.port == client.socket.getpeername()[1]
         assert await client.receive_some() == b""
     await trio.testing.wait_all_tasks_blocked()
-    assert tapped.told == ["1 3 answered"]
+    assert tapped.exchanges == ["1 METADATA with response"]
     assert tapped.notes == [f"connection 1: {len(PROBE) * probes} bytes belong to no recognizable request or response"]

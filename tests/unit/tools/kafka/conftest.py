@@ -9,5 +9,5 @@ from tests.unit.tools.kafka.storage_node import Node
 
 @pytest.fixture
 def node(tmp_path: Path) -> Node:
-    """A node that isn't formatted, a broker and controller."""
+    """An unformatted node that is both broker and controller."""
     return Node(tmp_path)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from kafkaproto.client import Address
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -20,55 +21,79 @@ from kafkaproto.messages.describe_configs_response import (
 )
 from kafkaproto.messages.incremental_alter_configs_response import AlterConfigsResourceResponse
 from kafkaproto.messages.metadata_response import MetadataResponseTopic
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
-from tests.unit.client.scripted import BROKER_APIS, CONTROLLER_APIS, ScriptedNode, cluster, tcp_nodes
+from tests.unit.client.scripted import BROKER_APIS, BROKER_ENDPOINTS, CONTROLLER_APIS, ScriptedNode, cluster, tcp_nodes
 
-CONFIG_APIS = {32: (1, 4), 44: (0, 1)}
+CONFIG_APIS = {ApiKey.DESCRIBE_CONFIGS: (1, 4), ApiKey.INCREMENTAL_ALTER_CONFIGS: (0, 1)}
 
 
-def described(*configs: DescribeConfigsResourceResult, error: int = 0) -> Callable[[Request], Message]:
-    def answer(request: Request) -> Message:
+def make_describe_handler(
+    *configs: DescribeConfigsResourceResult, error: int = ErrorCode.NONE
+) -> Callable[[Request], Message]:
+    """Return a DescribeConfigs handler that reports these configs for any resource."""
+
+    def respond(request: Request) -> Message:
         assert isinstance(request.body, DescribeConfigsRequest)
-        (one,) = request.body.resources
+        (resource,) = request.body.resources
         assert request.body.include_synonyms
-        assert one.configuration_keys is None
+        assert resource.configuration_keys is None
         return DescribeConfigsResponse(
             results=[
                 DescribeConfigsResult(
-                    error_code=error, error_message="no", resource_type=one.resource_type,
-                    resource_name=one.resource_name, configs=list(configs),
+                    error_code=error,
+                    error_message="no",
+                    resource_type=resource.resource_type,
+                    resource_name=resource.resource_name,
+                    configs=list(configs),
                 )
             ]
-        )  # fmt: skip
+        )
 
-    return answer
+    return respond
 
 
-def altered(error: int = 0, message: str | None = None) -> Message:
+def build_alter_response(error: int = ErrorCode.NONE, message: str | None = None) -> Message:
     return IncrementalAlterConfigsResponse(
-        responses=[AlterConfigsResourceResponse(error_code=error, error_message=message, resource_type=4)]
+        responses=[
+            AlterConfigsResourceResponse(
+                error_code=error, error_message=message, resource_type=ConfigResourceType.BROKER
+            )
+        ]
     )
 
 
 class Cluster:
-    """A controller 3000 with the brokers 1 and 2; each a node by script."""
+    """Scripted nodes for controller 3000 and the brokers 1 and 2, with the options that connect to them."""
 
     def __init__(self, controller: ScriptedNode, brokers: list[ScriptedNode], addresses: list[Address]) -> None:
-        self.controller, self.first, self.second = controller, *brokers
-        self.at_controller = ("--bootstrap-controller", str(addresses[0]))
-        self.at_broker = ("--bootstrap-server", str(addresses[1]))
-        controller.handlers[60] = cluster(3000, (3000, addresses[0]))
-        for one in brokers:
-            one.handlers[60] = cluster(1, (1, addresses[1]), (2, addresses[2]), endpoint_type=1)
-            one.handlers[3] = MetadataResponse(topics=[MetadataResponseTopic(name=name) for name in ("b", "a")])
+        self.controller = controller
+        self.first_broker, self.second_broker = brokers
+        controller_address, first_address, second_address = addresses
+        self.at_controller = ("--bootstrap-controller", str(controller_address))
+        self.at_broker = ("--bootstrap-server", str(first_address))
+        controller.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, controller_address))
+        for broker in brokers:
+            broker.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(
+                1, (1, first_address), (2, second_address), endpoint_type=BROKER_ENDPOINTS
+            )
+            broker.handlers[ApiKey.METADATA] = MetadataResponse(
+                topics=[MetadataResponseTopic(name=name) for name in ("b", "a")]
+            )
         for node in (controller, *brokers):
-            node.handlers[44] = altered()
-            node.handlers[32] = described()
+            node.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response()
+            node.handlers[ApiKey.DESCRIBE_CONFIGS] = make_describe_handler()
 
 
 @pytest.fixture
 def nodes() -> Iterator[Cluster]:
     controller = ScriptedNode(apis={**CONTROLLER_APIS, **CONFIG_APIS})
-    brokers = [ScriptedNode(apis={**BROKER_APIS, **CONFIG_APIS, 16: (0, 5), 74: (0, 1)}) for _ in range(2)]
+    brokers = [
+        ScriptedNode(
+            apis={**BROKER_APIS, **CONFIG_APIS, ApiKey.LIST_GROUPS: (0, 5), ApiKey.LIST_CONFIG_RESOURCES: (0, 1)}
+        )
+        for _ in range(2)
+    ]
     with tcp_nodes(controller, *brokers) as addresses:
         yield Cluster(controller, brokers, addresses)

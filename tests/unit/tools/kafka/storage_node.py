@@ -1,4 +1,4 @@
-"""``kafka-storage`` in this process, and a node's file and folders for it."""
+"""Runs ``kafka-storage`` in this process, and provides a node's properties and directories for it."""
 
 from __future__ import annotations
 
@@ -15,45 +15,46 @@ OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
 OWN_DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
 
-def run(*arguments: object) -> tuple[int, str, str]:
-    """Exit code, stdout, stderr."""
+def run(*arguments: object) -> in_process.RunResult:
     return in_process.run(main, *arguments)
 
 
 class Node:
-    """A server.properties and the folders that it names."""
+    """A server.properties file and its two log directories."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.first = folder / "d1"
-        self.second = folder / "d2"
-        self.file = folder / "server.properties"
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.first_log_dir = directory / "d1"
+        self.second_log_dir = directory / "d2"
+        self.file = directory / "server.properties"
         self.write()
 
     def write(self, **changes: str | None) -> None:
-        """``_`` in a name stands for a dot; ``None`` leaves the line out."""
-        lines: dict[str, str | None] = {
+        """Write the properties with changes. ``_`` in a name stands for a dot, and ``None`` omits the property."""
+        properties: dict[str, str | None] = {
             "process.roles": "broker,controller",
             "node.id": "1",
             "controller.listener.names": "CONTROLLER",
             "listeners": "PLAINTEXT://127.0.0.1:19092,CONTROLLER://127.0.0.1:19093",
-            "log.dirs": f"{self.first},{self.second}",
+            "log.dirs": f"{self.first_log_dir},{self.second_log_dir}",
             "controller.quorum.bootstrap.servers": "127.0.0.1:19093",
             **{name.replace("_", "."): value for name, value in changes.items()},
         }
-        self.file.write_text("".join(f"{key}={value}\n" for key, value in lines.items() if value is not None))
+        self.file.write_text("".join(f"{key}={value}\n" for key, value in properties.items() if value is not None))
 
-    def format(self, *more: str) -> tuple[object, ...]:
-        return ("format", "-c", self.file, "-t", CLUSTER_ID, *more)
+    def format(self, *options: str) -> tuple[object, ...]:
+        """Return the arguments that format this node."""
+        return ("format", "-c", self.file, "-t", CLUSTER_ID, *options)
 
-    def snapshot(self) -> list[Message]:
-        path = self.first / "__cluster_metadata-0" / "00000000000000000000-0000000000.checkpoint"
+    def read_snapshot(self) -> list[Message]:
+        path = self.first_log_dir / "__cluster_metadata-0" / "00000000000000000000-0000000000.checkpoint"
         with SnapshotReader(path) as reader:
-            return [one.message for one in reader if one.message is not None]
+            return [entry.message for entry in reader if entry.message is not None]
 
-    def content(self) -> dict[str, str]:
-        """Every file and folder below, so that "untouched" is more than "unformatted"."""
-        return {
-            str(path.relative_to(self.folder)): hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else ""
-            for path in self.folder.rglob("*")
-        }
+    def hash_files(self) -> dict[str, str]:
+        """Return a hash for every file and an empty string for every directory, to detect any change."""
+        hashes = {}
+        for path in self.directory.rglob("*"):
+            name = str(path.relative_to(self.directory))
+            hashes[name] = hashlib.sha256(path.read_bytes()).hexdigest() if path.is_file() else ""
+        return hashes

@@ -1,14 +1,15 @@
-"""The printed forms of ``kafka-cluster``, byte for byte as 4.4.0's tool has them."""
+"""Tests that ``kafka-cluster`` formats its output exactly as Kafka 4.4.0's tool does."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
 from kafkaproto.client import Address, ApiRange, Node, NodeApiVersions, NodeUnreachableError
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.kafka.cluster_text import api_versions_lines, endpoints_table
 
 
-def test_a_table_of_controllers() -> None:
+def test_controller_table_has_no_state_column() -> None:
     nodes = [Node(3000, "127.0.0.1", 45503), Node(-1, "a", 1)]
     assert list(endpoints_table(nodes, controllers=True)) == [
         "ID         HOST      PORT       RACK       ENDPOINT_TYPE  ",
@@ -17,9 +18,9 @@ def test_a_table_of_controllers() -> None:
     ]
 
 
-def test_a_table_of_brokers() -> None:
+def test_broker_table_shows_rack_and_state() -> None:
     """Columns of hosts and racks follow the longest value, even below the width of their header."""
-    nodes = [Node(1, "abc", 9092, "r", False), Node(2, "b", 9092, None, True)]
+    nodes = [Node(1, "abc", 9092, rack="r", is_fenced=False), Node(2, "b", 9092, rack=None, is_fenced=True)]
     assert list(endpoints_table(nodes, controllers=False)) == [
         "ID         HOST PORT       RACK STATE      ENDPOINT_TYPE  ",
         "1          abc 9092       r unfenced   broker         ",
@@ -27,18 +28,29 @@ def test_a_table_of_brokers() -> None:
     ]
 
 
-def test_an_empty_table() -> None:
+def test_empty_table_has_a_wide_host_column() -> None:
     (header,) = endpoints_table([], controllers=True)
     assert header == f"ID         {'HOST':<100} PORT       RACK       ENDPOINT_TYPE  "
 
 
-def lines_of(apis: Mapping[int, tuple[int, int]]) -> list[str]:
-    found = NodeApiVersions({key: ApiRange(*one) for key, one in apis.items()}, {}, {}, -1)
-    return list(api_versions_lines(Node(1, "h", 9, "r", True), found))
+def format_api_versions(apis: Mapping[int, tuple[int, int]]) -> list[str]:
+    versions = NodeApiVersions({key: ApiRange(*version_range) for key, version_range in apis.items()}, {}, {}, -1)
+    return list(api_versions_lines(Node(1, "h", 9, rack="r", is_fenced=True), versions))
 
 
-def test_the_versions_of_a_node() -> None:
-    lines = lines_of({94: (0, 0), 18: (0, 9), 22: (0, 6), 3: (14, 15), 0: (0, 2), 52: (0, 2), 200: (1, 2), 201: (3, 3)})
+def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
+    known_apis = {
+        ApiKey.UNREGISTER_CONTROLLER: (0, 0),
+        ApiKey.API_VERSIONS: (0, 9),
+        ApiKey.INIT_PRODUCER_ID: (0, 6),
+        ApiKey.METADATA: (14, 15),
+        ApiKey.PRODUCE: (0, 2),
+        ApiKey.VOTE: (0, 2),
+    }
+    unknown_apis = {200: (1, 2), 201: (3, 3)}
+
+    lines = format_api_versions(known_apis | unknown_apis)
+
     assert lines[0] == "h:9 (id: 1 rack: r isFenced: true) -> ("
     assert lines[-1] == ")"
     for line in (
@@ -54,13 +66,24 @@ def test_the_versions_of_a_node() -> None:
     ):
         assert line in lines
     assert lines[-2] == "\tUNKNOWN(201): 3"
-    # What only controllers take is listed where it is taken; what was removed from Kafka never.
     keys = [int(line.split("(")[1].split(")")[0]) for line in lines[1:-1]]
     assert keys == sorted(keys)
-    assert {53, 54, 56, 58, 62, 70, 4, 5, 6, 7}.isdisjoint(keys)
+
+    # These are omitted instead of being listed as unsupported.
+    controller_only = {
+        ApiKey.BEGIN_QUORUM_EPOCH,
+        ApiKey.END_QUORUM_EPOCH,
+        ApiKey.ALTER_PARTITION,
+        ApiKey.ENVELOPE,
+        ApiKey.BROKER_REGISTRATION,
+        ApiKey.CONTROLLER_REGISTRATION,
+    }
+    removed = {ApiKey.LEADER_AND_ISR, ApiKey.STOP_REPLICA, ApiKey.UPDATE_METADATA, ApiKey.CONTROLLED_SHUTDOWN}
+    assert controller_only.isdisjoint(keys)
+    assert removed.isdisjoint(keys)
 
 
-def test_a_node_that_does_not_answer_takes_one_line() -> None:
+def test_unreachable_node_takes_one_line() -> None:
     error = NodeUnreachableError(Address("h", 9), "line\nbreak\x1b[31m")
     (line,) = api_versions_lines(Node(1, "h", 9), error)
     assert line == "h:9 (id: 1 rack: null isFenced: false) -> ERROR: can't reach h:9: line break [31m"

@@ -1,4 +1,4 @@
-"""``kafka-cluster`` in this process, against scripted nodes: exit codes, what goes where, and the texts of D18."""
+"""Tests the output and exit codes of ``kafka-cluster`` against scripted nodes (D18)."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ import pytest
 
 from kafkaproto.client import Address
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.kafka.kafka_cluster import main
 from tests.unit.client.scripted import (
     BROKER_APIS,
@@ -18,63 +20,62 @@ from tests.unit.client.scripted import (
     CONTROLLER_APIS,
     Raw,
     ScriptedNode,
+    build_unregister_broker_response,
+    build_unregister_controller_response,
     cluster,
-    retired,
     tcp_nodes,
-    unregistered,
 )
 
 Capture = pytest.CaptureFixture[str]
 
 
-class Served:
+class ServedNode:
+    """A scripted node on a TCP port, which describes itself as the only node of its cluster."""
+
     def __init__(self, node: ScriptedNode, address: Address) -> None:
         self.node = node
         self.bootstrap = str(address)
-        node.handlers[60] = cluster(3000, (3000, address))
+        node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, address))
 
 
 @pytest.fixture
-def controller() -> Iterator[Served]:
+def controller() -> Iterator[ServedNode]:
     node = ScriptedNode()
     with tcp_nodes(node) as (address,):
-        yield Served(node, address)
+        yield ServedNode(node, address)
 
 
 @pytest.fixture
-def broker() -> Iterator[Served]:
+def broker() -> Iterator[ServedNode]:
     node = ScriptedNode(apis=BROKER_APIS)
     with tcp_nodes(node) as (address,):
-        yield Served(node, address)
+        yield ServedNode(node, address)
 
 
 @pytest.fixture
-def hurry(tmp_path: Path) -> list[str]:
+def one_retry(tmp_path: Path) -> list[str]:
     """Options under which a client gives up at its second try."""
     file = tmp_path / "hurry.properties"
     file.write_text("retries=1\nretry.backoff.ms=1\n")
     return ["-c", str(file)]
 
 
-def refusal(capsys: Capture) -> str:
-    """The one line on stderr of a command that printed nothing else, but for why it had to try again."""
+def read_error_line(capsys: Capture) -> str:
+    """Return the error line, and check that the command printed nothing else but retry notices."""
     out, err = capsys.readouterr()
-    *waited, line = err.splitlines(keepends=True)
+    *retry_notices, line = err.splitlines(keepends=True)
     assert out == ""
     assert line.startswith("kafka-cluster: ")
-    assert all("; trying again for up to " in one for one in waited)
+    assert all("; trying again for up to " in notice for notice in retry_notices)
     return line
 
 
-# -- upstream's commands
-
-
-def test_cluster_id(controller: Served, capsys: Capture) -> None:
+def test_cluster_id_is_printed(controller: ServedNode, capsys: Capture) -> None:
     assert main(["cluster-id", "-C", controller.bootstrap]) == 0
     assert capsys.readouterr() == (f"Cluster ID: {CLUSTER_ID}\n", "")
 
 
-def test_list_endpoints_of_controllers(controller: Served, capsys: Capture) -> None:
+def test_list_endpoints_prints_the_controllers(controller: ServedNode, capsys: Capture) -> None:
     assert main(["list-endpoints", "--bootstrap-controller", controller.bootstrap]) == 0
     out, err = capsys.readouterr()
     assert [line.split() for line in out.splitlines()] == [
@@ -84,7 +85,7 @@ def test_list_endpoints_of_controllers(controller: Served, capsys: Capture) -> N
     assert err == ""
 
 
-def test_list_endpoints_of_brokers(broker: Served, capsys: Capture) -> None:
+def test_list_endpoints_prints_the_state_of_brokers(broker: ServedNode, capsys: Capture) -> None:
     assert main(["list-endpoints", "--bootstrap-server", broker.bootstrap, "--include-fenced-brokers"]) == 0
     assert [line.split()[-2:] for line in capsys.readouterr().out.splitlines()] == [
         ["STATE", "ENDPOINT_TYPE"],
@@ -92,11 +93,11 @@ def test_list_endpoints_of_brokers(broker: Served, capsys: Capture) -> None:
     ]
 
 
-def test_names_from_a_server_give_a_terminal_no_orders(controller: Served, capsys: Capture) -> None:
+def test_control_characters_from_a_server_are_escaped(controller: ServedNode, capsys: Capture) -> None:
     host = "a\x1b]0;b\x07\x9b31m\nID"
-    answer = cluster(3000, (3000, Address(host, 1)))
-    answer.cluster_id = "\x1b[2J"
-    controller.node.handlers[60] = answer
+    response = cluster(3000, (3000, Address(host, 1)))
+    response.cluster_id = "\x1b[2J"
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = response
     assert main(["cluster-id", "-C", controller.bootstrap]) == 0
     assert main(["list-endpoints", "-C", controller.bootstrap]) == 0
     cluster_id, _, row = capsys.readouterr().out.splitlines()
@@ -104,18 +105,18 @@ def test_names_from_a_server_give_a_terminal_no_orders(controller: Served, capsy
     assert row.split() == ["3000", r"a\x1b]0;b\x07\x9b31m\nID", "1", "null", "controller"]
 
 
-def test_controllers_have_no_fences(controller: Served, capsys: Capture) -> None:
+def test_include_fenced_brokers_is_rejected_at_a_controller(controller: ServedNode, capsys: Capture) -> None:
     assert main(["list-endpoints", "-C", controller.bootstrap, "--include-fenced-brokers"]) == 1
-    assert "--include-fenced-brokers requires --bootstrap-server" in refusal(capsys)
+    assert "--include-fenced-brokers requires --bootstrap-server" in read_error_line(capsys)
 
 
-def test_api_versions_with_one_node_gone(controller: Served, capsys: Capture) -> None:
-    here = Address("127.0.0.1", int(controller.bootstrap.split(":")[1]))
-    controller.node.handlers[60] = cluster(3000, (3000, here), (9990, Address("127.0.0.1", 1)))
+def test_api_versions_reports_an_unreachable_node_and_succeeds(controller: ServedNode, capsys: Capture) -> None:
+    address = Address("127.0.0.1", int(controller.bootstrap.split(":")[1]))
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, address), (9990, Address("127.0.0.1", 1)))
     assert main(["api-versions", "-C", controller.bootstrap]) == 0
     out, err = capsys.readouterr()
     lines = out.splitlines()
-    assert lines[0] == f"{here} (id: 3000 rack: null isFenced: false) -> ("
+    assert lines[0] == f"{address} (id: 3000 rack: null isFenced: false) -> ("
     assert "\tUnregisterController(94): 0 [usable: 0]" in lines
     assert lines[-2:-1] == [")"]
     assert lines[-1].startswith("127.0.0.1:1 (id: 9990 rack: null isFenced: false) -> ERROR: can't reach 127.0.0.1:1: ")
@@ -123,49 +124,98 @@ def test_api_versions_with_one_node_gone(controller: Served, capsys: Capture) ->
 
 
 @pytest.mark.parametrize(
-    ("command", "key", "answer", "done"),
+    ("command", "key", "response", "success_line"),
     [
-        ("unregister", 64, unregistered(), "Broker 5 is no longer registered.\n"),
-        ("unregister-controller", 94, retired(), "Controller 5 is no longer registered.\n"),
+        (
+            "unregister",
+            ApiKey.UNREGISTER_BROKER,
+            build_unregister_broker_response(),
+            "Broker 5 is no longer registered.\n",
+        ),
+        (
+            "unregister-controller",
+            ApiKey.UNREGISTER_CONTROLLER,
+            build_unregister_controller_response(),
+            "Controller 5 is no longer registered.\n",
+        ),
     ],
 )
-def test_unregistering(controller: Served, capsys: Capture, command: str, key: int, answer: Message, done: str) -> None:
-    controller.node.handlers[key] = answer
+def test_unregistering_prints_a_confirmation(
+    controller: ServedNode, capsys: Capture, command: str, key: int, response: Message, success_line: str
+) -> None:
+    controller.node.handlers[key] = response
     assert main([command, "-C", controller.bootstrap, "--id", "5"]) == 0
-    assert capsys.readouterr() == (done, "")
+    assert capsys.readouterr() == (success_line, "")
 
 
 @pytest.mark.parametrize(
-    ("command", "key", "answer", "name"),
+    ("command", "key", "response", "name"),
     [
-        ("unregister", 64, unregistered(102, "x"), "BROKER_ID_NOT_REGISTERED (102)"),
-        ("unregister", 64, unregistered(31, None), "CLUSTER_AUTHORIZATION_FAILED (31)"),
-        ("unregister-controller", 94, retired(136, "x"), "CONTROLLER_ID_NOT_REGISTERED (136)"),
-        ("unregister-controller", 94, retired(42, "x"), "INVALID_REQUEST (42)"),
-        ("unregister-controller", 94, retired(31, None), "CLUSTER_AUTHORIZATION_FAILED (31)"),
-        ("unregister-controller", 94, retired(999, None), "ERROR_999 (999)"),
+        (
+            "unregister",
+            ApiKey.UNREGISTER_BROKER,
+            build_unregister_broker_response(ErrorCode.BROKER_ID_NOT_REGISTERED, "x"),
+            "BROKER_ID_NOT_REGISTERED (102)",
+        ),
+        (
+            "unregister",
+            ApiKey.UNREGISTER_BROKER,
+            build_unregister_broker_response(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, None),
+            "CLUSTER_AUTHORIZATION_FAILED (31)",
+        ),
+        (
+            "unregister-controller",
+            ApiKey.UNREGISTER_CONTROLLER,
+            build_unregister_controller_response(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, "x"),
+            "CONTROLLER_ID_NOT_REGISTERED (136)",
+        ),
+        (
+            "unregister-controller",
+            ApiKey.UNREGISTER_CONTROLLER,
+            build_unregister_controller_response(ErrorCode.INVALID_REQUEST, "x"),
+            "INVALID_REQUEST (42)",
+        ),
+        (
+            "unregister-controller",
+            ApiKey.UNREGISTER_CONTROLLER,
+            build_unregister_controller_response(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, None),
+            "CLUSTER_AUTHORIZATION_FAILED (31)",
+        ),
+        (
+            "unregister-controller",
+            ApiKey.UNREGISTER_CONTROLLER,
+            build_unregister_controller_response(999, None),
+            "ERROR_999 (999)",
+        ),
     ],
 )
-def test_a_refused_unregistering_ends_with_1(
-    controller: Served, capsys: Capture, command: str, key: int, answer: Message, name: str
+def test_rejected_unregistration_exits_with_1(
+    controller: ServedNode, capsys: Capture, command: str, key: int, response: Message, name: str
 ) -> None:
-    controller.node.handlers[key] = answer
+    controller.node.handlers[key] = response
     assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 1
-    assert name in refusal(capsys)
+    assert name in read_error_line(capsys)
 
 
-def test_what_the_cluster_does_not_support_is_no_failure_of_upstreams_commands(
-    controller: Served, capsys: Capture
-) -> None:
-    """As 4.4.0's tool: a line on stdout and exit 0, for error 35 and for a missing key 94 alike."""
-    controller.node.handlers.update({94: retired(35, "too old"), 64: unregistered(35, "too old")})
-    for command, what in (("unregister-controller", "controllers"), ("unregister", "brokers")):
+def test_unsupported_unregistration_exits_with_0(controller: ServedNode, capsys: Capture) -> None:
+    """As in Kafka 4.4.0's tool, both for UNSUPPORTED_VERSION and for an API that is not advertised."""
+    controller.node.handlers.update(
+        {
+            ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
+                ErrorCode.UNSUPPORTED_VERSION, "too old"
+            ),
+            ApiKey.UNREGISTER_BROKER: build_unregister_broker_response(ErrorCode.UNSUPPORTED_VERSION, "too old"),
+        }
+    )
+    for command, role in (("unregister-controller", "controllers"), ("unregister", "brokers")):
         assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 0
         out, err = capsys.readouterr()
-        assert out.startswith(f"The target cluster does not support unregistering {what}: UNSUPPORTED_VERSION")
+        assert out.startswith(f"The target cluster does not support unregistering {role}: UNSUPPORTED_VERSION")
         assert out.count("\n") == 1
         assert err == ""
-    controller.node.apis = {key: one for key, one in CONTROLLER_APIS.items() if key != 94}
+    controller.node.apis = {
+        key: versions for key, versions in CONTROLLER_APIS.items() if key != ApiKey.UNREGISTER_CONTROLLER
+    }
     assert main(["unregister-controller", "-C", controller.bootstrap, "-i", "5"]) == 0
     out, err = capsys.readouterr()
     assert out.count("\n") == 1
@@ -173,62 +223,83 @@ def test_what_the_cluster_does_not_support_is_no_failure_of_upstreams_commands(
     assert "does not list API key 94" in out
 
 
-def test_below_metadata_version_15(controller: Served, capsys: Capture) -> None:
-    """DescribeCluster on a controller answers 35 there; 4.4.0's tool differs by command."""
-    refused = cluster(-1)
-    refused.error_code = 35
-    refused.error_message = "metadata.version is too low"
-    controller.node.handlers[60] = refused
+def test_exit_code_below_metadata_version_15_depends_on_the_command(controller: ServedNode, capsys: Capture) -> None:
+    """At those levels a controller rejects DescribeCluster. The exit codes are those of Kafka 4.4.0's tool."""
+    rejection = cluster(-1)
+    rejection.error_code = ErrorCode.UNSUPPORTED_VERSION
+    rejection.error_message = "metadata.version is too low"
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = rejection
     for command in (["list-endpoints"], ["unregister-controller", "-i", "5"]):
         assert main([*command, "-C", controller.bootstrap]) == 0
         out, err = capsys.readouterr()
         assert "does not support" in out
         assert err == ""
     assert main(["cluster-id", "-C", controller.bootstrap]) == 1
-    assert "UNSUPPORTED_VERSION (35)" in refusal(capsys)
+    assert "UNSUPPORTED_VERSION (35)" in read_error_line(capsys)
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "5"]) == 1
-    assert "UNSUPPORTED_VERSION (35)" in refusal(capsys)
-
-
-# -- decommission-controller
+    assert "UNSUPPORTED_VERSION (35)" in read_error_line(capsys)
 
 
 @pytest.mark.parametrize("option", ["--controller-id", "--id", "-i"])
-def test_decommissioning(controller: Served, capsys: Capture, option: str) -> None:
+def test_decommissioning_sends_the_id_and_prints_one_line(controller: ServedNode, capsys: Capture, option: str) -> None:
     """D1, D18: the success line promises no more than what holds for a marker and for a deletion."""
-    controller.node.handlers[94] = retired()
+    controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = build_unregister_controller_response()
     assert main(["decommission-controller", "-C", controller.bootstrap, option, "9990"]) == 0
     out, err = capsys.readouterr()
     assert out.startswith("Controller 9990 no longer counts for upgrades; it may still be listed.")
     assert out.count("\n") == 1
     assert err == ""
-    assert controller.node.frames[-1][-6:].hex() == "000000270600"
+    # No header tags, the id 9990, no body tags.
+    assert controller.node.frames[-1].endswith(bytes.fromhex("00 00002706 00"))
 
 
-def test_decommissioning_through_a_broker(broker: Served, capsys: Capture) -> None:
-    broker.node.handlers[94] = retired()
+def test_decommissioning_through_a_broker_takes_one_request(broker: ServedNode, capsys: Capture) -> None:
+    broker.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = build_unregister_controller_response()
     assert main(["decommission-controller", "-b", broker.bootstrap, "-i", "9990"]) == 0
-    assert broker.node.keys() == [94]
+    assert broker.node.keys() == [ApiKey.UNREGISTER_CONTROLLER]
 
 
 @pytest.mark.parametrize(
-    ("answer", "name", "advice"),
+    ("response", "name", "advice"),
     [
-        (retired(31, None), "CLUSTER_AUTHORIZATION_FAILED (31)", "permission ALTER on the cluster"),
-        (retired(35, "old"), "UNSUPPORTED_VERSION (35): old", "--reregister"),
-        (retired(41, "not me"), "NOT_CONTROLLER (41)", "outcome is unknown"),
-        (retired(42, "it is a voter."), "INVALID_REQUEST (42): it is a voter;", "nor a voter"),
-        (retired(136, "a\nb\x1b[0m"), "CONTROLLER_ID_NOT_REGISTERED (136): a b [0m;", "list-endpoints"),
-        (retired(-1, "x"), "UNKNOWN_SERVER_ERROR (-1)", "outcome is unknown"),
+        (
+            build_unregister_controller_response(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, None),
+            "CLUSTER_AUTHORIZATION_FAILED (31)",
+            "permission ALTER on the cluster",
+        ),
+        (
+            build_unregister_controller_response(ErrorCode.UNSUPPORTED_VERSION, "old"),
+            "UNSUPPORTED_VERSION (35): old",
+            "--reregister",
+        ),
+        (
+            build_unregister_controller_response(ErrorCode.NOT_CONTROLLER, "not me"),
+            "NOT_CONTROLLER (41)",
+            "outcome is unknown",
+        ),
+        (
+            build_unregister_controller_response(ErrorCode.INVALID_REQUEST, "it is a voter."),
+            "INVALID_REQUEST (42): it is a voter;",
+            "nor a voter",
+        ),
+        (
+            build_unregister_controller_response(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, "a\nb\x1b[0m"),
+            "CONTROLLER_ID_NOT_REGISTERED (136): a b [0m;",
+            "list-endpoints",
+        ),
+        (
+            build_unregister_controller_response(ErrorCode.UNKNOWN_SERVER_ERROR, "x"),
+            "UNKNOWN_SERVER_ERROR (-1)",
+            "outcome is unknown",
+        ),
     ],
 )
-def test_every_refusal_is_one_line_on_stderr(
-    controller: Served, capsys: Capture, hurry: list[str], answer: Message, name: str, advice: str
+def test_rejection_prints_error_reason_and_advice_in_one_line(
+    controller: ServedNode, capsys: Capture, one_retry: list[str], response: Message, name: str, advice: str
 ) -> None:
-    """The name of the error code, the server's reason, and what to do."""
-    controller.node.handlers[94] = answer
-    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *hurry]) == 1
-    line = refusal(capsys)
+    controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = response
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    line = read_error_line(capsys)
     assert ("controller 9990 is not decommissioned: " in line) == ("unknown" not in advice)
     assert name in line
     assert advice in line
@@ -243,95 +314,101 @@ def test_every_refusal_is_one_line_on_stderr(
         (None, True),
     ],
 )
-def test_what_to_do_stands_there_once(
-    controller: Served, capsys: Capture, hurry: list[str], reason: str | None, advised: bool
+def test_advice_is_omitted_if_the_server_gives_it(
+    controller: ServedNode, capsys: Capture, one_retry: list[str], reason: str | None, advised: bool
 ) -> None:
-    """D9, D10: a server that names the setting or the command has said it."""
-    controller.node.handlers[94] = retired(42, reason)
-    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *hurry]) == 1
-    line = refusal(capsys)
+    """D9, D10: a reason that names the setting or the command counts as advice."""
+    controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = build_unregister_controller_response(
+        ErrorCode.INVALID_REQUEST, reason
+    )
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    line = read_error_line(capsys)
     assert (reason or "no reason given").rstrip(".") in line
     assert ("make sure that it is neither active nor a voter" in line) == advised
 
 
-def test_no_active_controller_is_a_refusal_too(controller: Served, capsys: Capture, hurry: list[str]) -> None:
-    controller.node.handlers[60] = cluster(-1, (3000, Address("127.0.0.1", 1)))
-    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *hurry]) == 1
-    assert "NOT_CONTROLLER (41): no controller is active" in refusal(capsys)
+def test_decommissioning_fails_without_an_active_controller(
+    controller: ServedNode, capsys: Capture, one_retry: list[str]
+) -> None:
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(-1, (3000, Address("127.0.0.1", 1)))
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    assert "NOT_CONTROLLER (41): no controller is active" in read_error_line(capsys)
 
 
-def test_a_cluster_without_key_94_is_a_refusal_too(controller: Served, capsys: Capture) -> None:
-    controller.node.apis = {key: one for key, one in CONTROLLER_APIS.items() if key != 94}
+def test_decommissioning_without_key_94_suggests_reregistering(controller: ServedNode, capsys: Capture) -> None:
+    controller.node.apis = {
+        key: versions for key, versions in CONTROLLER_APIS.items() if key != ApiKey.UNREGISTER_CONTROLLER
+    }
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990"]) == 1
-    line = refusal(capsys)
+    line = read_error_line(capsys)
     assert "controller 9990 is not decommissioned: UNSUPPORTED_VERSION" in line
     assert "--reregister" in line
 
 
-def test_a_controller_given_as_a_server_is_a_refusal_too(controller: Served, capsys: Capture) -> None:
+def test_controller_is_rejected_as_a_bootstrap_server(controller: ServedNode, capsys: Capture) -> None:
     assert main(["decommission-controller", "-b", controller.bootstrap, "-i", "9990"]) == 1
-    assert "is a controller, not a broker" in refusal(capsys)
+    assert "is a controller, not a broker" in read_error_line(capsys)
 
 
-# -- settings and connections
-
-
-def test_a_wrong_port_is_told_of_once_while_it_goes_on_trying(capsys: Capture, tmp_path: Path) -> None:
-    """And where stderr is no terminal."""
+def test_retry_notice_is_printed_once_even_without_a_terminal(capsys: Capture, tmp_path: Path) -> None:
     (tmp_path / "client.properties").write_text("retries=5\nretry.backoff.ms=1\n")
     assert main(["cluster-id", "-C", "127.0.0.1:1", "-c", str(tmp_path / "client.properties")]) == 1
-    refused = "kafka-cluster: can't reach 127.0.0.1:1: Connection refused"
-    assert capsys.readouterr().err.splitlines() == [f"{refused}; trying again for up to 60 s", refused]
+    error_line = "kafka-cluster: can't reach 127.0.0.1:1: Connection refused"
+    assert capsys.readouterr().err.splitlines() == [f"{error_line}; trying again for up to 60 s", error_line]
 
 
-def test_nobody_there(capsys: Capture, hurry: list[str]) -> None:
+def test_unreachable_cluster_is_reported(capsys: Capture, one_retry: list[str]) -> None:
     for command in (["cluster-id"], ["decommission-controller", "-i", "1"]):
-        assert main([*command, "-C", "127.0.0.1:1", *hurry]) == 1
-        assert "can't reach 127.0.0.1:1: " in refusal(capsys)
+        assert main([*command, "-C", "127.0.0.1:1", *one_retry]) == 1
+        assert "can't reach 127.0.0.1:1: " in read_error_line(capsys)
 
 
-def test_a_peer_that_is_not_kafka(controller: Served, capsys: Capture) -> None:
-    controller.node.handlers[18] = Raw(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+def test_http_server_is_reported(controller: ServedNode, capsys: Capture) -> None:
+    controller.node.handlers[ApiKey.API_VERSIONS] = Raw(b"HTTP/1.1 400 Bad Request\r\n\r\n")
     assert main(["cluster-id", "-C", controller.bootstrap]) == 1
-    assert "it speaks HTTP" in refusal(capsys)
+    assert "it speaks HTTP" in read_error_line(capsys)
 
 
 @pytest.mark.parametrize(
-    ("text", "why"),
+    ("text", "reason"),
     [
         ("security.protocol=SASL_SSL", "sasl.mechanism: must be one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTH"),
         ("request.timeout.ms=soon", "request.timeout.ms: not an integer"),
     ],
 )
-def test_settings_that_can_not_be_used(capsys: Capture, tmp_path: Path, text: str, why: str) -> None:
+def test_invalid_setting_is_reported_with_its_file(capsys: Capture, tmp_path: Path, text: str, reason: str) -> None:
     file = tmp_path / "client.properties"
     file.write_text(text)
     assert main(["cluster-id", "-C", "127.0.0.1:1", "--command-config", str(file)]) == 1
-    assert f"{file}: {why}" in refusal(capsys)
+    assert f"{file}: {reason}" in read_error_line(capsys)
 
 
-def test_a_missing_file_and_a_bad_address(capsys: Capture, tmp_path: Path) -> None:
+def test_missing_settings_file_is_reported(capsys: Capture, tmp_path: Path) -> None:
     assert main(["cluster-id", "-C", "127.0.0.1:1", "-c", str(tmp_path / "absent")]) == 1
-    assert "absent: No such file or directory" in refusal(capsys)
+    assert "absent: No such file or directory" in read_error_line(capsys)
+
+
+def test_address_without_a_port_is_reported(capsys: Capture) -> None:
     assert main(["cluster-id", "-C", "127.0.0.1"]) == 1
-    assert "bootstrap.controllers: '127.0.0.1' has no port" in refusal(capsys)
+    assert "bootstrap.controllers: '127.0.0.1' has no port" in read_error_line(capsys)
 
 
-def test_the_older_name_of_the_settings_option(controller: Served, capsys: Capture, tmp_path: Path) -> None:
+def test_deprecated_config_option_warns_and_excludes_the_new_one(
+    controller: ServedNode, capsys: Capture, tmp_path: Path
+) -> None:
     file = tmp_path / "client.properties"
     file.write_text("nonsense=1\n")
     assert main(["cluster-id", "-C", controller.bootstrap, "--config", str(file)]) == 0
     out, err = capsys.readouterr()
-    first, second = out.splitlines()
-    assert "--config is deprecated" in first
-    assert second == f"Cluster ID: {CLUSTER_ID}"
+    warning_line, id_line = out.splitlines()
+    assert "--config is deprecated" in warning_line
+    assert id_line == f"Cluster ID: {CLUSTER_ID}"
     assert "nonsense" in err
     assert main(["cluster-id", "-C", controller.bootstrap, "--config", str(file), "-c", str(file)]) == 1
-    assert "two names of one option" in refusal(capsys)
+    assert "two names of one option" in read_error_line(capsys)
 
 
-def test_a_reader_that_went_away(controller: Served) -> None:
-    """A closed pipe on stdout is no traceback."""
+def test_closed_pipe_prints_no_traceback(controller: ServedNode) -> None:
     command = f"{sys.executable} -m kafkaproto.tools.kafka.kafka_cluster api-versions -C {controller.bootstrap}"
-    done = subprocess.run(["/bin/sh", "-c", f"{command} | true"], capture_output=True, text=True, check=False)
-    assert done.stderr == ""
+    process = subprocess.run(["/bin/sh", "-c", f"{command} | true"], capture_output=True, text=True, check=False)
+    assert process.stderr == ""

@@ -1,4 +1,4 @@
-"""``kafka-cluster``: wrong arguments, help, and what neither of them loads."""
+"""Tests the usage errors, options and help of ``kafka-cluster``."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ Capture = pytest.CaptureFixture[str]
         (["unregister", "-b", "x:1", "--id", "1_0"], "not a 32-bit integer"),
     ],
 )
-def test_wrong_arguments_end_with_1(capsys: Capture, arguments: list[str], text: str) -> None:
+def test_usage_error_exits_with_1(capsys: Capture, arguments: list[str], text: str) -> None:
     """As Kafka's tool, not with the 2 of most Python programs."""
     with pytest.raises(SystemExit) as caught:
         main(arguments)
@@ -45,8 +45,7 @@ def test_wrong_arguments_end_with_1(capsys: Capture, arguments: list[str], text:
 
 
 @pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
-def test_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -> None:
-    """D18."""
+def test_d18_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -> None:
     with pytest.raises(SystemExit) as caught:
         main([command, "--help"])
     out, err = capsys.readouterr()
@@ -61,7 +60,17 @@ def test_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -
     assert "decommission-controller Where metadata.version is below 4.4-IV2" in text
 
 
-def test_upstreams_commands_have_upstreams_options(capsys: Capture) -> None:
+def parse_options(help_text: str) -> set[str]:
+    """Return the flags in the options section of a help text."""
+    section, _, _ = help_text[help_text.index("options:") :].partition("\n\n")
+    flags = set()
+    for line in section.splitlines():
+        if line.startswith("  -"):
+            flags.update(token.rstrip(",") for token in line.split() if token.startswith("-"))
+    return flags
+
+
+def test_upstream_commands_have_the_upstream_options(capsys: Capture) -> None:
     """D15: none is missing, and only the connection options are added."""
     common = {
         "-h",
@@ -84,23 +93,13 @@ def test_upstreams_commands_have_upstreams_options(capsys: Capture) -> None:
         "unregister": {"--id", "-i"},
         "unregister-controller": {"--id", "-i"},
     }
-    for command, own in expected.items():
+    for command, specific in expected.items():
         with pytest.raises(SystemExit):
             main([command, "-h"])
-        text = capsys.readouterr().out
-        listed = text[text.index("options:") :].partition("\n\n")[0]
-        found = {
-            word.rstrip(",")
-            for line in listed.splitlines()
-            if line.startswith("  -")
-            for word in line.split()
-            if word.startswith("-")
-        }
-        assert found == common | own, command
+        assert parse_options(capsys.readouterr().out) == common | specific, command
 
 
-def test_help_and_wrong_arguments_need_neither_trio_nor_the_codec() -> None:
-    """Start-up time: what a usage error brings in."""
+def test_help_imports_neither_trio_nor_the_codec() -> None:
     code = (
         "import sys\n"
         "from kafkaproto.tools.kafka.kafka_cluster import main\n"
@@ -109,5 +108,5 @@ def test_help_and_wrong_arguments_need_neither_trio_nor_the_codec() -> None:
         "heavy = ('trio', 'construct', 'javaproperties', 'kafkaproto.client', 'kafkaproto.messages', 'json')\n"
         "print([name for name in heavy if name in sys.modules], file=sys.stderr)\n"
     )
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stderr == "[]\n"
+    process = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert process.stderr == "[]\n"

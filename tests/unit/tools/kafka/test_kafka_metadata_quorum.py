@@ -1,10 +1,9 @@
-"""``kafka-metadata-quorum`` in this process, against the mock: outputs, exit codes, what is sent (U4)."""
+"""Tests the output, exit codes and requests of ``kafka-metadata-quorum`` against the mock (U4)."""
 
 from __future__ import annotations
 
 import json
 import uuid
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import pytest
 
 from kafkaproto.client.quorum import NO_DIRECTORY, QuorumInfo, RaftEndpoint, Replica
 from kafkaproto.messages import VotersRecord
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.kafka.kafka_metadata_quorum import main
 from kafkaproto.tools.kafka.quorum_text import replication_lines, status_lines
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
@@ -19,35 +19,31 @@ from mockcontroller import MockCluster, MockController
 from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 from tests.unit.tools import in_process
 
-Capture = pytest.CaptureFixture[str]
-Run = Callable[..., tuple[int, str, str]]
-THREE = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
-A = uuid.UUID(int=1)
-B = uuid.UUID(int=2**127)
-POINTER = "kafka-cluster unregister-controller --id"
+THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
+DIRECTORY_A = uuid.UUID(int=1)
+DIRECTORY_B = uuid.UUID(int=2**127)
+UNREGISTER_HINT = "kafka-cluster unregister-controller --id"
+
+LEADER = Replica(1, DIRECTORY_A, log_end_offset=100, last_fetch_timestamp=5000, last_caught_up_timestamp=5000)
+SLOW_FOLLOWER = Replica(2, NO_DIRECTORY, log_end_offset=90, last_fetch_timestamp=4900, last_caught_up_timestamp=4800)
+UNSEEN_FOLLOWER = Replica(3, DIRECTORY_B, log_end_offset=-1, last_fetch_timestamp=-1, last_caught_up_timestamp=-1)
 
 
-@pytest.fixture
-def tool() -> Run:
-    """Runs the tool; exit code, stdout, stderr."""
-
-    def run(mock: MockController | MockCluster | None, *arguments: str) -> tuple[int, str, str]:
-        return in_process.run(main, *([] if mock is None else ["--bootstrap-controller", mock.bootstrap]), *arguments)
-
-    return run
+def run_at(mock: MockController | MockCluster, *arguments: str) -> in_process.RunResult:
+    return in_process.run(main, "--bootstrap-controller", mock.bootstrap, *arguments)
 
 
-def _directory(mock: MockController | MockCluster, voter_id: int) -> str:
-    voters = [one for record in mock.records if isinstance(record, VotersRecord) for one in record.voters]
-    return uuid_to_text(next(one.voter_directory_id for one in voters if one.voter_id == voter_id))
+def _find_directory_id(mock: MockController | MockCluster, voter_id: int) -> str:
+    voters = [voter for record in mock.records if isinstance(record, VotersRecord) for voter in record.voters]
+    return uuid_to_text(next(voter.voter_directory_id for voter in voters if voter.voter_id == voter_id))
 
 
-def _sent(cluster: MockCluster, node_id: int = 3000) -> list[int]:
-    return [one.api_key for one in cluster.nodes[node_id].received]
+def _list_received_keys(cluster: MockCluster, node_id: int = 3000) -> list[int]:
+    return [request.api_key for request in cluster.nodes[node_id].received]
 
 
-def _refusal(result: tuple[int, str, str]) -> str:
-    """The one line of a failure."""
+def _get_error_line(result: in_process.RunResult) -> str:
+    """Check that the command failed with one error line, and return that line."""
     code, _, stderr = result
     assert code == 1
     assert stderr.startswith("kafka-metadata-quorum: ")
@@ -55,27 +51,33 @@ def _refusal(result: tuple[int, str, str]) -> str:
     return stderr
 
 
-def test_describe(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """Through a follower too; what it prints is compared with Kafka's own tool in tests/interop."""
-    cluster = make_mock_cluster(nodes=THREE, voters="3000,3001")
-    code, out, err = tool(cluster.nodes[3001], "describe", "--status")
+def test_describe_shows_status_and_replication(make_mock_cluster: MakeMockCluster) -> None:
+    """The status is requested through a follower. tests/interop compares the output with Kafka's own tool."""
+    cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001")
+    code, out, err = run_at(cluster.nodes[3001], "describe", "--status")
     assert code == 0
     assert err == ""
     lines = dict(line.split(":", 1) for line in out.splitlines())
     assert list(lines) == [
-        "ClusterId", "LeaderId", "LeaderEpoch", "HighWatermark", "MaxFollowerLag", "MaxFollowerLagTimeMs",
-        "CurrentVoters", "CurrentObservers",
-    ]  # fmt: skip
+        "ClusterId",
+        "LeaderId",
+        "LeaderEpoch",
+        "HighWatermark",
+        "MaxFollowerLag",
+        "MaxFollowerLagTimeMs",
+        "CurrentVoters",
+        "CurrentObservers",
+    ]
     assert lines["ClusterId"].strip() == cluster.cluster_id
     assert lines["CurrentObservers"].strip().startswith('[{"id": 3002, "directoryId": "')
-    code, out, _ = tool(cluster, "describe", "--replication", "--human-readable")
+    code, out, _ = run_at(cluster, "describe", "--replication", "--human-readable")
     assert code == 0
     assert [line.split()[0] for line in out.splitlines()] == ["NodeId", "3000", "3001", "3002"]
     assert "ms ago" in out
 
 
 @pytest.mark.parametrize(
-    ("arguments", "says"),
+    ("arguments", "reason"),
     [
         (["describe"], "--status or --replication"),
         (["describe", "--status", "--replication"], "only one"),
@@ -83,13 +85,13 @@ def test_describe(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
         (["add-controller"], "--command-config"),
         (["remove-controller", "-i", "1", "-d", "xx"], "'xx' is not a UUID"),
         (["remove-controller", "-i", "1", "-d", "x"], "'x' is not a UUID"),
-        (["remove-controller", "-i", "-1", "-d", uuid_to_text(A)], "negative"),
+        (["remove-controller", "-i", "-1", "-d", uuid_to_text(DIRECTORY_A)], "negative"),
     ],
 )
-def test_arguments_that_make_no_sense(
-    arguments: list[str], says: str, mock_controller: MockController, tool: Run
+def test_invalid_arguments_are_rejected_before_any_request(
+    arguments: list[str], reason: str, mock_controller: MockController
 ) -> None:
-    assert says in _refusal(tool(mock_controller, *arguments))
+    assert reason in _get_error_line(run_at(mock_controller, *arguments))
     assert mock_controller.received == []
 
 
@@ -100,156 +102,181 @@ def test_arguments_that_make_no_sense(
         ["--bootstrap-controller", "a:1", "--bootstrap-server", "b:1", "describe", "--status"],
         ["--bootstrap-controller", "a:1"],
         ["--bootstrap-controller", "a:1", "nonsense"],
-        ["--bootstrap-controller", "a:1", "remove-controller", "-i", "x", "-d", uuid_to_text(A)],
-        ["--bootstrap-controller", "a:1", "remove-controller", "-d", uuid_to_text(A)],
+        ["--bootstrap-controller", "a:1", "remove-controller", "-i", "x", "-d", uuid_to_text(DIRECTORY_A)],
+        ["--bootstrap-controller", "a:1", "remove-controller", "-d", uuid_to_text(DIRECTORY_A)],
     ],
 )
-def test_wrong_usage_is_exit_1(arguments: list[str], tool: Run) -> None:
-    code, out, err = tool(None, *arguments)
+def test_usage_error_exits_with_1(arguments: list[str]) -> None:
+    code, out, err = in_process.run(main, *arguments)
     assert code == 1
     assert out == ""
     assert err.startswith("usage: kafka-metadata-quorum")
 
 
-def test_help_is_exit_0_and_says_what_remove_does(tool: Run) -> None:
-    """U4, D18; as Kafka's own tool of this name, unlike its others."""
-    code, out, err = tool(None, "--help")
+def test_help_succeeds_and_explains_both_steps_of_a_removal() -> None:
+    """U4, D18. Kafka's tool of this name also exits with 0, unlike some of its others."""
+    code, out, err = in_process.run(main, "--help")
     assert code == 0
     assert err == ""
     assert "remove-controller" in out
-    code, out, _ = tool(None, "--bootstrap-controller", "a:1", "remove-controller", "--help")
+    code, out, _ = in_process.run(main, "--bootstrap-controller", "a:1", "remove-controller", "--help")
     assert code == 0
     text = " ".join(out.split())
-    for says in ("If the first fails, the second is not tried", "stays removed", "registers again at once"):
-        assert says in text
+    for phrase in ("If the first fails, the second is not tried", "stays removed", "registers again at once"):
+        assert phrase in text
 
 
-def test_remove(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    cluster = make_mock_cluster(nodes=THREE)
-    directory = _directory(cluster, 3001)
-    code, out, _ = tool(cluster, "remove-controller", "-i", "3001", "-d", directory)
+def test_removed_voter_stays_registered_and_cannot_be_removed_twice(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    directory = _find_directory_id(cluster, 3001)
+    code, out, _ = run_at(cluster, "remove-controller", "-i", "3001", "-d", directory)
     assert code == 0
     assert out == f"Removed KRaft controller 3001 with directory id {directory}\n"
-    again = _refusal(tool(cluster, "remove-controller", "-i", "3001", "-d", directory))
-    assert "VOTER_NOT_FOUND (127)" in again
-    assert POINTER not in again
+    repeat_error = _get_error_line(run_at(cluster, "remove-controller", "-i", "3001", "-d", directory))
+    assert "VOTER_NOT_FOUND (127)" in repeat_error
+    assert UNREGISTER_HINT not in repeat_error
     assert 3001 in cluster.registrations
 
 
-def test_remove_and_unregister(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """U4: 81, answered after its commit, then 94 on the same connection."""
-    cluster = make_mock_cluster(nodes=THREE, register=["3003=4.4"], voters="3000,3001,3003")
-    directory = _directory(cluster, 3003)
-    code, out, err = tool(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
+def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
+    make_mock_cluster: MakeMockCluster,
+) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, register=["3003=4.4"], voters="3000,3001,3003")
+    directory = _find_directory_id(cluster, 3003)
+    code, out, err = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
     assert code == 0
     assert err == ""
     assert out == f"Removed KRaft controller 3003 with directory id {directory}\nUnregistered KRaft controller 3003\n"
-    assert _sent(cluster) == [18, 60, 55, 81, 60, 94]
-    peers = [one.peer for one in cluster.nodes[3000].received if one.api_key in (81, 94)]
+    assert _list_received_keys(cluster) == [
+        ApiKey.API_VERSIONS,
+        ApiKey.DESCRIBE_CLUSTER,
+        ApiKey.DESCRIBE_QUORUM,
+        ApiKey.REMOVE_RAFT_VOTER,
+        ApiKey.DESCRIBE_CLUSTER,
+        ApiKey.UNREGISTER_CONTROLLER,
+    ]
+    peers = [
+        request.peer
+        for request in cluster.nodes[3000].received
+        if request.api_key in (ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER)
+    ]
     assert len(set(peers)) == 1
-    assert [one.NAME for one in cluster.records[-2:]] == ["VotersRecord", "UnregisterControllerRecord"]
+    assert [record.NAME for record in cluster.records[-2:]] == ["VotersRecord", "UnregisterControllerRecord"]
 
 
-def test_the_first_fails(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """U4: no voter, or a static quorum: that error, the pointer, the second is not sent."""
-    cluster = make_mock_cluster(nodes=THREE, register=["9990=4.4"])
-    text = _refusal(tool(cluster, "remove-controller", "-i", "9990", "-d", uuid_to_text(A), "--unregister"))
+def test_failed_removal_skips_the_unregistration_and_gives_a_hint(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, register=["9990=4.4"])
+    text = _get_error_line(
+        run_at(cluster, "remove-controller", "-i", "9990", "-d", uuid_to_text(DIRECTORY_A), "--unregister")
+    )
     assert "VOTER_NOT_FOUND (127)" in text
-    assert f"{POINTER} 9990" in text
-    static = make_mock_cluster(nodes=THREE, quorum="static")
-    text = _refusal(tool(static, "remove-controller", "-i", "3001", "-d", uuid_to_text(A), "--unregister"))
+    assert f"{UNREGISTER_HINT} 9990" in text
+
+    static = make_mock_cluster(nodes=THREE_NODES, quorum="static")
+    text = _get_error_line(
+        run_at(static, "remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_A), "--unregister")
+    )
     assert "UNSUPPORTED_VERSION (35)" in text
-    assert f"{POINTER} 3001" in text
-    assert 94 not in _sent(cluster) + _sent(static)
+    assert f"{UNREGISTER_HINT} 3001" in text
+    assert ApiKey.UNREGISTER_CONTROLLER not in _list_received_keys(cluster) + _list_received_keys(static)
 
 
-def test_the_second_fails(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """U4: the voter stays removed, the tool says so, the pointer: not registered, below 4.4-IV2, no such request."""
-    cluster = make_mock_cluster(nodes=THREE, voters="3000,3001,3003")
-    directory = _directory(cluster, 3003)
-    result = tool(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
-    text = _refusal(result)
-    assert result[1] == f"Removed KRaft controller 3003 with directory id {directory}\n"
-    for says in ("is removed from the voters and stays so", "CONTROLLER_ID_NOT_REGISTERED (136)", f"{POINTER} 3003"):
-        assert says in text
-    assert [one.voter_id for one in _last_voters(cluster).voters] == [3000, 3001]
-
-    for nodes, options, says in (
-        (THREE, {"metadata_version": 32}, "UNSUPPORTED_VERSION (35)"),
-        (THREE.replace("4.4", "4.2"), {}, "does not support UnregisterController"),
+def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003")
+    directory = _find_directory_id(cluster, 3003)
+    result = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
+    text = _get_error_line(result)
+    assert result.out == f"Removed KRaft controller 3003 with directory id {directory}\n"
+    for phrase in (
+        "is removed from the voters and stays so",
+        "CONTROLLER_ID_NOT_REGISTERED (136)",
+        f"{UNREGISTER_HINT} 3003",
     ):
-        old = make_mock_cluster(nodes=nodes, **options)  # type: ignore[arg-type]
-        result = tool(old, "remove-controller", "-i", "3001", "-d", _directory(old, 3001), "--unregister")
-        assert says in _refusal(result)
-        assert result[1].startswith("Removed KRaft controller 3001")
-        assert 3001 in old.registrations
+        assert phrase in text
+    assert [voter.voter_id for voter in _find_last_voters(cluster).voters] == [3000, 3001]
 
 
-def _last_voters(mock: MockCluster) -> VotersRecord:
-    return next(one for one in reversed(mock.records) if isinstance(one, VotersRecord))
+def test_voter_stays_removed_if_unregistration_is_unsupported(make_mock_cluster: MakeMockCluster) -> None:
+    for nodes, options, phrase in (
+        (THREE_NODES, {"metadata_version": 32}, "UNSUPPORTED_VERSION (35)"),
+        (THREE_NODES.replace("4.4", "4.2"), {}, "does not support UnregisterController"),
+    ):
+        old_cluster = make_mock_cluster(nodes=nodes, **options)  # type: ignore[arg-type]
+        result = run_at(
+            old_cluster, "remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, 3001), "--unregister"
+        )
+        assert phrase in _get_error_line(result)
+        assert result.out.startswith("Removed KRaft controller 3001")
+        assert 3001 in old_cluster.registrations
 
 
-def test_the_active_controller_removes_itself(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """§ 6: removed, then 42 and exit 1, and it stays registered."""
-    cluster = make_mock_cluster(nodes=THREE)
-    directory = _directory(cluster, 3000)
-    result = tool(cluster, "remove-controller", "-i", "3000", "-d", directory, "--unregister")
-    assert "INVALID_REQUEST (42)" in _refusal(result)
-    assert result[1].startswith("Removed KRaft controller 3000")
+def _find_last_voters(mock: MockCluster) -> VotersRecord:
+    return next(record for record in reversed(mock.records) if isinstance(record, VotersRecord))
+
+
+def test_active_controller_is_removed_but_stays_registered(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    directory = _find_directory_id(cluster, 3000)
+    result = run_at(cluster, "remove-controller", "-i", "3000", "-d", directory, "--unregister")
+    assert "INVALID_REQUEST (42)" in _get_error_line(result)
+    assert result.out.startswith("Removed KRaft controller 3000")
     assert 3000 in cluster.registrations
 
 
-def test_dry_run_says_both_steps(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
-    """U4: and sends nothing."""
-    cluster = make_mock_cluster(nodes=THREE)
-    remove = ("remove-controller", "-i", "3001", "-d", uuid_to_text(B), "--dry-run")
-    first = f"DRY RUN of removing KRaft controller 3001 with directory id {uuid_to_text(B)}\n"
-    assert tool(cluster, *remove) == (0, first, "")
-    code, out, _ = tool(cluster, *remove, "--unregister")
+def test_dry_run_prints_both_steps_and_sends_nothing(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    remove = ("remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_B), "--dry-run")
+    removal_line = f"DRY RUN of removing KRaft controller 3001 with directory id {uuid_to_text(DIRECTORY_B)}\n"
+    assert run_at(cluster, *remove) == (0, removal_line, "")
+    code, out, _ = run_at(cluster, *remove, "--unregister")
     assert code == 0
-    assert out == f"{first}DRY RUN of unregistering KRaft controller 3001\n"
-    assert _sent(cluster) == []
+    assert out == f"{removal_line}DRY RUN of unregistering KRaft controller 3001\n"
+    assert _list_received_keys(cluster) == []
 
 
-def test_add(make_mock_cluster: MakeMockCluster, tool: Run, tmp_path: Path) -> None:
-    """From the new controller's own files; an observer of the mock is dialled at its real address."""
-    cluster = make_mock_cluster(nodes=THREE, voters="3000,3002")
+def test_add_controller_adds_a_reachable_observer_once(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
+    """The tool reads the new controller's own files, and the leader connects to the address in them."""
+    cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3002")
     address = cluster.nodes[3001].bootstrap
-    _files(tmp_path, 3001, f"CONTROLLER://{address}", A)
+    _write_controller_files(tmp_path, 3001, f"CONTROLLER://{address}", DIRECTORY_A)
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
-    what = f"controller 3001 with directory id {uuid_to_text(A)} and endpoints: CONTROLLER://{address}\n"
-    assert tool(cluster, *add, "--dry-run") == (0, f"DRY RUN of adding {what}", "")
-    assert tool(cluster, *add) == (0, f"Added {what}", "")
-    assert [one.voter_id for one in _last_voters(cluster).voters] == [3000, 3002, 3001]
-    assert [one.api_key for one in cluster.nodes[3001].received] == [18, 18]
-    assert "DUPLICATE_VOTER (126)" in _refusal(tool(cluster, *add))
-    _files(tmp_path, 3005, "CONTROLLER://127.0.0.1:1", B)
-    code, _, err = tool(cluster, *add)
+    description = (
+        f"controller 3001 with directory id {uuid_to_text(DIRECTORY_A)} and endpoints: CONTROLLER://{address}\n"
+    )
+    assert run_at(cluster, *add, "--dry-run") == (0, f"DRY RUN of adding {description}", "")
+    assert run_at(cluster, *add) == (0, f"Added {description}", "")
+    assert [voter.voter_id for voter in _find_last_voters(cluster).voters] == [3000, 3002, 3001]
+    assert _list_received_keys(cluster, node_id=3001) == [ApiKey.API_VERSIONS] * 2
+    assert "DUPLICATE_VOTER (126)" in _get_error_line(run_at(cluster, *add))
+
+    # An unreachable controller cannot be added.
+    _write_controller_files(tmp_path, 3005, "CONTROLLER://127.0.0.1:1", DIRECTORY_B)
+    code, _, err = run_at(cluster, *add)
     assert code == 1
     assert err.count("REQUEST_TIMED_OUT (7)") == 2
     assert "outcome is unknown" in err
-    assert _sent(cluster).count(80) == 4, "a timeout is retried once"
+    assert _list_received_keys(cluster).count(ApiKey.ADD_RAFT_VOTER) == 4, "a timeout is retried once"
 
 
-def test_add_in_a_static_quorum(make_mock_controller: MakeMockController, tool: Run, tmp_path: Path) -> None:
+def test_add_controller_fails_in_a_static_quorum(make_mock_controller: MakeMockController, tmp_path: Path) -> None:
     mock = make_mock_controller(quorum="static")
-    _files(tmp_path, 3001, "CONTROLLER://127.0.0.1:1", A)
+    _write_controller_files(tmp_path, 3001, "CONTROLLER://127.0.0.1:1", DIRECTORY_A)
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
-    assert "UNSUPPORTED_VERSION (35)" in _refusal(tool(mock, *add))
+    assert "UNSUPPORTED_VERSION (35)" in _get_error_line(run_at(mock, *add))
 
 
-def _files(folder: Path, node_id: int, listener: str, directory: uuid.UUID) -> None:
-    data = folder / "data"
+def _write_controller_files(directory: Path, node_id: int, listener: str, directory_id: uuid.UUID) -> None:
+    data = directory / "data"
     data.mkdir(exist_ok=True)
-    (data / "meta.properties").write_text(f"version=1\nnode.id={node_id}\ndirectory.id={uuid_to_text(directory)}\n")
-    (folder / "server.properties").write_text(
+    (data / "meta.properties").write_text(f"version=1\nnode.id={node_id}\ndirectory.id={uuid_to_text(directory_id)}\n")
+    (directory / "server.properties").write_text(
         f"process.roles=controller\nnode.id={node_id}\nlisteners={listener}\n"
         f"controller.listener.names=CONTROLLER\nlog.dirs={data},/elsewhere\n"
     )
 
 
 @pytest.mark.parametrize(
-    ("file", "line", "instead", "says"),
+    ("file", "line", "replacement", "reason"),
     [
         ("server.properties", "node.id=7", "", "node.id or broker.id is missing"),
         ("server.properties", "node.id=7", "node.id=x", "expected an integer"),
@@ -257,75 +284,95 @@ def _files(folder: Path, node_id: int, listener: str, directory: uuid.UUID) -> N
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=a:1", "is not a valid listener"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=OTHER://a:1", "not among listeners"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=CONTROLLER://a:0", "port 0"),
-        ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "", "directory.id is missing"),
-        ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "directory.id=AAAA", "'AAAA' is not a UUID"),
+        ("data/meta.properties", f"directory.id={uuid_to_text(DIRECTORY_A)}", "", "directory.id is missing"),
+        (
+            "data/meta.properties",
+            f"directory.id={uuid_to_text(DIRECTORY_A)}",
+            "directory.id=AAAA",
+            "'AAAA' is not a UUID",
+        ),
     ],
 )
-def test_files_of_no_controller(
-    file: str, line: str, instead: str, says: str, mock_controller: MockController, tool: Run, tmp_path: Path
+def test_add_controller_rejects_invalid_files(
+    file: str, line: str, replacement: str, reason: str, mock_controller: MockController, tmp_path: Path
 ) -> None:
-    _files(tmp_path, 7, "CONTROLLER://a:1", A)
+    _write_controller_files(tmp_path, 7, "CONTROLLER://a:1", DIRECTORY_A)
     path = tmp_path / file
     text = path.read_text()
     assert line in text
-    path.write_text(text.replace(line, instead))
+    path.write_text(text.replace(line, replacement))
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
-    assert says in _refusal(tool(mock_controller, *add))
-    assert "No such file" in _refusal(tool(mock_controller, "--command-config", "/nowhere", "add-controller"))
+    assert reason in _get_error_line(run_at(mock_controller, *add))
+    assert "No such file" in _get_error_line(run_at(mock_controller, "--command-config", "/nowhere", "add-controller"))
 
 
-def test_advertised_listeners_win(make_mock_controller: MakeMockController, tool: Run, tmp_path: Path) -> None:
-    _files(tmp_path, 7, "CONTROLLER://:1,X://a:2", A)
+def test_advertised_listeners_override_listeners(make_mock_controller: MakeMockController, tmp_path: Path) -> None:
+    _write_controller_files(tmp_path, 7, "CONTROLLER://:1,X://a:2", DIRECTORY_A)
     path = tmp_path / "server.properties"
     path.write_text(path.read_text() + "advertised.listeners=CONTROLLER://[::1]:9093\n")
-    code, out, _ = tool(make_mock_controller(), "--command-config", str(path), "add-controller", "--dry-run")
+    code, out, _ = run_at(make_mock_controller(), "--command-config", str(path), "add-controller", "--dry-run")
     assert code == 0
     assert out.rpartition("endpoints: ")[2] == "CONTROLLER://[::1]:9093\n"
 
 
-def _quorum(*voters: Replica, leader_id: int = 1, observers: tuple[Replica, ...] = ()) -> QuorumInfo:
-    return QuorumInfo(leader_id, 4, 90, voters, observers, {1: (RaftEndpoint("C", "::1", 9093),)})
+def _build_quorum(*voters: Replica, leader_id: int = 1, observers: tuple[Replica, ...] = ()) -> QuorumInfo:
+    endpoints = {1: (RaftEndpoint("C", "::1", 9093),)}
+    return QuorumInfo(
+        leader_id, leader_epoch=4, high_watermark=90, voters=voters, observers=observers, endpoints=endpoints
+    )
 
 
-def test_lags() -> None:
-    """The follower that is farthest back; -1 where its times are not known; a leader alone has none."""
-    leader = Replica(1, A, 100, 5000, 5000)
-    slow = Replica(2, NO_DIRECTORY, 90, 4900, 4800)
-    unknown = Replica(3, B, -1, -1, -1)
-
-    def lags(*voters: Replica) -> list[str]:
-        return [line.split()[1] for line in status_lines("x", _quorum(*voters)) if line.startswith("MaxFollower")]
-
-    assert lags(leader) == ["0", "0"]
-    assert lags(leader, slow) == ["10", "200"]
-    assert lags(leader, slow, unknown) == ["101", "-1"]
-    shown = list(status_lines("x", _quorum(leader, slow)))
-    first = f'{{"id": 1, "directoryId": "{uuid_to_text(A)}", "endpoints": ["C://[::1]:9093"]}}'
-    assert shown[6] == f'CurrentVoters:          [{first}, {{"id": 2}}]'
-    # A leader that was removed leads on for a moment.
-    assert list(status_lines("x", _quorum(slow, observers=(leader,))))[4].split() == ["MaxFollowerLag:", "10"]
+@pytest.mark.parametrize(
+    ("followers", "lag", "lag_time_ms"),
+    [([], 0, 0), ([SLOW_FOLLOWER], 10, 200), ([SLOW_FOLLOWER, UNSEEN_FOLLOWER], 101, -1)],
+)
+def test_status_shows_the_lag_of_the_slowest_follower(followers: list[Replica], lag: int, lag_time_ms: int) -> None:
+    lines = list(status_lines("x", _build_quorum(LEADER, *followers)))
+    assert f"MaxFollowerLag:         {lag}" in lines
+    assert f"MaxFollowerLagTimeMs:   {lag_time_ms}" in lines
 
 
-def test_hosts_from_a_server_give_a_terminal_no_orders_and_stay_json() -> None:
+def test_status_omits_unknown_directory_ids_and_endpoints() -> None:
+    lines = list(status_lines("x", _build_quorum(LEADER, SLOW_FOLLOWER)))
+    leader_json = f'{{"id": 1, "directoryId": "{uuid_to_text(DIRECTORY_A)}", "endpoints": ["C://[::1]:9093"]}}'
+    assert f'CurrentVoters:          [{leader_json}, {{"id": 2}}]' in lines
+
+
+def test_status_shows_the_lag_behind_a_removed_leader_that_still_leads() -> None:
+    lines = list(status_lines("x", _build_quorum(SLOW_FOLLOWER, observers=(LEADER,))))
+    assert "MaxFollowerLag:         10" in lines
+
+
+def test_control_characters_in_a_host_are_escaped_as_json() -> None:
     host = "a\x9b31m\x1b[2Jé"
-    quorum = replace(_quorum(Replica(1, A, 100, 5000, 5000)), endpoints={1: (RaftEndpoint("C", host, 1),)})
+    quorum = replace(_build_quorum(LEADER), endpoints={1: (RaftEndpoint("C", host, 1),)})
     (line,) = (line for line in status_lines("x", quorum) if line.startswith("CurrentVoters"))
     assert line.isprintable()
-    assert json.loads(line.partition(":")[2])[0]["endpoints"] == [f"C://{host}:1"]
+    (voter,) = json.loads(line.removeprefix("CurrentVoters:"))
+    assert voter["endpoints"] == [f"C://{host}:1"]
 
 
-def test_replication_rows() -> None:
-    rows = list(replication_lines(_quorum(Replica(22, B, 90, 4900, -1), Replica(1, A, 100, 5000, 5000)), 5003))
+def test_replication_table_is_aligned_and_lists_the_leader_first() -> None:
+    follower = Replica(22, DIRECTORY_B, log_end_offset=90, last_fetch_timestamp=4900, last_caught_up_timestamp=-1)
+    now_ms = 5003
+    rows = list(replication_lines(_build_quorum(follower, LEADER), now_ms))
     assert [[part.strip() for part in row.split("\t")] for row in rows] == [
         [
-            "NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status", "",
+            "NodeId",
+            "DirectoryId",
+            "LogEndOffset",
+            "Lag",
+            "LastFetchTimestamp",
+            "LastCaughtUpTimestamp",
+            "Status",
+            "",
         ],
-        ["1", uuid_to_text(A), "100", "0", "3 ms ago", "3 ms ago", "Leader", ""],
-        ["22", uuid_to_text(B), "90", "10", "103 ms ago", "-1", "Follower", ""],
-    ]  # fmt: skip
+        ["1", uuid_to_text(DIRECTORY_A), "100", "0", "3 ms ago", "3 ms ago", "Leader", ""],
+        ["22", uuid_to_text(DIRECTORY_B), "90", "10", "103 ms ago", "-1", "Follower", ""],
+    ]
     assert len({len(row) for row in rows}) == 1
 
 
-def test_ids() -> None:
-    for value in (A, B, NO_DIRECTORY):
+def test_directory_ids_round_trip_as_text() -> None:
+    for value in (DIRECTORY_A, DIRECTORY_B, NO_DIRECTORY):
         assert uuid_from_text(uuid_to_text(value)) == value

@@ -1,6 +1,6 @@
-"""``kafka-storage`` in this process: what it writes, what it refuses, and that it then writes nothing (C6, C8).
+"""Tests the files that ``kafka-storage`` writes, and that it writes nothing if it fails (C6, C8).
 
-That Kafka boots on such a directory, and that its own tool prints the same, is shown in ``tests/interop``.
+``tests/interop`` checks that Kafka starts from these files, and compares the output with Kafka's own tool.
 """
 
 from __future__ import annotations
@@ -17,14 +17,11 @@ from kafkaproto.uuids import uuid_to_text
 from tests.unit.tools.kafka.storage_node import CLUSTER_ID, OTHER_DIRECTORY, OWN_DIRECTORY, Node, run
 
 
-def levels(records: list[Message]) -> dict[str, int]:
-    return {one.name: one.feature_level for one in records if isinstance(one, FeatureLevelRecord)}
+def get_feature_levels(records: list[Message]) -> dict[str, int]:
+    return {record.name: record.feature_level for record in records if isinstance(record, FeatureLevelRecord)}
 
 
-# -- format
-
-
-def test_standalone(node: Node) -> None:
+def test_standalone_format_makes_the_node_the_only_voter(node: Node) -> None:
     code, out, err = run(*node.format("--standalone", "--release-version", "4.1"))
     assert code == 0
     assert err == ""
@@ -38,119 +35,133 @@ def test_standalone(node: Node) -> None:
             "ApiMessageAndVersion(FeatureLevelRecord(name='transaction.version', featureLevel=2) at version 0)], "
             "metadataVersionLevel=27, source=format command)"
         ),
-        f"Formatting dynamic metadata voter directory {node.first} with metadata.version 4.1-IV1.",
-        f"Formatting data directory {node.second} with metadata.version 4.1-IV1.",
+        f"Formatting dynamic metadata voter directory {node.first_log_dir} with metadata.version 4.1-IV1.",
+        f"Formatting data directory {node.second_log_dir} with metadata.version 4.1-IV1.",
     ]
-    first, second = (read_meta_properties(one / "meta.properties") for one in (node.first, node.second))
-    assert (first.cluster_id, first.node_id) == (second.cluster_id, second.node_id) == (CLUSTER_ID, 1)
+
+    first = read_meta_properties(node.first_log_dir / "meta.properties")
+    second = read_meta_properties(node.second_log_dir / "meta.properties")
+    assert first.cluster_id == second.cluster_id == CLUSTER_ID
+    assert first.node_id == second.node_id == 1
     assert first.directory_id != second.directory_id
-    _, version, voters, *rest = node.snapshot()
+
+    _, version, voters, *rest = node.read_snapshot()
     assert isinstance(version, KRaftVersionRecord)
     assert isinstance(voters, VotersRecord)
     (voter,) = voters.voters
     assert voter.voter_id == 1
     assert voter.voter_directory_id == first.directory_id
-    assert [(one.name, one.host, one.port) for one in voter.endpoints] == [("CONTROLLER", "127.0.0.1", 19093)]
+    assert [(endpoint.name, endpoint.host, endpoint.port) for endpoint in voter.endpoints] == [
+        ("CONTROLLER", "127.0.0.1", 19093)
+    ]
     # Controllers before 4.4 would never copy levels from this snapshot into their log.
-    assert not levels(rest)
-    with SnapshotReader(node.first / "bootstrap.checkpoint") as reader:
+    assert not get_feature_levels(rest)
+    with SnapshotReader(node.first_log_dir / "bootstrap.checkpoint") as reader:
         rest = [entry.message for entry in reader]
-    assert list(levels(rest).items()) == [
-        ("metadata.version", 27), ("eligible.leader.replicas.version", 1), ("group.version", 1),
+    assert list(get_feature_levels(rest).items()) == [
+        ("metadata.version", 27),
+        ("eligible.leader.replicas.version", 1),
+        ("group.version", 1),
         ("transaction.version", 2),
-    ]  # fmt: skip
-    assert sorted(one.name for one in node.second.iterdir()) == ["meta.properties"]
+    ]
+    assert sorted(path.name for path in node.second_log_dir.iterdir()) == ["meta.properties"]
 
 
-def test_initial_controllers(node: Node) -> None:
-    """This node's directory has the id that the option gives it; voters are ordered by id."""
+def test_initial_controllers_set_the_directory_id_and_the_sorted_voters(node: Node) -> None:
     voters = f"2@[::1]:8083:{OTHER_DIRECTORY},1@127.0.0.1:19093:{OWN_DIRECTORY}"
     code, out, _ = run(*node.format("-I", voters, "-r", "3.7", "-f", "kraft.version=1"))
     assert code == 0
-    assert f"dynamic metadata voter directory {node.first}" in out
-    directory_id = read_meta_properties(node.first / "meta.properties").directory_id
+    assert f"dynamic metadata voter directory {node.first_log_dir}" in out
+    directory_id = read_meta_properties(node.first_log_dir / "meta.properties").directory_id
     assert directory_id is not None
     assert uuid_to_text(directory_id) == OWN_DIRECTORY
-    record = node.snapshot()[2]
+    _, _, record, *_ = node.read_snapshot()
     assert isinstance(record, VotersRecord)
-    assert [(one.voter_id, one.endpoints[0].host) for one in record.voters] == [
+    assert [(voter.voter_id, voter.endpoints[0].host) for voter in record.voters] == [
         (1, "127.0.0.1"),
         (2, "0:0:0:0:0:0:0:1"),
     ]
 
 
-def test_initial_controllers_without_this_one(node: Node) -> None:
+def test_node_outside_the_initial_controllers_is_not_a_voter(node: Node) -> None:
     code, out, _ = run(*node.format("-I", f"2@h:8083:{OTHER_DIRECTORY}"))
     assert code == 0
-    assert f"Formatting dynamic metadata directory {node.first} " in out
+    assert f"Formatting dynamic metadata directory {node.first_log_dir} " in out
 
 
-def test_no_initial_controllers_and_static_voters(node: Node) -> None:
-    """kraft.version 1 without voters; and a static quorum, whose snapshot has neither."""
-    assert run(*node.format("-N"))[0] == 0
-    assert [type(one).__name__ for one in node.snapshot()[:3]] == [
-        "SnapshotHeaderRecord", "KRaftVersionRecord", "FeatureLevelRecord",
-    ]  # fmt: skip
-    (node.folder / "static").mkdir()
-    static = Node(node.folder / "static")
-    static.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@127.0.0.1:19093")
-    code, out, _ = run(*static.format())
+def test_snapshot_without_initial_controllers_has_a_kraft_version_but_no_voters(node: Node) -> None:
+    assert run(*node.format("-N")).code == 0
+    assert [type(record).__name__ for record in node.read_snapshot()[:3]] == [
+        "SnapshotHeaderRecord",
+        "KRaftVersionRecord",
+        "FeatureLevelRecord",
+    ]
+
+
+def test_snapshot_of_a_static_quorum_has_neither_kraft_version_nor_voters(node: Node) -> None:
+    node.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@127.0.0.1:19093")
+    code, out, _ = run(*node.format())
     assert code == 0
-    assert f"Formatting metadata directory {static.first} " in out
-    assert [type(one).__name__ for one in static.snapshot()[:2]] == ["SnapshotHeaderRecord", "FeatureLevelRecord"]
+    assert f"Formatting metadata directory {node.first_log_dir} " in out
+    assert [type(record).__name__ for record in node.read_snapshot()[:2]] == [
+        "SnapshotHeaderRecord",
+        "FeatureLevelRecord",
+    ]
 
 
-def test_a_broker_has_no_snapshot(node: Node) -> None:
+def test_broker_has_no_snapshot(node: Node) -> None:
     node.write(process_roles="broker", listeners="PLAINTEXT://127.0.0.1:19092")
     code, out, _ = run(*node.format())
     assert code == 0
-    assert f"Formatting metadata directory {node.first} " in out
-    assert [one.name for one in node.first.iterdir()] == ["meta.properties"]
+    assert f"Formatting metadata directory {node.first_log_dir} " in out
+    assert [path.name for path in node.first_log_dir.iterdir()] == ["meta.properties"]
 
 
-def test_features(node: Node) -> None:
-    """Defaults of the metadata.version; others where they are asked for; the last of a name; 0 is none."""
-    asked = ("group.version=1", "group.version=0", "share.version=1", "metadata.version=31")
-    assert run(*node.format("-N", *(word for one in asked for word in ("-f", one))))[0] == 0
-    found = levels(node.snapshot())
-    assert found["metadata.version"] == 31
-    assert found["share.version"] == 1
-    assert "group.version" not in found
+def test_last_level_given_for_a_feature_wins_and_level_0_is_omitted(node: Node) -> None:
+    options = []
+    for feature in ("group.version=1", "group.version=0", "share.version=1", "metadata.version=31"):
+        options += ["-f", feature]
+    assert run(*node.format("-N", *options)).code == 0
+    levels = get_feature_levels(node.read_snapshot())
+    assert levels["metadata.version"] == 31
+    assert levels["share.version"] == 1
+    assert "group.version" not in levels
 
 
-def test_a_metadata_log_dir_of_its_own(node: Node) -> None:
-    node.write(metadata_log_dir=str(node.folder / "meta"))
+def test_metadata_log_dir_holds_the_snapshot(node: Node) -> None:
+    node.write(metadata_log_dir=str(node.directory / "meta"))
     code, out, _ = run(*node.format("-s"))
     assert code == 0
-    assert f"voter directory {node.folder / 'meta'} " in out
-    assert f"data directory {node.first} " in out
-    assert (node.folder / "meta" / "__cluster_metadata-0").is_dir()
-    assert not (node.first / "__cluster_metadata-0").exists()
+    assert f"voter directory {node.directory / 'meta'} " in out
+    assert f"data directory {node.first_log_dir} " in out
+    assert (node.directory / "meta" / "__cluster_metadata-0").is_dir()
+    assert not (node.first_log_dir / "__cluster_metadata-0").exists()
 
 
-def test_ignore_formatted(node: Node) -> None:
-    assert run(*node.format("-s"))[0] == 0
-    before = node.content()
+def test_formatted_directory_is_an_error_unless_ignored_and_never_changes(node: Node) -> None:
+    assert run(*node.format("-s")).code == 0
+    before = node.hash_files()
     code, _, err = run(*node.format("-s"))
     assert code == 1
-    assert f"{node.first} is already formatted" in err
-    assert node.content() == before
+    assert f"{node.first_log_dir} is already formatted" in err
+    assert node.hash_files() == before
+
     assert run(*node.format("-s", "-g")) == (0, "All of the log directories are already formatted.\n", "")
-    assert node.content() == before
-    (node.second / "meta.properties").unlink()
+    assert node.hash_files() == before
+
+    (node.second_log_dir / "meta.properties").unlink()
     code, out, _ = run(*node.format("-s", "-g"))
     assert code == 0
-    assert f"data directory {node.second} " in out
-    assert str(node.first) not in out
-    after = node.content()
-    assert {name: one for name, one in after.items() if name.startswith("d1")} == {
-        name: one for name, one in before.items() if name.startswith("d1")
-    }
+    assert f"data directory {node.second_log_dir} " in out
+    assert str(node.first_log_dir) not in out
+    after = node.hash_files()
+    for name in before.keys() | after.keys():
+        if name.startswith(node.first_log_dir.name):
+            assert after[name] == before[name]
 
 
-def test_a_directory_of_another_cluster_or_node(node: Node) -> None:
-    """Not ignored by ``--ignore-formatted`` either."""
-    assert run(*node.format("-s"))[0] == 0
+def test_directory_of_another_cluster_or_node_is_rejected_despite_ignore_formatted(node: Node) -> None:
+    assert run(*node.format("-s")).code == 0
     code, _, err = run("format", "-c", node.file, "-t", OWN_DIRECTORY, "-s", "-g")
     assert code == 1
     assert f"cluster.id is {CLUSTER_ID}, and not {OWN_DIRECTORY}" in err
@@ -160,17 +171,17 @@ def test_a_directory_of_another_cluster_or_node(node: Node) -> None:
     assert "node.id is 1, and not 2" in err
 
 
-def test_dry_run(node: Node) -> None:
-    before = node.content()
+def test_dry_run_writes_nothing(node: Node) -> None:
+    before = node.hash_files()
     code, out, err = run(*node.format("-s", "--dry-run"))
     assert code == 0
     assert err == ""
-    assert node.content() == before
-    assert f"Would format dynamic metadata voter directory {node.first} with metadata.version 4.4-IV2." in out
+    assert node.hash_files() == before
+    assert f"Would format dynamic metadata voter directory {node.first_log_dir} with metadata.version 4.4-IV2." in out
 
 
 @pytest.mark.parametrize(
-    ("arguments", "words"),
+    ("arguments", "reason"),
     [
         ("", "one of --standalone"),
         ("-I x", "id@host:port:directory"),
@@ -189,17 +200,17 @@ def test_dry_run(node: Node) -> None:
         ("-N -s", "not allowed with"),
     ],
 )
-def test_refusals(node: Node, arguments: str, words: str) -> None:
-    before = node.content()
+def test_invalid_options_report_reason_and_write_nothing(node: Node, arguments: str, reason: str) -> None:
+    before = node.hash_files()
     code, out, err = run(*node.format(*arguments.split()))
     assert code == 1
     assert out == ""
-    assert node.content() == before
-    assert words in err
+    assert node.hash_files() == before
+    assert reason in err
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "reason"),
     [
         ({"process_roles": None}, "process.roles is missing"),
         ({"process_roles": "king"}, "expected broker"),
@@ -209,130 +220,139 @@ def test_refusals(node: Node, arguments: str, words: str) -> None:
         ({"listeners": None}, "listeners is missing"),
         ({"listeners": "PLAINTEXT://:9"}, "CONTROLLER is not among listeners"),
         ({"advertised_listeners": "CONTROLLER://0.0.0.0:9093"}, "needs a routable host"),
-        ({"controller_quorum_voters": "1@h:1"}, "takes? that out"),
+        ({"controller_quorum_voters": "1@h:1"}, "take that out"),
         ({"process_roles": "broker"}, "--standalone is for controllers"),
     ],
 )
-def test_files_that_make_no_standalone_controller(node: Node, changes: dict[str, str | None], words: str) -> None:
+def test_invalid_standalone_properties_report_reason_and_write_nothing(
+    node: Node, changes: dict[str, str | None], reason: str
+) -> None:
     node.write(**changes)
-    before = node.content()
+    before = node.hash_files()
     code, out, err = run(*node.format("-s"))
     assert code == 1
     assert out == ""
-    assert node.content() == before
-    assert words.replace("takes? ", "take ") in err
+    assert node.hash_files() == before
+    assert reason in err
 
 
-def test_no_such_file(tmp_path: Path) -> None:
+def test_missing_config_file_is_reported(tmp_path: Path) -> None:
     code, _, err = run("format", "-c", tmp_path / "none", "-t", CLUSTER_ID, "-s")
     assert code == 1
     assert err.count("\n") == 1
     assert "No such file" in err
 
 
-@pytest.mark.parametrize("below", ["", "/below", "/far/below"])
-def test_a_file_in_the_place_of_a_directory(node: Node, below: str) -> None:
+@pytest.mark.parametrize("suffix", ["", "/below", "/far/below"])
+def test_file_in_place_of_a_directory_is_an_error_or_is_skipped(node: Node, suffix: str) -> None:
     """As in Kafka, this is fatal only for the metadata directory."""
-    node.write(log_dirs=f"{node.file}{below},{node.first}")
-    before = node.content()
+    node.write(log_dirs=f"{node.file}{suffix},{node.first_log_dir}")
+    before = node.hash_files()
     code, out, err = run(*node.format("-s"))
     assert code == 1
     assert out == ""
     assert err.count("\n") == 1
-    assert node.content() == before
+    assert node.hash_files() == before
     assert "Not a directory" in err
-    node.write(log_dirs=f"{node.first},{node.file}{below}")
+    node.write(log_dirs=f"{node.first_log_dir},{node.file}{suffix}")
     code, out, _ = run(*node.format("-s"))
     assert code == 0
     assert out.count("Skipping") == 1
     assert out.count("Formatting") == 1
 
 
-def test_argument_files(tmp_path: Path) -> None:
+def test_argument_file_is_expanded_but_must_not_include_itself(tmp_path: Path) -> None:
     file = tmp_path / "arguments"
     file.write_bytes(b"\xef\xbb\xbf-r\r\n4.0\r\n")
     assert run("version-mapping", f"@{file}") == run("version-mapping", "-r", "4.0")
     file.write_text(f"@{file}")
-    assert "name itself" in run(f"@{file}")[2]
+    assert "name itself" in run(f"@{file}").err
 
 
 @pytest.mark.parametrize(("fields", "code"), [("name=a,password=canary", 0), ("name=a,password=x,canary", 1)])
 def test_scram_secrets_are_not_printed(node: Node, fields: str, code: int) -> None:
-    done = run(*node.format("-s", "-S", f"SCRAM-SHA-256=[{fields}]"))
-    assert done[0] == code
-    assert "canary" not in str(done)
-    assert ("storedKey=[hidden]" in done[1]) == (not code)
+    result = run(*node.format("-s", "-S", f"SCRAM-SHA-256=[{fields}]"))
+    assert result.code == code
+    assert "canary" not in str(result)
+    assert ("storedKey=[hidden]" in result.out) == (not code)
 
 
-def test_empty_entries_among_the_initial_controllers(node: Node) -> None:
-    """As Kafka's tool, which takes no notice of them."""
-    assert run(*node.format("-I", f",1@h:8083:{OWN_DIRECTORY},,2@h:8083:{OTHER_DIRECTORY},"))[0] == 0
-    record = node.snapshot()[2]
+def test_empty_initial_controller_entries_are_ignored_as_in_kafka(node: Node) -> None:
+    assert run(*node.format("-I", f",1@h:8083:{OWN_DIRECTORY},,2@h:8083:{OTHER_DIRECTORY},")).code == 0
+    _, _, record, *_ = node.read_snapshot()
     assert isinstance(record, VotersRecord)
-    assert [one.voter_id for one in record.voters] == [1, 2]
+    assert [voter.voter_id for voter in record.voters] == [1, 2]
 
 
-def test_the_latest_level_where_unstable_ones_are_allowed(node: Node) -> None:
+def test_default_level_is_unstable_if_unstable_versions_are_enabled(node: Node) -> None:
     node.write(unstable_feature_versions_enable="true")
-    assert "with metadata.version 4.5-IV0." in run(*node.format("-s"))[1]
+    assert "with metadata.version 4.5-IV0." in run(*node.format("-s")).out
 
 
-# -- info and the rest
-
-
-def test_info(node: Node) -> None:
+def test_info_reports_missing_directories(node: Node) -> None:
     code, out, err = run("info", "-c", node.file)
     assert code == 1
     assert err == ""
-    assert out == f"Found problems:\n  {node.first} does not exist\n  {node.second} does not exist\n\n"
-    assert run(*node.format("-s"))[0] == 0
-    directory_id = read_meta_properties(node.first / "meta.properties").directory_id
+    assert out == f"Found problems:\n  {node.first_log_dir} does not exist\n  {node.second_log_dir} does not exist\n\n"
+
+
+def test_info_shows_the_metadata_of_formatted_directories(node: Node) -> None:
+    assert run(*node.format("-s")).code == 0
+    directory_id = read_meta_properties(node.first_log_dir / "meta.properties").directory_id
     assert directory_id is not None
     metadata = f"{{cluster.id={CLUSTER_ID}, directory.id={uuid_to_text(directory_id)}, node.id=1, version=1}}"
     assert run("info", "-c", node.file) == (
-        0, f"Found log directories:\n  {node.first}\n  {node.second}\n\nFound metadata: {metadata}\n\n", "",
-    )  # fmt: skip
-    (node.second / "meta.properties").unlink()
+        0,
+        f"Found log directories:\n  {node.first_log_dir}\n  {node.second_log_dir}\n\nFound metadata: {metadata}\n\n",
+        "",
+    )
+
+
+def test_info_reports_an_unformatted_foreign_or_invalid_directory(node: Node) -> None:
+    assert run(*node.format("-s")).code == 0
+    (node.second_log_dir / "meta.properties").unlink()
     code, out, _ = run("info", "-c", node.file)
     assert code == 1
-    assert out.endswith(f"Found problem:\n  {node.second} is not formatted.\n\n") is True
-    (node.second / "meta.properties").write_text(f"version=1\ncluster.id={OTHER_DIRECTORY}\nnode.id=1\n")
+    assert out.endswith(f"Found problem:\n  {node.second_log_dir} is not formatted.\n\n")
+
+    (node.second_log_dir / "meta.properties").write_text(f"version=1\ncluster.id={OTHER_DIRECTORY}\nnode.id=1\n")
     code, out, _ = run("info", "-c", node.file)
     assert code == 1
     assert f"cluster.id={OTHER_DIRECTORY}, node.id=1, version=1}}, and other directories" in out
-    (node.second / "meta.properties").write_text("version=7\n")
+
+    (node.second_log_dir / "meta.properties").write_text("version=7\n")
     code, out, _ = run("info", "-c", node.file)
     assert code == 1
     assert "version 7, not 1" in out
 
 
-def test_random_uuid() -> None:
-    """22 characters, none twice, no dash at the start."""
-    found = [run("random-uuid")[1] for _ in range(100)]
-    assert len(set(found)) == 100
-    assert all(len(one) == 23 and not one.startswith("-") for one in found)
+def test_random_uuids_are_distinct_and_never_start_with_a_dash() -> None:
+    lines = [run("random-uuid").out for _ in range(100)]
+    assert len(set(lines)) == 100
+    for line in lines:
+        assert len(line) == 22 + len("\n")
+        assert not line.startswith("-")
 
 
-def test_lookups() -> None:
-    assert run("version-mapping", "-r", "4.0")[1].splitlines()[0] == "metadata.version=25 (4.0)"
+def test_version_mapping_and_feature_dependencies_are_available() -> None:
+    assert run("version-mapping", "-r", "4.0").out.splitlines()[0] == "metadata.version=25 (4.0)"
     assert run("feature-dependencies", "-f", "group.version=1") == (0, "group.version=1 has no dependencies.\n", "")
 
 
 @pytest.mark.parametrize("arguments", [(), ("format",), ("info",), ("nope",)])
-def test_wrong_arguments(arguments: tuple[str, ...]) -> None:
+def test_usage_error_exits_with_1(arguments: tuple[str, ...]) -> None:
     code, out, err = run(*arguments)
     assert code == 1
     assert out == ""
-    assert err.startswith("usage: kafka-storage") is True
+    assert err.startswith("usage: kafka-storage")
 
 
 @pytest.mark.parametrize("arguments", [("-h",), ("format", "--help"), ("info", "-h")])
 def test_help_is_a_success(arguments: tuple[str, ...]) -> None:
-    assert run(*arguments)[0] == 0
+    assert run(*arguments).code == 0
 
 
-def test_a_command_may_be_shortened() -> None:
-    """As options may; not to what two commands begin with."""
+def test_command_may_be_abbreviated_unless_ambiguous() -> None:
     assert run("version", "-r", "4.0") == run("version-mapping", "-r", "4.0")
     code, _, err = run("f")
     assert code == 1

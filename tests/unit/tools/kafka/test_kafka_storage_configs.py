@@ -1,6 +1,4 @@
-"""The check of configs in ``kafka-storage format``: what it refuses, that it then writes nothing, and that no secret is
-shown (C6, C8).
-"""
+"""Tests that ``kafka-storage format`` rejects invalid configs without writing files or showing secrets (C6, C8)."""
 
 from __future__ import annotations
 
@@ -11,8 +9,9 @@ from tests.unit.tools.kafka.storage_node import Node, run
 CANARY = "canary-7b1f"
 
 
-def constraints(node: Node) -> tuple[str, str]:
-    file = node.folder / "constraints.toml"
+def write_constraints(node: Node) -> tuple[str, str]:
+    """Write a constraints file, and return the option that uses it."""
+    file = node.directory / "constraints.toml"
     file.write_text(
         '[[constraint]]\nconfig = "log.segment.bytes"\nfrom = "4.3-IV0"\nat_least = 2097152\n'
         '[[constraint]]\nconfig = "num.io.threads"\nfrom = "4.4-IV2"\nat_least = 16\n'
@@ -21,25 +20,27 @@ def constraints(node: Node) -> tuple[str, str]:
     return "--config-constraints", str(file)
 
 
-@pytest.mark.parametrize("dry", [(), ("--dry-run",)])
-def test_c6_a_violation_leaves_everything_untouched(node: Node, dry: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("dry_run_option", [(), ("--dry-run",)])
+def test_c6_violation_leaves_everything_untouched(node: Node, dry_run_option: tuple[str, ...]) -> None:
     """Given values, defaults and sensitive ones: each is named with its rule, and no secret is shown (C8)."""
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
-    rules = constraints(node)
-    before = node.content()
-    code, out, err = run(*node.format("-s", *rules, *dry))
+    rules = write_constraints(node)
+    before = node.hash_files()
+    code, out, err = run(*node.format("-s", *rules, *dry_run_option))
     assert code == 1
     assert out == ""
-    assert node.content() == before
-    *named, last = err.splitlines()
-    assert [one.split(":")[1].strip() for one in named] == [
-        "log.segment.bytes=1048576", "num.io.threads=8 (the default)", "ssl.key.password=[hidden]",
-    ]  # fmt: skip
-    assert "3 configs invalid at metadata.version 4.4-IV2 (33); nothing was formatted" in last
+    assert node.hash_files() == before
+    *violations, summary = err.splitlines()
+    assert [line.split(":")[1].strip() for line in violations] == [
+        "log.segment.bytes=1048576",
+        "num.io.threads=8 (the default)",
+        "ssl.key.password=[hidden]",
+    ]
+    assert "3 configs invalid at metadata.version 4.4-IV2 (33); nothing was formatted" in summary
     assert CANARY not in err + out
 
 
-def test_a_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
+def test_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
     node.write(num_io_threads=f"8 ssl.key.password={CANARY}")
     code, out, err = run(*node.format("-s"))
     assert code == 1
@@ -47,17 +48,17 @@ def test_a_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
     assert CANARY not in out + err
 
 
-def test_c6_a_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
+def test_c6_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
     """Kafka's own rule and the one of the level."""
     node.write(num_io_threads="0")
-    code, _, err = run(*node.format("-s", "--dry-run", *constraints(node)))
-    (named,) = [line for line in err.splitlines() if "num.io.threads" in line]
+    code, _, err = run(*node.format("-s", "--dry-run", *write_constraints(node)))
+    (violation,) = [line for line in err.splitlines() if "num.io.threads" in line]
     assert code == 1
-    assert named == "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16"
+    assert violation == "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16"
 
 
 @pytest.mark.parametrize(
-    ("level", "broken"),
+    ("level", "invalid_configs"),
     [
         (("-r", "4.1"), []),
         (("-r", "4.2"), ["ssl.key.password"]),
@@ -66,20 +67,22 @@ def test_c6_a_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
         ((), ["log.segment.bytes", "num.io.threads", "ssl.key.password"]),
     ],
 )
-def test_c6_the_level_is_the_one_to_begin_with(node: Node, level: tuple[str, ...], broken: list[str]) -> None:
-    """--release-version, else --feature metadata.version=N, else the latest for production."""
+def test_c6_constraints_apply_at_the_initial_metadata_version(
+    node: Node, level: tuple[str, ...], invalid_configs: list[str]
+) -> None:
+    """That is --release-version, or --feature metadata.version=N, or else the latest production level."""
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
-    code, _, err = run(*node.format("-s", "--dry-run", *constraints(node), *level))
-    found = [line.split(": ")[1].partition("=")[0] for line in err.splitlines()[:-1]]
-    assert code == int(bool(broken))
-    assert found == broken
+    code, _, err = run(*node.format("-s", "--dry-run", *write_constraints(node), *level))
+    reported_configs = [line.split(": ")[1].partition("=")[0] for line in err.splitlines()[:-1]]
+    assert code == (1 if invalid_configs else 0)
+    assert reported_configs == invalid_configs
 
 
-def test_c6_a_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
+def test_c6_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
     """Rules by metadata.version are checked where process.roles has broker."""
     changes = {"process_roles": "controller", "listeners": "CONTROLLER://127.0.0.1:19093"}
     node.write(log_segment_bytes="1048576", **changes)
-    assert run(*node.format("-s", "--dry-run", *constraints(node)))[0] == 0
+    assert run(*node.format("-s", "--dry-run", *write_constraints(node))).code == 0
     node.write(log_cleaner_threads="abc", **changes)
     code, out, err = run(*node.format("-s"))
     assert code == 1
@@ -88,18 +91,18 @@ def test_c6_a_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
 
 
 @pytest.mark.parametrize("id_name", ["node_id", "broker_id"])
-def test_c6_a_file_with_no_more_than_it_must_have_breaks_nothing(node: Node, id_name: str) -> None:
+def test_c6_minimal_properties_are_valid(node: Node, id_name: str) -> None:
     """Kafka's own defaults obey Kafka's own rules, at the first level as at the last."""
     node.write(**{"node_id": None, id_name: "1"})
     for level in ("3.3-IV3", "4.4"):
-        assert run(*node.format("-s", "--dry-run", "-r", level))[2] == ""
+        assert run(*node.format("-s", "--dry-run", "-r", level)).err == ""
 
 
-def test_c8_a_secret_is_in_no_output(node: Node) -> None:
-    """Of a sensitive config, of one for a listener, and of one that no definition knows."""
+def test_c8_secret_is_in_no_output(node: Node) -> None:
+    """This covers sensitive configs, their listener overrides, and unknown configs."""
     for name in ("sasl_jaas_config", "ssl_keystore_password"):
         node.write(**{name: CANARY, "listener_name_x_ssl_key_password": CANARY, "acme_secret": CANARY})
-        code, out, err = run(*node.format("-s", "--dry-run", *constraints(node)))
+        code, out, err = run(*node.format("-s", "--dry-run", *write_constraints(node)))
         assert code == 1
         assert "listener.name.x.ssl.key.password=[hidden]" in err
         assert CANARY not in out + err
@@ -111,16 +114,16 @@ def test_c8_a_secret_is_in_no_output(node: Node) -> None:
 
 
 @pytest.mark.parametrize("text", [None, "x = ", "[[constraint]]\nconfig = 'nope'\nfrom = '4.4'\nat_least = 1\n"])
-def test_constraints_that_can_not_be_used(node: Node, text: str | None) -> None:
-    file = node.folder / "constraints.toml"
+def test_missing_or_invalid_constraints_file_is_rejected(node: Node, text: str | None) -> None:
+    file = node.directory / "constraints.toml"
     if text is not None:
         file.write_text(text)
-    before = node.content()
+    before = node.hash_files()
     code, out, err = run(*node.format("-s", "--config-constraints", str(file)))
     assert code == 1
     assert out == ""
     assert err.count("\n") == 1
-    assert node.content() == before
+    assert node.hash_files() == before
 
 
 @pytest.mark.parametrize(
@@ -131,27 +134,27 @@ def test_constraints_that_can_not_be_used(node: Node, text: str | None) -> None:
         ({"listeners": "PLAINTEXT://:19092,CONTROLLER://:19093,"}, "no empty entry"),
     ],
 )
-def test_what_keeps_a_node_from_starting_is_not_formatted(node, changes, expected):
+def test_config_that_would_prevent_startup_is_rejected(node, changes, expected):
     node.write(**changes)
-    before = node.content()
+    before = node.hash_files()
     code, _, err = run(*node.format("-s"))
     assert code == 1
     assert expected in err
-    assert node.content() == before
+    assert node.hash_files() == before
 
 
 @pytest.mark.parametrize(("version", "code"), [("3.7", 0), ("3.8", 1)])
-def test_a_wildcard_voter_is_formatted_only_for_a_release_that_starts_with_it(node, version, code):
+def test_wildcard_voter_is_formatted_only_for_a_release_that_starts_with_it(node, version, code):
     node.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@0.0.0.0:19093")
-    assert run(*node.format("--dry-run", "-r", version))[0] == code
+    assert run(*node.format("--dry-run", "-r", version)).code == code
 
 
-def test_a_placeholder_that_formatting_does_not_need_may_be_unresolvable(node):
+def test_placeholder_that_formatting_does_not_need_may_be_unresolvable(node):
     node.write(config_providers="v", config_providers_v_class="com.example.Vault", replica_lag_time_max_ms="${v:a:b}")
-    assert run(*node.format("-s", "--dry-run"))[0] == 0
+    assert run(*node.format("-s", "--dry-run")).code == 0
 
 
-def test_a_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
+def test_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
     monkeypatch.setenv("NAME", CANARY)
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     node.write(config_providers="env", config_providers_env_class=provider, inter_broker_listener_name="${env:NAME}")
@@ -165,7 +168,7 @@ def test_a_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
     ("name", "value"),
     [("controller_listener_names", "CONTROLLER"), ("inter_broker_listener_name", "PLAINTEXT"), ("log_dirs", "a,")],
 )
-def test_an_absorbed_value_is_hidden_in_all_output(node, command, name, value):
+def test_absorbed_value_is_hidden_in_all_output(node, command, name, value):
     node.write(**{name: f"{value}\\\nssl.key.password={CANARY}"})
     arguments = node.format("-s", "--dry-run") if command == "format" else ("info", "--config", node.file)
     _, out, err = run(*arguments)

@@ -1,6 +1,6 @@
-"""Properties that don't go together: each kind is found and named, and nothing is formatted.
+"""Tests that ``kafka-storage format`` reports conflicting properties, and then formats nothing.
 
-That Kafka's own tool refuses the same files, and takes the others, is shown in ``tests/interop``.
+``tests/interop`` checks that Kafka's own tool rejects and accepts the same files.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters
 
 
 @pytest.mark.parametrize(
-    ("changes", "words"),
+    ("changes", "reason"),
     [
         ({"broker_id": "2"}, "broker.id: must be the same as node.id"),
         (
@@ -42,14 +42,16 @@ STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters
         ({"cordoned_log_dirs": "/elsewhere"}, "cordoned.log.dirs: must have only exact entries of log.dirs"),
     ],
 )
-def test_what_does_not_go_together(node: Node, changes: dict[str, str | None], words: str) -> None:
+def test_conflicting_properties_are_rejected(node: Node, changes: dict[str, str | None], reason: str) -> None:
     node.write(**changes)
-    before = node.content()
-    code, out, err = run(*node.format("-N" if "controller_quorum_voters" not in changes else "-g"))
+    before = node.hash_files()
+    # A static quorum does not allow -N (--no-initial-controllers).
+    option = "-g" if "controller_quorum_voters" in changes else "-N"
+    code, out, err = run(*node.format(option))
     assert code == 1
     assert out == ""
-    assert node.content() == before
-    assert words in err
+    assert node.hash_files() == before
+    assert reason in err
     assert err.count("\n") == 1
 
 
@@ -64,6 +66,6 @@ def test_what_does_not_go_together(node: Node, changes: dict[str, str | None], w
         {"cordoned_log_dirs": "*"},
     ],
 )
-def test_what_goes_together(node: Node, changes: dict[str, str | None]) -> None:
+def test_compatible_properties_are_accepted(node: Node, changes: dict[str, str | None]) -> None:
     node.write(**changes)
-    assert run(*node.format("-N"))[0] == 0
+    assert run(*node.format("-N")).code == 0
