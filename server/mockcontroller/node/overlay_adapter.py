@@ -40,27 +40,27 @@ class OverlayAdapter:
 
     @property
     def node_id(self) -> int:
-        """See `Controller.node_id`."""
+        """The id of the wrapped controller's node."""
         return self._controller.node_id
 
     @property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
-        """See `Controller.gates`."""
+        """The version range of each served API, by kind of listener."""
         return self._controller.gates
 
     def check_of(self, api_key: int, listener: ListenerKind) -> RequestCheck | None:
-        """See `Controller.check_of`."""
+        """Return the API's request check, if it has one, adapted to the overlay's messages."""
         check = self._controller.check_of(api_key, listener)
         if check is None:
             return None
         return lambda body: check(self._adapt_request(api_key, body))
 
     def scram_keys(self, user: str, mechanism: int) -> ScramKeys | None:
-        """See `Controller.scram_keys`."""
+        """Return a user's stored SCRAM keys for that mechanism, if there are any."""
         return self._controller.scram_keys(user, mechanism)
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """See `Controller.answer`."""
+        """Handle a request of the overlay, and return the response in the overlay's form."""
         request = context.request
         api_key = request.api_key
         has_handler = handler_of(api_key, context.client.kind) is not None

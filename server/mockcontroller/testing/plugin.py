@@ -50,25 +50,25 @@ __all__ = [
 
 
 class MakeMockController(Protocol):
-    """``make_mock_controller`` in a sync test. It takes the options of ``mock-controller`` by name."""
+    """The type of ``make_mock_controller`` in a sync test. It takes the options of ``mock-controller`` by name."""
 
     def __call__(self, **options: Unpack[MockOptions]) -> MockController: ...
 
 
 class AsyncMakeMockController(Protocol):
-    """``make_mock_controller`` in a trio test."""
+    """The type of ``make_mock_controller`` in a trio test."""
 
     def __call__(self, **options: Unpack[MockOptions]) -> Awaitable[AsyncMockController]: ...
 
 
 class MakeMockCluster(Protocol):
-    """``make_mock_cluster`` in a sync test. It takes the options of ``mock-controller --nodes`` by name."""
+    """The type of ``make_mock_cluster`` in a sync test. It takes the options of ``mock-controller --nodes`` by name."""
 
     def __call__(self, **options: Unpack[ClusterOptions]) -> MockCluster: ...
 
 
 class AsyncMakeMockCluster(Protocol):
-    """``make_mock_cluster`` in a trio test."""
+    """The type of ``make_mock_cluster`` in a trio test."""
 
     def __call__(self, **options: Unpack[ClusterOptions]) -> Awaitable[AsyncMockCluster]: ...
 
@@ -242,7 +242,7 @@ def kafka_tools() -> GetKafkaTools:
 
 
 class StartRealNode(Protocol):
-    """``real_broker`` and ``real_controller`` in a sync test. In a trio test the call is awaited."""
+    """The type of ``real_broker`` and ``real_controller`` in a sync test. In a trio test the call is awaited."""
 
     def __call__(
         self,
