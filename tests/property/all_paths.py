@@ -24,7 +24,7 @@ def codec_of(name: str, version: int) -> Codec:
     return Codec(layout_of(name, version), BUNDLED.message(name))
 
 
-def fast_readers(codec: Codec) -> dict[str, Read]:
+def get_fast_readers(codec: Codec) -> dict[str, Read]:
     """Return the fast decoders by name. They reject invalid input without explaining why."""
     readers = {"compiled Python": codec.compiled_read}
     if codec.native:
@@ -32,7 +32,7 @@ def fast_readers(codec: Codec) -> dict[str, Read]:
     return readers
 
 
-def fast_writers(codec: Codec) -> dict[str, Write]:
+def get_fast_writers(codec: Codec) -> dict[str, Write]:
     """Return the fast encoders by name. They may leave any message to the reference codec."""
     writers = {"compiled Python": codec.compiled_write}
     if codec.native:
@@ -40,15 +40,15 @@ def fast_writers(codec: Codec) -> dict[str, Write]:
     return writers
 
 
-def same(left: Any, right: Any) -> bool:
+def is_identical(left: Any, right: Any) -> bool:
     """Return whether two values have the same types and content. Floats are compared by their bits."""
     if type(left) is not type(right):
         return False
     if isinstance(left, Struct):
         names = (*left.FIELDS, "unknown_tagged_fields")
-        return all(same(getattr(left, name), getattr(right, name)) for name in names)
+        return all(is_identical(getattr(left, name), getattr(right, name)) for name in names)
     if isinstance(left, list | tuple):
-        return len(left) == len(right) and all(map(same, left, right))
+        return len(left) == len(right) and all(map(is_identical, left, right))
     if isinstance(left, float):
         return struct.pack(">d", left) == struct.pack(">d", right)
     return bool(left == right)
@@ -63,13 +63,13 @@ def read_by_all(name: str, version: int, data: bytes, offset: int = 0) -> Decode
         _assert_all_reject(codec, data, offset, error)
         return None
 
-    for codec_name, read in fast_readers(codec).items():
+    for codec_name, read in get_fast_readers(codec).items():
         try:
             message, end = read(data, offset)
         except REFUSALS as error:
             raise AssertionError(f"only {codec_name} rejects the bytes") from error
         assert end == expected.end, codec_name
-        assert same(message, expected.message), f"{codec_name}: {message!r:.2000}\nis not\n{expected!r:.2000}"
+        assert is_identical(message, expected.message), f"{codec_name}: {message!r:.2000}\nis not\n{expected!r:.2000}"
     return expected
 
 
@@ -77,7 +77,7 @@ def _assert_all_reject(codec: Codec, data: bytes, offset: int, reference_error: 
     with pytest.raises(DecodeError) as raised:
         assert not codec.decode(data, offset), f"decoded despite {reference_error}"
     assert str(raised.value) == str(reference_error)
-    for codec_name, read in fast_readers(codec).items():
+    for codec_name, read in get_fast_readers(codec).items():
         with pytest.raises(REFUSALS):
             assert not read(data, offset), f"decoded by {codec_name}"
 
@@ -89,7 +89,7 @@ def written_by_all(message: Message, version: int) -> bytes | KafkaProtoError:
     actual = _encode_or_error(codec.encode, message)
     assert type(actual) is type(expected), f"{actual!r:.500} is not {expected!r:.500}"
     assert str(actual) == str(expected)
-    for codec_name, write in fast_writers(codec).items():
+    for codec_name, write in get_fast_writers(codec).items():
         written = _try_write(write, message)
         assert written in (None, expected), f"{codec_name} writes {written!r:.500}, not {expected!r:.500}"
     return actual

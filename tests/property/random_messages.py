@@ -107,9 +107,11 @@ class _MessageGenerator:
     def draw_unknown_tags(self, section: nodes.TagSection) -> tuple[UnknownTag, ...]:
         known = {tagged.tag for tagged in section.fields} | section.elsewhere
         tags = {self.rng.choice(_TAGS) for _ in range(self.rng.randrange(1, 4))} - known
-        return tuple(
-            UnknownTag(tag, random_bytes(self.rng, self.rng.choice((0, 1, 2, 127, 128)))) for tag in sorted(tags)
-        )
+        unknown_tags = []
+        for tag in sorted(tags):
+            size = self.rng.choice((0, 1, 2, 127, 128))
+            unknown_tags.append(UnknownTag(tag, random_bytes(self.rng, size)))
+        return tuple(unknown_tags)
 
     def draw_value(self, node: nodes.Node, depth: int) -> Any:
         if isinstance(node, nodes.NullableStruct):

@@ -22,7 +22,7 @@ from kafkaproto.schema.model import MessageKind
 from tests.golden.corpora import rows, structs
 from tests.seeding import SEED
 
-from .all_paths import codec_of, fast_writers, read_by_all, same, written_by_all
+from .all_paths import codec_of, get_fast_writers, is_identical, read_by_all, written_by_all
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 
 R = TypeVar("R")
@@ -95,7 +95,7 @@ def test_codecs_agree_on_random_messages() -> None:
             assert decoded.end == len(PREFIX) + len(data)
 
             has_unknown_tags = any(struct.unknown_tagged_fields for _, struct in structs(message))
-            for codec_name, write in fast_writers(codec_of(name, version)).items():
+            for codec_name, write in get_fast_writers(codec_of(name, version)).items():
                 if codec_name == "C" or not has_unknown_tags:
                     assert write(message) == data, f"{codec_name} needs the reference codec"
                     fast_writes += 1
@@ -232,8 +232,8 @@ def _read_frame(frame: bytes, key: int, version: int, kind: MessageKind) -> Requ
         assert in_parts is not None
         assert in_one_step.header_version == in_parts.header_version
         assert in_one_step.trailing == in_parts.trailing
-        assert same(in_one_step.header, in_parts.header)
-        assert same(in_one_step.body, in_parts.body)
+        assert is_identical(in_one_step.header, in_parts.header)
+        assert is_identical(in_one_step.body, in_parts.body)
     return in_parts
 
 

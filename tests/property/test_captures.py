@@ -67,7 +67,8 @@ def random_connection(rng, port):
     routes = []
     for number in range(rng.randint(1, 3)):
         packets = connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, segment_size)
-        routes.append(list(map(random_route(rng), packets)))
+        send = random_route(rng)
+        routes.append([send(packet) for packet in packets])
     return [list(copies) for copies in zip(*routes, strict=True)]
 
 
@@ -187,9 +188,10 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
         file = io.BytesIO()
         sent = [random_pairs(rng) for _ in range(8)]
         writer = CaptureWriter(file)
-        steps = [
-            save_connection(writer, CLIENT._replace(port=rng.choice([1000, 2000])), exchanges) for exchanges in sent
-        ]
+        steps = []
+        for exchanges in sent:
+            client = CLIENT._replace(port=rng.choice([1000, 2000]))
+            steps.append(save_connection(writer, client, exchanges))
         while steps:
             chosen = rng.choice(steps[:2])
             try:

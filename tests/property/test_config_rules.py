@@ -43,9 +43,8 @@ def test_rule_of_a_level_is_the_last_one_up_to_it(rng: random.Random) -> None:
         initial = {level: old if level in replaced else checks[level] for level in defined_levels}
         configs = ConfigDef().define("a", ConfigType.STRING, validator=base, mv_validators=initial)
         configs.constrain("a", {level: checks[level] for level in replaced})
-        configs = Constraints(tuple(Constraint("a", level, checks[level]) for level in constrained_levels)).broker(
-            configs
-        )
+        constraints = tuple(Constraint("a", level, checks[level]) for level in constrained_levels)
+        configs = Constraints(constraints).broker(configs)
         assert list(configs.keys["a"].mv_validators) == sorted(levels)
 
         base_rules = ("base",) if base else ()
@@ -179,9 +178,8 @@ def draw_configs(rng: random.Random, samples: Mapping[str, Sample]) -> dict[str,
 def draw_image(rng: random.Random) -> Image:
     """Draw brokers with static configs, and dynamic configs of topics and of registered and unregistered brokers."""
     image = Image()
-    image.brokers = Brokers(
-        {broker_id: _draw_broker(rng, broker_id) for broker_id in rng.sample(range(9), rng.randrange(6))}
-    )
+    broker_ids = rng.sample(range(9), rng.randrange(6))
+    image.brokers = Brokers({broker_id: _draw_broker(rng, broker_id) for broker_id in broker_ids})
     owners = [Resource(Kind.BROKER, str(broker_id)) for broker_id in range(9)] + [Resource(Kind.BROKER, "")]
     configs = {owner: draw_configs(rng, BROKER) for owner in rng.sample(owners, rng.randrange(6))}
     configs |= {Resource(Kind.TOPIC, f"t{n}"): draw_configs(rng, TOPIC) for n in range(rng.randrange(4))}

@@ -27,9 +27,8 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
     batches += [[(secret, 0), (ConfigRecord(name=name), 0)] for name in 'a"\\\x7f\né']
     path = tmp_path / "test.checkpoint"
-    path.write_bytes(
-        b"".join(metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches)
-    )
+    encoded = [metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches]
+    path.write_bytes(b"".join(encoded))
 
     fast_code = dump_log.main([option, str(path)])
     fast_output = capsys.readouterr()

@@ -10,7 +10,7 @@ from kafkaproto.jsonform import JsonForm
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.seeding import SEED
 
-from .all_paths import codec_of, same
+from .all_paths import codec_of, is_identical
 from .random_messages import PAIRS, ROUNDS, random_message
 
 ODD_VALUES = [
@@ -68,7 +68,7 @@ def check_converter(convert, reference, direction, value, case):
     if direction == "to_json":
         assert repr(result) == repr(reference.to_json(value)), case
     else:
-        assert same(result, reference.from_json(value)), case
+        assert is_identical(result, reference.from_json(value)), case
     return True
 
 

@@ -28,7 +28,7 @@ def send(server, api, version, **fields):
         return client.ask(build_request(api, **fields), version)
 
 
-def create(server, replicas, count=1):
+def create_assigned_topic(server, replicas, count=1):
     """Create the topic ``t`` with ``count`` partitions, each on the given replicas."""
     assignments = [{"partition_index": index, "broker_ids": replicas} for index in range(count)]
     topic = {"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": assignments}

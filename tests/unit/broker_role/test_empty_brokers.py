@@ -15,7 +15,7 @@ from mockcontroller.exchange import requests
 from mockcontroller.failure_points.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
 from tests.differential.steps import View, registered, unfenced
-from tests.unit.broker_role.requests import create, send
+from tests.unit.broker_role.requests import create_assigned_topic, send
 from tests.unit.controller import harness
 from tests.unit.embedded.broker_metadata import ANYWHERE, metadata, port_of
 from tests.unit.storage.client import Client
@@ -64,7 +64,7 @@ def wait_for_replicas(server, replicas, isr):
 @pytest.fixture
 def mock():
     with running_cluster(nodes="1=4.4", broker_listen=ANYWHERE) as mock:
-        create(mock.bootstrap_server, [1])
+        create_assigned_topic(mock.bootstrap_server, [1])
         yield mock
 
 
@@ -77,7 +77,7 @@ def three_brokers():
 
 def test_restarted_broker_rejoins_every_isr(three_brokers):
     mock, server = three_brokers
-    create(server, [3, 2], count=2500)
+    create_assigned_topic(server, [3, 2], count=2500)
     mock.kill(3)
     wait_for_replicas(server, [3, 2], isr=[2])
     mock.start(3)
@@ -86,7 +86,7 @@ def test_restarted_broker_rejoins_every_isr(three_brokers):
 
 def test_reassignment_completes_once_its_target_runs(three_brokers):
     mock, server = three_brokers
-    create(server, [1, 2])
+    create_assigned_topic(server, [1, 2])
     mock.kill(3)
     assert reassign(server, [2, 3]) == ErrorCode.NONE
     wait_for_replicas(server, [2, 3, 1], isr=[1, 2])
@@ -98,7 +98,7 @@ def test_reassignment_completes_once_its_target_runs(three_brokers):
 
 def test_offsets_survive_their_coordinator(three_brokers):
     mock, server = three_brokers
-    create(server, [1])
+    create_assigned_topic(server, [1])
     servers = mock.bootstrap_server.split(",")
     codes = [commit(address, offset=5, group="b") for address in servers]
     assert codes == [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR, ErrorCode.NONE]
@@ -179,9 +179,8 @@ def test_fetch_waits_unless_its_topic_is_deleted(mock):
 @pytest.mark.filterwarnings("error")
 async def test_closed_connection_may_drop_a_pending_response():
     header = messages.RequestHeader(request_api_key=ApiKey.LIST_GROUPS)
-    context = requests.RequestContext(
-        Request(header, header_version=1, body=messages.ListGroupsRequest()), requests.Client("c", kind="broker")
-    )
+    request = Request(header, header_version=1, body=messages.ListGroupsRequest())
+    context = requests.RequestContext(request, requests.Client("c", kind="broker"))
     async with harness.running() as peer:
         peer.controller.answer(context)
         assert (await peer.controller.answer(context)).body.groups == []

@@ -5,7 +5,7 @@ import pytest
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from tests.unit.broker_role.requests import create, send
+from tests.unit.broker_role.requests import create_assigned_topic, send
 
 CONFIG_TYPE_LONG = 5
 
@@ -81,7 +81,7 @@ def test_group_and_metrics_configs_follow_the_release(server, release):
 
 
 def test_coordinator_follows_the_release(server, release):
-    create(server, [1])
+    create_assigned_topic(server, [1])
     topics = [{"name": "t", "partitions": [{}]}]
     unknown_group_code = ErrorCode.ILLEGAL_GENERATION if release == "3.9" else ErrorCode.GROUP_ID_NOT_FOUND
     for generation, code in ((3, unknown_group_code), (-1, ErrorCode.NONE)):

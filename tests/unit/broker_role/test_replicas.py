@@ -5,7 +5,7 @@ import pytest
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from tests.unit.broker_role.requests import create, send
+from tests.unit.broker_role.requests import create_assigned_topic, send
 
 
 def fetch(server):
@@ -46,7 +46,7 @@ def add_acl(server, operation, permission):
 def test_denied_topic_operation_is_rejected(request_partition, operation):
     with running(broker_listen="127.0.0.1:0", authorizer="standard", allow_everyone_if_no_acl_found=True) as mock:
         server = mock.bootstrap_server
-        create(server, [3000])
+        create_assigned_topic(server, [3000])
         add_acl(server, AclOperation.ALL, AclPermission.ALLOW)
         assert request_partition(server) == ErrorCode.NONE
         add_acl(server, operation, AclPermission.DENY)

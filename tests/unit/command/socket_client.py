@@ -16,7 +16,7 @@ from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 SCHEMA_SET = SchemaSet.bundled()
 
 
-def ask(
+def send_request(
     port: int, request: Message, version: int, *, client_id: str | None = "test", host: str = "127.0.0.1"
 ) -> Message:
     """Send one request on a new connection, and return the response."""
@@ -30,7 +30,7 @@ def ask(
     return SCHEMA_SET.decode_response(frame, key, version).body
 
 
-def cluster(port: int) -> DescribeClusterResponse:
-    body = ask(port, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2)
+def describe_cluster(port: int) -> DescribeClusterResponse:
+    body = send_request(port, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2)
     assert isinstance(body, DescribeClusterResponse)
     return body

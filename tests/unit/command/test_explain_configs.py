@@ -13,7 +13,14 @@ from mockcontroller import running
 from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET
-from tests.unit.storage.config_logs import BAD, PASSWORD, PYTHON, alter, fill, upgrade
+from tests.unit.storage.config_logs import (
+    CONSTRAINTS_SOURCE,
+    PASSWORD_CONFIG,
+    VIOLATIONS,
+    add_sample_configs,
+    alter,
+    upgrade,
+)
 from tests.unit.storage.samples import fingerprints
 
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
@@ -26,7 +33,7 @@ NO_CONFIGS_NOTE = "broker 2 reported no static configs: they are not audited for
 @pytest.fixture
 def rules(tmp_path: Path) -> tuple[str, str]:
     file = tmp_path / "rules.py"
-    file.write_text(PYTHON + SECRET_RULE)
+    file.write_text(CONSTRAINTS_SOURCE + SECRET_RULE)
     return "--config-constraints", str(file)
 
 
@@ -37,7 +44,7 @@ def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
     with running(
         data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID, metadata_version="4.3", topic="t"
     ) as mock:
-        fill(mock)
+        add_sample_configs(mock)
         if request.param:
             assert mock.snapshot() is not None
     return data_dir
@@ -54,7 +61,7 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tu
     verdict, _, _ = summary.partition(";")
     assert verdict == "blocked by 4 obstacles"
 
-    static_violation, default_violation, topic_violation = BAD
+    static_violation, default_violation, topic_violation = VIOLATIONS
     for facts in (
         (static_violation, "must be at least 8", "server.properties of broker 1", "--id 1"),
         (
@@ -63,7 +70,7 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tu
             "--entity-type brokers --entity-default --delete-config num.io.threads",
         ),
         (topic_violation, "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
-        (f"broker 1, dynamic {PASSWORD}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD}"),
+        (f"broker 1, dynamic {PASSWORD_CONFIG}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD_CONFIG}"),
     ):
         assert any(all(fact in line for fact in facts) for line in lines), facts
     assert f"  - {SECRETS_NOTE} 31\n  - {NO_CONFIGS_NOTE} 31\n" in out
@@ -81,7 +88,7 @@ def test_json_report_lists_violations_and_unaudited_brokers(
     configs = [obstacle["config"] for obstacle in report["obstacles"]]
     assert {(config["owner"], config["static"], config["name"], config["value"]) for config in configs} == {
         ("broker 1", True, "num.io.threads", "3"),
-        ("broker 1", False, PASSWORD, "[hidden]"),
+        ("broker 1", False, PASSWORD_CONFIG, "[hidden]"),
         ("the default of all brokers", False, "num.io.threads", "4"),
         ("topic t", False, "retention.ms", "7"),
     }
@@ -127,7 +134,7 @@ def test_config_obstacles_are_listed_after_node_obstacles(
         topic="t",
         register=["9990=4.0"],
     ) as mock:
-        fill(mock)
+        add_sample_configs(mock)
     assert explain(data_dir, *rules, "--format", "json", version="4.4") == BLOCKED
     obstacles = json.loads(capsys.readouterr().out)["obstacles"]
     causes = [obstacle["cause"] for obstacle in obstacles]
@@ -140,9 +147,8 @@ def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
     directory: Path, rules: tuple[str, str], capsys: Capture
 ) -> None:
     assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == BLOCKED
-    reasons = [
-        (obstacle["reason"], obstacle["remedy"]) for obstacle in json.loads(capsys.readouterr().out)["obstacles"]
-    ]
+    report = json.loads(capsys.readouterr().out)
+    reasons = [(obstacle["reason"], obstacle["remedy"]) for obstacle in report["obstacles"]]
     _, rules_path = rules
     with running(from_=directory, static_configs=True, config_constraints=rules_path) as mock:
         _, text = upgrade(mock, 31, dry_run=True)

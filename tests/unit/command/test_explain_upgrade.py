@@ -31,8 +31,8 @@ from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata
 from mockcontroller import running, running_cluster
 from mockcontroller.metadata.quorum import Voter as RecordedVoter
 from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, report_of
-from tests.unit.decisions.features.contexts import OF_4_0, OF_4_4, broker, controller
-from tests.unit.upgrade.config_records import config
+from tests.unit.decisions.features.contexts import RANGES_4_0, RANGES_4_4, build_broker, build_controller
+from tests.unit.upgrade.config_records import build_config
 
 
 def write_log(root: Path, *records: Message, dynamic: bool = True, metadata_version: int = 21) -> Path:
@@ -44,7 +44,7 @@ def write_log(root: Path, *records: Message, dynamic: bool = True, metadata_vers
         control.append(KRaftVersionRecord(kraft_version=1))
         control.append(VotersRecord(voters=[RecordedVoter(node_id).entry() for node_id in (3000, 3001)]))
     level = FeatureLevelRecord(name="metadata.version", feature_level=metadata_version)
-    registrations = [controller(node_id, OF_4_4) for node_id in (3000, 3001)]
+    registrations = [build_controller(node_id, RANGES_4_4) for node_id in (3000, 3001)]
     with LogWriter(root / "__cluster_metadata-0") as log:
         log.append(control_batch(control, base_offset=0, leader_epoch=1, timestamp=0), 1)
         messages = [(record, 0) for record in (level, *registrations, *records)]
@@ -60,8 +60,14 @@ def test_upgrade_without_obstacles_is_not_blocked(tmp_path: Path, capsys: Captur
 
 
 def test_report_lists_every_blocking_node(tmp_path: Path, capsys: Capture) -> None:
-    marked = controller(9992, OF_4_0, marker=True)
-    root = write_log(tmp_path, controller(9990, OF_4_0), broker(5, OF_4_0), controller(3001, OF_4_0), marked)
+    marked = build_controller(9992, RANGES_4_0, marker=True)
+    root = write_log(
+        tmp_path,
+        build_controller(9990, RANGES_4_0),
+        build_broker(5, RANGES_4_0),
+        build_controller(3001, RANGES_4_0),
+        marked,
+    )
     before = sorted((path, path.stat().st_mtime_ns) for path in root.rglob("*"))
     assert explain(root) == BLOCKED
     lines = capsys.readouterr().out.splitlines()
@@ -76,7 +82,7 @@ def test_report_lists_every_blocking_node(tmp_path: Path, capsys: Capture) -> No
 
 
 def test_json_report_lists_obstacles_and_updates(tmp_path: Path, capsys: Capture) -> None:
-    assert explain(write_log(tmp_path, controller(9990, OF_4_0)), "--format", "json") == BLOCKED
+    assert explain(write_log(tmp_path, build_controller(9990, RANGES_4_0)), "--format", "json") == BLOCKED
     report = json.loads(capsys.readouterr().out)
     assert report["blocked"] is True
     assert {obstacle["nodeId"] for obstacle in report["obstacles"]} == {9990}
@@ -93,27 +99,27 @@ def test_static_voters_default_to_those_of_the_last_election(tmp_path: Path, cap
 
 def test_static_list_is_the_voter_set_of_a_static_quorum(tmp_path: Path, capsys: Capture) -> None:
     """A node that is missing from the list is not a voter, even if it was one in the last election."""
-    root = write_log(tmp_path, controller(3001, OF_4_0), dynamic=False)
+    root = write_log(tmp_path, build_controller(3001, RANGES_4_0), dynamic=False)
     report = report_of(capsys, root)
     assert report["obstacles"][0]["role"] == "voter"
     report = report_of(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "registration without a voter"
 
     # In a dynamic quorum the log says who the voters are.
-    root = write_log(tmp_path / "dynamic", controller(3001, OF_4_0))
+    root = write_log(tmp_path / "dynamic", build_controller(3001, RANGES_4_0))
     report = report_of(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "voter"
 
 
 def test_d16_marker_does_not_imply_the_fork(tmp_path: Path) -> None:
-    root = write_log(tmp_path, controller(9990, OF_4_0, marker=True))
+    root = write_log(tmp_path, build_controller(9990, RANGES_4_0, marker=True))
     assert explain(root) == BLOCKED
     assert explain(root, "--behaviour", "patched") == NOT_BLOCKED
 
 
 @pytest.mark.parametrize(("behaviour", "code"), [("patched", NOT_BLOCKED), ("vanilla", BLOCKED)])
 def test_api_versions_reveal_the_fork(tmp_path, behaviour, code):
-    root = write_log(tmp_path, controller(9990, OF_4_0, marker=True))
+    root = write_log(tmp_path, build_controller(9990, RANGES_4_0, marker=True))
     with running(from_=root, release="4.2", behaviour=behaviour) as mock:
         assert explain(mock.bootstrap) == code
 
@@ -129,7 +135,8 @@ def test_unregistered_controllers_are_asked_or_reported_as_unchecked(tmp_path, c
 
 def test_truncated_log_gives_an_incomplete_report(tmp_path, capsys):
     with LogWriter(write_log(tmp_path) / "__cluster_metadata-0") as log:
-        log.append(metadata_batch([(controller(9990, OF_4_0), 0)], base_offset=0, leader_epoch=1, timestamp=0), 1)
+        stale = build_controller(9990, RANGES_4_0)
+        log.append(metadata_batch([(stale, 0)], base_offset=0, leader_epoch=1, timestamp=0), 1)
     (segment,) = tmp_path.rglob("*.log")
     segment.write_bytes(segment.read_bytes()[:-9])
     report = report_of(capsys, tmp_path)
@@ -160,7 +167,9 @@ def test_dead_static_voter_blocks_kraft_version_until_it_has_reported(killed, co
 
 def test_n6_live_cluster_has_the_obstacles_of_its_directory(tmp_path: Path, capsys: Capture) -> None:
     """Only the roles and remedies differ, because a live cluster shows which nodes are gone."""
-    root = write_log(tmp_path, controller(3001, OF_4_0), controller(9990, OF_4_0), broker(5, OF_4_0))
+    root = write_log(
+        tmp_path, build_controller(3001, RANGES_4_0), build_controller(9990, RANGES_4_0), build_broker(5, RANGES_4_0)
+    )
     with running(from_=root) as mock:
         assert explain(root, "--format", "json") == BLOCKED
         on_disk = json.loads(capsys.readouterr().out)
@@ -216,7 +225,7 @@ def test_stock_kafka_after_4_4_does_not_unregister_a_voter(options, code):
 def test_markdown_report_escapes_config_names_and_values(tmp_path, capsys):
     name = "listener.name.a$(echo  hi);b.max.connections"
     root = write_log(
-        tmp_path, config(ConfigResourceType.BROKER, "", name, "[link](x) ![i](y.png) &amp; http://z\n# title")
+        tmp_path, build_config(ConfigResourceType.BROKER, "", name, "[link](x) ![i](y.png) &amp; http://z\n# title")
     )
     assert explain(root, "--config-validation", "on", "--format", "markdown") == BLOCKED
     out = capsys.readouterr().out
@@ -281,7 +290,7 @@ def test_n6_verdict_needs_cluster_action_and_liveness_needs_describe(tmp_path: P
         assert err.count("\n") == 1
         assert "needs the permission CLUSTER_ACTION on the cluster" in err
 
-    with running(from_=write_log(tmp_path, controller(9990, OF_4_0), acl), authorizer="standard") as mock:
+    with running(from_=write_log(tmp_path, build_controller(9990, RANGES_4_0), acl), authorizer="standard") as mock:
         assert explain(mock.bootstrap) == BLOCKED
         out, err = capsys.readouterr()
         assert re.search("the state of nodes 3001, 9990.*: that needs DESCRIBE permission", out, re.IGNORECASE)

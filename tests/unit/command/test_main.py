@@ -29,7 +29,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.command.main import build_parser
 from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run
-from tests.unit.command.socket_client import SCHEMA_SET, ask, cluster
+from tests.unit.command.socket_client import SCHEMA_SET, describe_cluster, send_request
 from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
 
@@ -44,7 +44,7 @@ def test_ready_line_is_the_only_one_on_stdout() -> None:
         }
         assert mock.port > 0
         # Clients can connect at once, and get the real port.
-        response = cluster(mock.port)
+        response = describe_cluster(mock.port)
         assert [(node.broker_id, node.host, node.port) for node in response.brokers] == [(7, "127.0.0.1", mock.port)]
         result = mock.end()
     assert result.returncode == 0
@@ -182,9 +182,9 @@ def test_version_option_prints_the_version() -> None:
 
 def test_each_request_is_one_line_of_text() -> None:
     with MockProcess("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0") as mock:
-        cluster(mock.port)
-        ask(mock.port, UnregisterControllerRequest(controller_id=9990), version=0, client_id="evil\nline")
-        ask(mock.port, UnregisterControllerRequest(controller_id=1), version=0, client_id=None)
+        describe_cluster(mock.port)
+        send_request(mock.port, UnregisterControllerRequest(controller_id=9990), version=0, client_id="evil\nline")
+        send_request(mock.port, UnregisterControllerRequest(controller_id=1), version=0, client_id=None)
         lines = [line for line in mock.end().stderr.splitlines() if " 127.0.0.1:" in line and "INFO" not in line]
     # Time and peer differ from run to run.
     assert all(re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z 127\.0\.0\.1:\d+ ", line) for line in lines)
@@ -200,7 +200,7 @@ def test_each_request_is_one_line_of_text() -> None:
 def test_denied_request_is_rejected_and_logged() -> None:
     """S4: one log line gives the principal, the operation and the reason."""
     with MockProcess("--authorizer", "standard", "--super-users", "User:admin;User:kafka") as mock:
-        assert cluster(mock.port).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        assert describe_cluster(mock.port).error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         log = mock.end().stderr
     denial = "User:ANONYMOUS from 127.0.0.1 is denied ALTER on CLUSTER kafka-cluster for DescribeCluster: "
     assert len([line for line in log.splitlines() if denial in line]) == 1
@@ -209,12 +209,12 @@ def test_denied_request_is_rejected_and_logged() -> None:
 @pytest.mark.parametrize("options", [["--super-users", "User:ANONYMOUS"], ["--allow-everyone-if-no-acl-found"]])
 def test_options_can_authorize_the_anonymous_user(options: list[str]) -> None:
     with MockProcess("--authorizer", "standard", *options) as mock:
-        assert cluster(mock.port).error_code == ErrorCode.NONE
+        assert describe_cluster(mock.port).error_code == ErrorCode.NONE
 
 
 def test_each_request_is_one_line_of_json() -> None:
     with MockProcess("--log-format", "json") as mock:
-        ask(mock.port, ApiVersionsRequest(client_software_name="x", client_software_version="1"), version=4)
+        send_request(mock.port, ApiVersionsRequest(client_software_name="x", client_software_version="1"), version=4)
         events = [json.loads(line) for line in mock.end().stderr.splitlines()]
     (event,) = [entry for entry in events if entry["event"] == "request"]
     assert event.pop("time").endswith("Z")
@@ -244,19 +244,21 @@ def test_other_protocols_are_named_in_one_line() -> None:
 
 def test_clients_get_the_advertised_address() -> None:
     with MockProcess("--advertise", "controller.example:19093") as mock:
-        assert [(node.host, node.port) for node in cluster(mock.port).brokers] == [("controller.example", 19093)]
+        (node,) = describe_cluster(mock.port).brokers
+        assert node.host == "controller.example"
+        assert node.port == 19093
         assert mock.ready["bootstrap_controller"] == f"127.0.0.1:{mock.port}"
 
 
 def test_advertised_port_0_means_the_bound_port() -> None:
     with MockProcess("--advertise", "localhost:0") as mock:
-        assert [(node.host, node.port) for node in cluster(mock.port).brokers] == [("localhost", mock.port)]
+        assert [(node.host, node.port) for node in describe_cluster(mock.port).brokers] == [("localhost", mock.port)]
 
 
 def test_wildcard_is_reached_by_loopback() -> None:
     with MockProcess("--listen", "0.0.0.0:0", "--advertise", "127.0.0.1:0") as mock:
         assert mock.ready["bootstrap_controller"] == f"127.0.0.1:{mock.port}"
-        assert cluster(mock.port).controller_id == 3000
+        assert describe_cluster(mock.port).controller_id == 3000
 
 
 def test_mock_listens_on_ipv6() -> None:
@@ -267,7 +269,9 @@ def test_mock_listens_on_ipv6() -> None:
         pytest.skip("this machine has no IPv6")
     with MockProcess("--listen", "[::1]:0") as mock:
         assert mock.ready["bootstrap_controller"] == f"[::1]:{mock.port}"
-        body = ask(mock.port, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2, host="::1")
+        body = send_request(
+            mock.port, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2, host="::1"
+        )
         assert isinstance(body, DescribeClusterResponse)
         assert body.brokers[0].host == "::1"
 
@@ -319,7 +323,7 @@ def wait_until_serving(process: subprocess.Popen[str], port: int) -> None:
     while process.poll() is None:
         assert time.monotonic() < deadline
         with contextlib.suppress(ConnectionRefusedError):
-            assert cluster(port).controller_id == 3000
+            assert describe_cluster(port).controller_id == 3000
             return
 
 

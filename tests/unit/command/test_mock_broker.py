@@ -189,11 +189,8 @@ def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> No
                 cluster.resign()
             new_leader = cluster.wait_for(lambda: max(cluster.active_id, 0))
             assert new_leader != old_leader
-            until(
-                lambda: any(
-                    request.api_key == ApiKey.BROKER_HEARTBEAT for request in cluster.nodes[new_leader].received
-                )
-            )
+            leader = cluster.nodes[new_leader]
+            until(lambda: any(request.api_key == ApiKey.BROKER_HEARTBEAT for request in leader.received))
             assert process.end().code == 0
         assert [record.NAME for record in cluster.records].count("RegisterBrokerRecord") == 1
 

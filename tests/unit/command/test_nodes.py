@@ -16,7 +16,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.command.process import MockProcess, run
-from tests.unit.command.socket_client import ask, cluster
+from tests.unit.command.socket_client import describe_cluster, send_request
 
 NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
 
@@ -36,7 +36,7 @@ def test_ready_line_lists_all_addresses() -> None:
 
         endpoints = [(int(node_id), "127.0.0.1", _parse_port(address)) for node_id, address in nodes.items()]
         for address in nodes.values():
-            response = cluster(_parse_port(address))
+            response = describe_cluster(_parse_port(address))
             listed = [(node.broker_id, node.host, node.port) for node in response.brokers]
             assert listed == [*endpoints, (9990, "127.0.0.1", 1)]
             assert response.controller_id == 3000
@@ -50,7 +50,7 @@ def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
     with MockProcess("--nodes", NODES) as mock:
         has_unregister_api = {}
         for node_id, address in mock.ready["nodes"].items():
-            body = ask(_parse_port(address), ApiVersionsRequest(), version=0)
+            body = send_request(_parse_port(address), ApiVersionsRequest(), version=0)
             assert isinstance(body, ApiVersionsResponse)
             has_unregister_api[node_id] = ApiKey.UNREGISTER_CONTROLLER in {api.api_key for api in body.api_keys}
     assert has_unregister_api == {"3000": True, "3001": False, "3002": True}
@@ -75,10 +75,9 @@ def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() ->
 
 def test_advertised_host_applies_to_all_nodes() -> None:
     with MockProcess("--nodes", NODES, "--advertise", "mock.example:0") as mock:
-        response = cluster(_parse_port(mock.ready["nodes"]["3000"]))
-        assert [(node.host, node.port) for node in response.brokers] == [
-            ("mock.example", _parse_port(address)) for address in mock.ready["nodes"].values()
-        ]
+        response = describe_cluster(_parse_port(mock.ready["nodes"]["3000"]))
+        expected = [("mock.example", _parse_port(address)) for address in mock.ready["nodes"].values()]
+        assert [(node.host, node.port) for node in response.brokers] == expected
 
 
 @pytest.mark.parametrize("nodes", [["--nodes", "3000=4.4"], []])
@@ -87,11 +86,11 @@ def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> 
     with MockProcess(*nodes, "--voters", "3000,3001", "--absent-voters", "down") as mock:
         assert mock.ready["node_id"] == NO_LEADER
         port = _parse_port(mock.ready["bootstrap_controller"])
-        versions = ask(port, ApiVersionsRequest(), version=0)
+        versions = send_request(port, ApiVersionsRequest(), version=0)
         assert isinstance(versions, ApiVersionsResponse)
         assert versions.error_code == ErrorCode.NONE
-        assert cluster(port).error_code == ErrorCode.UNSUPPORTED_VERSION
-        response = ask(port, UnregisterControllerRequest(controller_id=9990), version=0)
+        assert describe_cluster(port).error_code == ErrorCode.UNSUPPORTED_VERSION
+        response = send_request(port, UnregisterControllerRequest(controller_id=9990), version=0)
         assert isinstance(response, UnregisterControllerResponse)
         assert response.error_code == ErrorCode.NOT_CONTROLLER
 
@@ -99,7 +98,7 @@ def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> 
 def test_voters_that_are_absent_and_down_may_be_the_minority() -> None:
     with MockProcess("--nodes", NODES, "--voters", "3000,3001,3002,3003", "--absent-voters", "down") as mock:
         assert mock.ready["node_id"] == 3000
-        response = cluster(_parse_port(mock.ready["nodes"]["3002"]))
+        response = describe_cluster(_parse_port(mock.ready["nodes"]["3002"]))
         assert [node.broker_id for node in response.brokers] == [3000, 3001, 3002]
 
 

@@ -126,9 +126,8 @@ async def test_absent_voter_leads_only_while_no_other_voter_runs() -> None:
     """It leads in a new epoch, and gives way to the next voter that starts."""
     async with running_quorum("3000=4.4,3001=4.4", voters=(3000, ABSENT_VOTER, 3001)) as quorum:
         quorum.active.controller.hand_over()
-        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001), LeaderView(3001, epoch=2)), (
-            "a running voter is preferred"
-        )
+        # A running voter is preferred.
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001), LeaderView(3001, epoch=2))
 
         await quorum.kill(3000)
         quorum.active.controller.hand_over()

@@ -62,9 +62,8 @@ async def test_fetching_node_is_listed_as_observer() -> None:
 
         end_offset = await catch_up(peer)
         partition, _ = await describe_quorum(peer)
-        assert [get_progress(replica) for replica in partition.observers] == [
-            Progress(FOLLOWER, end_offset, fetched_ms=NOW_MS, caught_up_ms=NOW_MS)
-        ]
+        (observer,) = partition.observers
+        assert get_progress(observer) == Progress(FOLLOWER, end_offset, fetched_ms=NOW_MS, caught_up_ms=NOW_MS)
         assert [replica.replica_id for replica in partition.current_voters] == [3000]
 
         # A new leader knows no observers yet.

@@ -180,10 +180,8 @@ def test_results_repeat_nested_quota_entities() -> None:
 
 def test_summary_is_the_error_name_or_an_unknown_code() -> None:
     assert summarize_errors(UpdateFeaturesResponse()) == "NONE"
-    assert (
-        summarize_errors(UpdateFeaturesResponse(error_code=ErrorCode.INVALID_UPDATE_VERSION))
-        == "INVALID_UPDATE_VERSION"
-    )
+    rejected = UpdateFeaturesResponse(error_code=ErrorCode.INVALID_UPDATE_VERSION)
+    assert summarize_errors(rejected) == "INVALID_UPDATE_VERSION"
     assert summarize_errors(UpdateFeaturesResponse(error_code=999)) == "999"
 
 

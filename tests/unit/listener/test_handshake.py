@@ -193,9 +193,7 @@ async def test_expired_session_is_closed_unless_it_reauthenticates(
         await client.send(build_requests(3))
         assert await client.receive_rest() == b""
     assert controller.handled == [1, 2]
-    assert [record.getMessage() for record in caplog.records] == [
-        "client:1: closed: the session of User:alice expired without re-authentication"
-    ]
+    assert caplog.messages == ["client:1: closed: the session of User:alice expired without re-authentication"]
 
 
 async def test_failed_reauthentication_closes_the_connection(autojump_clock: trio.testing.MockClock) -> None:
@@ -209,8 +207,6 @@ async def test_failed_reauthentication_closes_the_connection(autojump_clock: tri
             + build_requests(1)
         )
         response = await client.receive_rest()
-    assert (
-        response
-        == HANDSHAKE_RESPONSE + encode_auth_response(session_lifetime_ms=3000) + HANDSHAKE_RESPONSE + AUTH_FAILED
-    )
+    accepted = encode_auth_response(session_lifetime_ms=3000)
+    assert response == HANDSHAKE_RESPONSE + accepted + HANDSHAKE_RESPONSE + AUTH_FAILED
     assert controller.handled == []

@@ -5,7 +5,6 @@ The reference is the controller listener of real Kafka, and K5 for whatever cann
 
 from __future__ import annotations
 
-import contextlib
 import logging
 
 import pytest
@@ -27,28 +26,22 @@ from tests.unit.listener.stand_ins import (
 )
 
 
-async def exchange(data: bytes, *, size: int | None, end: bool) -> bytes:
-    async with open_client(StandIn()) as client:
-        await client.send(data, size=size)
-        if end:
-            await client.stream.send_eof()
-        return await client.receive_rest()
-
-
 @pytest.mark.parametrize("size", [None, 1, 7])
 @pytest.mark.parametrize(("data", "expected", "client_closes"), EXCHANGES)
 async def test_exchange_gives_its_responses_whole_and_in_pieces(
     data: bytes, expected: bytes, client_closes: bool, size: int | None, autojump_clock: trio.testing.MockClock
 ) -> None:
     """Requests before an invalid frame or a half-close get their responses, and then the connection closes."""
-    if size is not None and not client_closes:
-        # The server may be gone before the last pieces are sent, as with a real socket.
-        async with open_client(StandIn()) as client:
-            with contextlib.suppress(trio.BrokenResourceError):
-                await client.send(data, size=size)
-            assert await client.receive_rest() == expected
-    else:
-        assert await exchange(data, size=size, end=client_closes) == expected
+    async with open_client(StandIn()) as client:
+        try:
+            await client.send(data, size=size)
+        except trio.BrokenResourceError:
+            # The server may close before the last pieces are sent, as with a real socket.
+            if size is None or client_closes:
+                raise
+        if client_closes:
+            await client.stream.send_eof()
+        assert await client.receive_rest() == expected
 
 
 async def test_one_request_of_a_connection_is_handled_at_a_time() -> None:
@@ -89,17 +82,13 @@ async def test_ready_responses_are_sent_when_the_next_one_has_to_wait() -> None:
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
     async with open_client(controller) as client:
-        await client.send(
-            build_requests(10, 11) + build_unregister(HELD_ID, correlation_id=12) + build_requests(13, 14)
-        )
+        held_request = build_unregister(HELD_ID, correlation_id=12)
+        await client.send(build_requests(10, 11) + held_request + build_requests(13, 14))
         await client.expect(build_responses(10, 11))
         assert controller.handled == [10, 11, 12]
         controller.held[HELD_ID].set()
         await client.expect(build_responses(12, 13, 14))
-    assert [len(sent) for sent in client.served.sent] == [
-        len(build_responses(10, 11)),
-        len(build_responses(12, 13, 14)),
-    ]
+    assert client.served.sent == [build_responses(10, 11), build_responses(12, 13, 14)]
 
 
 async def test_responses_are_sent_before_each_wait_in_a_burst() -> None:
@@ -272,16 +261,13 @@ async def test_peer_that_does_not_read_early_responses_is_closed(
     caplog.set_level(logging.INFO, "mockcontroller.server")
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
-    async with open_client(
-        controller, limits=Limits(idle_timeout=10), pair=trio.testing.lockstep_stream_pair
-    ) as client:
+    limits = Limits(idle_timeout=10)
+    async with open_client(controller, limits=limits, pair=trio.testing.lockstep_stream_pair) as client:
         start = trio.current_time()
         await client.send(build_requests(10) + build_unregister(HELD_ID, correlation_id=11))
         await client.ended.wait()
         assert trio.current_time() - start == pytest.approx(10, abs=0.1)
-    assert [record.getMessage() for record in caplog.records] == [
-        "client:1: closed: the peer did not read its responses for 10 s"
-    ]
+    assert caplog.messages == ["client:1: closed: the peer did not read its responses for 10 s"]
 
 
 async def test_requests_are_shown_to_the_observer_before_the_controller_gets_them() -> None:

@@ -37,9 +37,8 @@ def other_authority(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 def build_server(controller: PrincipalRecorder, certificates: Certificates, **settings: str) -> Server:
     properties = certificates.key("localhost") | certificates.trust()
     properties |= {name.replace("_", "."): value for name, value in settings.items()}
-    return Server(
-        controller, access={"CONTROLLER": ListenerSecurity(CONTROLLER._replace(protocol="SSL", settings=properties))}
-    )
+    listener = CONTROLLER._replace(protocol="SSL", settings=properties)
+    return Server(controller, access={"CONTROLLER": ListenerSecurity(listener)})
 
 
 def wrap_in_tls(client: Client, settings: dict[str, str]) -> trio.SSLStream[trio.abc.Stream]:

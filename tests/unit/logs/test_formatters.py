@@ -272,9 +272,8 @@ def test_polling_of_nodes_is_logged_for_debugging_only(
     """Each node polls several times a second, which would drown out the other lines."""
     key = body.schema().api_key
     assert key is not None
-    context = RequestContext(
-        Request(RequestHeader(request_api_key=key), header_version=2, body=body), Client("127.0.0.1:40123")
-    )
+    request = Request(RequestHeader(request_api_key=key), header_version=2, body=body)
+    context = RequestContext(request, Client("127.0.0.1:40123"))
     for threshold in (logging.INFO, logging.DEBUG):
         stream = io.StringIO()
         formatters.configure("json", stream=stream, level=threshold)

@@ -55,10 +55,8 @@ UNFENCE = -1
 
 def replay(*records: Message, level: int = 33) -> Image:
     log = InMemoryLog()
-    log.append(
-        PendingBatch.data(FeatureLevelRecord(name="metadata.version", feature_level=level)), epoch=1, timestamp=0
-    )
-    for record in records:
+    level_record = FeatureLevelRecord(name="metadata.version", feature_level=level)
+    for record in (level_record, *records):
         log.append(PendingBatch.data(record), epoch=1, timestamp=0)
     image = Image()
     for batch in log:
@@ -69,7 +67,7 @@ def replay(*records: Message, level: int = 33) -> Image:
 def take_snapshot(*log_records: Message, level: int = 33) -> list[Message]:
     """Replay records, and return the snapshot without its metadata.version. Check that the snapshot reads back."""
     image = replay(*log_records, level=level)
-    records = list(image.records())[1:]
+    _metadata_version, *records = image.records()
     for record in records:
         version = record_version(record, level)
         assert kafkaproto.decode(type(record), version, kafkaproto.encode(record, version)) == record
@@ -105,29 +103,40 @@ def test_every_metadata_record_of_4_4_can_be_replayed() -> None:
     assert not names - _SECTION_REPLAYS.keys() - _IMAGE_REPLAYS.keys()
 
 
-def test_brokers_are_replaced_changed_and_removed() -> None:
-    assert take_snapshot(build_broker(), build_broker(cordoned_log_dirs=[DIR_1])) == [
-        build_broker(cordoned_log_dirs=[DIR_1])
-    ]
-    assert take_snapshot(build_broker(), build_change(fenced=UNFENCE)) == [build_broker(fenced=False)]
-    assert take_snapshot(build_broker(fenced=False), build_change(fenced=FENCE)) == [build_broker()]
-    assert take_snapshot(build_broker(), build_change(in_controlled_shutdown=1)) == [
-        build_broker(in_controlled_shutdown=True)
-    ]
-    assert take_snapshot(build_broker(), build_change(cordoned_log_dirs=[])) == [build_broker(cordoned_log_dirs=[])]
+@pytest.mark.parametrize(
+    ("record", "changed_fields"),
+    [
+        (build_broker(cordoned_log_dirs=[DIR_1]), {"cordoned_log_dirs": [DIR_1]}),
+        (build_change(fenced=UNFENCE), {"fenced": False}),
+        (build_change(in_controlled_shutdown=1), {"in_controlled_shutdown": True}),
+        (build_change(cordoned_log_dirs=[]), {"cordoned_log_dirs": []}),
+        (UnfenceBrokerRecord(id=7, epoch=5), {"fenced": False}),
+    ],
+)
+def test_record_updates_the_broker_registration(record, changed_fields) -> None:
+    assert take_snapshot(build_broker(), record) == [build_broker(**changed_fields)]
+
+
+@pytest.mark.parametrize("record", [build_change(fenced=FENCE), FenceBrokerRecord(id=7, epoch=5)])
+def test_record_fences_the_broker(record) -> None:
+    assert take_snapshot(build_broker(fenced=False), record) == [build_broker(fenced=True)]
+
+
+def test_empty_log_dirs_in_a_change_keep_the_previous_ones() -> None:
     (registration,) = take_snapshot(build_broker(), build_change(log_dirs=[DIR_2]), build_change(log_dirs=[]))
     assert isinstance(registration, RegisterBrokerRecord)
     assert registration.log_dirs == [DIR_2]
-    assert take_snapshot(build_broker(), UnfenceBrokerRecord(id=7, epoch=5)) == [build_broker(fenced=False)]
-    assert take_snapshot(build_broker(fenced=False), FenceBrokerRecord(id=7, epoch=5)) == [build_broker()]
+
+
+def test_unregistered_broker_is_removed() -> None:
     assert take_snapshot(build_broker(), UnregisterBrokerRecord(broker_id=7)) == []
 
 
 def test_change_for_an_earlier_broker_epoch_is_ignored() -> None:
     stale_change = BrokerRegistrationChangeRecord(broker_id=7, broker_epoch=4, fenced=UNFENCE)
-    assert take_snapshot(
-        build_broker(), stale_change, UnfenceBrokerRecord(id=7, epoch=4), UnfenceBrokerRecord(id=8, epoch=5)
-    ) == [build_broker()]
+    stale_unfence = UnfenceBrokerRecord(id=7, epoch=4)
+    unknown_broker = UnfenceBrokerRecord(id=8, epoch=5)
+    assert take_snapshot(build_broker(), stale_change, stale_unfence, unknown_broker) == [build_broker()]
 
 
 @pytest.mark.parametrize(("level", "version"), [(7, 1), (8, 2), (17, 3), (30, 4)])
@@ -154,28 +163,28 @@ def build_partition(**overrides: object) -> PartitionRecord:
     return PartitionRecord(**{**fields, **overrides})  # type: ignore[arg-type]
 
 
-def test_partition_change_updates_fields_and_epochs() -> None:
+def test_topic_and_partition_reach_the_snapshot() -> None:
+    records = [TopicRecord(name="t", topic_id=TOPIC), build_partition()]
+    assert take_snapshot(*records) == records
+
+
+@pytest.mark.parametrize(
+    ("changes", "side_effects"),
+    [
+        ({}, {}),
+        ({"leader": 2, "isr": [2]}, {"leader_epoch": 5}),
+        ({"leader": -1, "leader_recovery_state": 1}, {"leader_epoch": 5}),
+        (
+            {"eligible_leader_replicas": [], "last_known_elr": [3], "adding_replicas": [4]},
+            {"eligible_leader_replicas": None},
+        ),
+    ],
+)
+def test_partition_change_updates_fields_and_epochs(changes, side_effects) -> None:
     topic = TopicRecord(name="t", topic_id=TOPIC)
-
-    def snapshot_after(**overrides: object) -> list[Message]:
-        return take_snapshot(
-            topic, build_partition(), PartitionChangeRecord(partition_id=0, topic_id=TOPIC, **overrides)
-        )  # type: ignore[arg-type]
-
-    assert take_snapshot(topic, build_partition()) == [topic, build_partition()]
-    assert snapshot_after() == [topic, build_partition(partition_epoch=9)]
-    assert snapshot_after(leader=2, isr=[2]) == [
-        topic,
-        build_partition(leader=2, leader_epoch=5, partition_epoch=9, isr=[2]),
-    ]
-    assert snapshot_after(leader=-1, leader_recovery_state=1) == [
-        topic,
-        build_partition(leader=-1, leader_epoch=5, partition_epoch=9, leader_recovery_state=1),
-    ]
-    assert snapshot_after(eligible_leader_replicas=[], last_known_elr=[3], adding_replicas=[4]) == [
-        topic,
-        build_partition(partition_epoch=9, eligible_leader_replicas=None, last_known_elr=[3], adding_replicas=[4]),
-    ]
+    change = PartitionChangeRecord(partition_id=0, topic_id=TOPIC, **changes)
+    expected = build_partition(partition_epoch=9, **(changes | side_effects))
+    assert take_snapshot(topic, build_partition(), change) == [topic, expected]
 
 
 def test_clear_elr_applies_to_all_topics_or_the_named_one() -> None:
@@ -208,9 +217,8 @@ def test_change_of_a_partition_loses_no_field() -> None:
         after = topics.partitions(TOPIC)[0]
         return {name: getattr(after, name) for name in after.FIELDS}
 
-    unchanged = {name: getattr(before, name) for name in before.FIELDS} | {
-        "partition_epoch": before.partition_epoch + 1
-    }
+    unchanged = {name: getattr(before, name) for name in before.FIELDS}
+    unchanged["partition_epoch"] += 1
     assert apply_change(PartitionChangeRecord()) == unchanged
     for name in set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id"}:
         change = PartitionChangeRecord()
@@ -243,14 +251,11 @@ def test_quota_is_identified_by_its_entity_in_any_order() -> None:
 
 
 def test_credential_is_identified_by_user_and_mechanism() -> None:
-    def build_credential(salt: bytes) -> UserScramCredentialRecord:
-        return UserScramCredentialRecord(name="u", mechanism=1, salt=salt)
-
-    assert take_snapshot(build_credential(b"a"), build_credential(b"b")) == [build_credential(b"b")]
-    assert take_snapshot(build_credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=2)) == [
-        build_credential(b"a")
-    ]
-    assert take_snapshot(build_credential(b"a"), RemoveUserScramCredentialRecord(name="u", mechanism=1)) == []
+    credential = UserScramCredentialRecord(name="u", mechanism=1, salt=b"a")
+    replacement = UserScramCredentialRecord(name="u", mechanism=1, salt=b"b")
+    assert take_snapshot(credential, replacement) == [replacement]
+    assert take_snapshot(credential, RemoveUserScramCredentialRecord(name="u", mechanism=2)) == [credential]
+    assert take_snapshot(credential, RemoveUserScramCredentialRecord(name="u", mechanism=1)) == []
 
 
 def test_delegation_token_is_kept_until_removed() -> None:
@@ -275,10 +280,9 @@ def test_unknown_tags_do_not_reach_the_snapshot() -> None:
     )
     assert take_snapshot(quota) == [ClientQuotaRecord(entity=[EntityData(entity_type="u")])]
     assert quota.entity[0].unknown_tagged_fields == tags
-    assert take_snapshot(build_partition(unknown_tagged_fields=tags), TopicRecord(name="t", topic_id=TOPIC)) == [
-        TopicRecord(name="t", topic_id=TOPIC),
-        build_partition(),
-    ]
+
+    topic = TopicRecord(name="t", topic_id=TOPIC)
+    assert take_snapshot(build_partition(unknown_tagged_fields=tags), topic) == [topic, build_partition()]
 
 
 def test_aborted_transaction_rolls_back_every_section() -> None:

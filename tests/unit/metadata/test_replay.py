@@ -113,7 +113,8 @@ def test_d17_marking_keeps_the_registration_findable() -> None:
 def test_unknown_tags_do_not_reach_the_image() -> None:
     """K1: declared fields only, as in Kafka."""
     record = _build_registration(7, ("metadata.version", 7, 25), unknown_tagged_fields=[UnknownTag(9, b"x")])
-    snapshot = list(_replay(_build_log(PendingBatch.data(record))).records())
+    log = _build_log(PendingBatch.data(record))
+    snapshot = list(_replay(log).records())
     assert snapshot == [_build_registration(7, ("metadata.version", 7, 25))]
 
 
@@ -137,9 +138,12 @@ def test_null_value_deletes_a_config() -> None:
             resource_type=ConfigResourceType.BROKER, resource_name="", name="min.insync.replicas", value=value
         )
 
-    image = _replay(_build_log(PendingBatch.data(build_config("2"))))
+    setting = PendingBatch.data(build_config("2"))
+    image = _replay(_build_log(setting))
     assert list(image.records()) == [build_config("2")]
-    image = _replay(_build_log(PendingBatch.data(build_config("2")), PendingBatch.data(build_config(None))))
+
+    deletion = PendingBatch.data(build_config(None))
+    image = _replay(_build_log(setting, deletion))
     assert list(image.records()) == []
 
 

@@ -7,7 +7,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.table import OptionError
-from tests.unit.broker_role.requests import create, send
+from tests.unit.broker_role.requests import create_assigned_topic, send
 
 ANY_PORT = "127.0.0.1:0"
 MIN_ISR = "min.insync.replicas"
@@ -32,7 +32,7 @@ def test_metadata_creates_a_topic_only_if_the_broker_allows_it(value, created):
         server = mock.bootstrap_server
         response = send(server, "Metadata", version=12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
         assert response.topics[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        create(server, [3000])  # Commits after the automatic creation, if there is one.
+        create_assigned_topic(server, [3000])  # Commits after the automatic creation, if there is one.
         response = send(server, "Metadata", version=12, topics=None)
         assert [topic.name for topic in response.topics] == [*created, "t"]
         assert list_synonyms(server, BROKER, "3000", "auto.create.topics.enable")[0] == (value.lower(), STATIC)
@@ -42,7 +42,7 @@ def test_metadata_creates_a_topic_only_if_the_broker_allows_it(value, created):
 def test_brokers_and_topics_report_a_static_min_isr(release, cluster_default):
     with running_cluster(nodes=f"1={release}", broker_listen=ANY_PORT, override=f"{MIN_ISR}=2") as mock:
         server = mock.bootstrap_server
-        create(server, [1])
+        create_assigned_topic(server, [1])
         assert list_synonyms(server, BROKER, "") == cluster_default
         assert list_synonyms(server, BROKER, "1") == [*cluster_default, ("2", STATIC), ("1", DEFAULT)]
         assert list_synonyms(server, TOPIC, "t") == [*cluster_default, ("2", STATIC), ("1", DEFAULT)]

@@ -71,9 +71,8 @@ def test_allowed_operation_may_imply_describe_or_describe_configs(operation: Acl
     assert is_allowed(operation, build_acl(operation))
     assert is_allowed(operation, build_acl(AclOperation.ALL))
     allow_all = build_acl(AclOperation.ALL)
-    assert is_allowed(AclOperation.DESCRIBE, allow_all, build_acl(operation, DENY)) == (
-        operation != AclOperation.DESCRIBE
-    )
+    may_describe = is_allowed(AclOperation.DESCRIBE, allow_all, build_acl(operation, DENY))
+    assert may_describe == (operation != AclOperation.DESCRIBE)
     assert not is_allowed(operation, allow_all, build_acl(AclOperation.ALL, DENY))
 
 
@@ -83,9 +82,8 @@ def test_patterns_match_literally_by_prefix_or_by_wildcard() -> None:
     longer = AclPattern(AclResourceType.TOPIC, "orders-eu")
     for on, names in ((ORDERS, {"orders"}), (prefix, {"orders", "orders-eu"}), (everything, {"orders", "orders-eu"})):
         for resource in (ORDERS, longer):
-            assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=on), on=resource) == (
-                resource.name in names
-            )
+            may_read = is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=on), on=resource)
+            assert may_read == (resource.name in names)
     literal = AclPattern(AclResourceType.TOPIC, "ord")
     assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=literal))
     star_prefix = AclPattern(AclResourceType.TOPIC, "*", PatternType.PREFIXED)
@@ -103,9 +101,8 @@ def test_wildcard_skips_names_that_begin_with_a_star() -> None:
 
 def test_acl_applies_only_to_its_principal() -> None:
     assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"))
-    assert is_allowed(
-        AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"), requester=Requester("Group:x", "1.1.1.1")
-    )
+    group = Requester("Group:x", "1.1.1.1")
+    assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"), requester=group)
     assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:Alice"))
     assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="Group:*"))
 
@@ -113,9 +110,8 @@ def test_acl_applies_only_to_its_principal() -> None:
 def test_acl_applies_only_to_its_host() -> None:
     assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, host="10.0.0.1"))
     assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, host="10.0.0.2"))
-    assert not is_allowed(
-        AclOperation.READ, build_acl(AclOperation.READ), build_acl(AclOperation.READ, DENY, host="10.0.0.1")
-    )
+    denial = build_acl(AclOperation.READ, DENY, host="10.0.0.1")
+    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ), denial)
 
 
 def test_host_ranges_apply_from_4_4() -> None:

@@ -85,7 +85,8 @@ def test_public_key_is_not_accepted_as_a_shared_secret(tmp_path: Path) -> None:
     rules = TokenRules.of({JWKS_URL: (tmp_path / "key.pem").as_uri(), **ANY_AUDIENCE_AND_ISSUER})
     assert rules.verify(jwt.encode(build_claims(), RSA_KEY, "RS512")).user == "alice"
     body = jwt.encode(build_claims(), SHARED_SECRET, "HS256").rpartition(".")[0]
-    signature = jwt.utils.base64url_encode(jwt.get_algorithm_by_name("HS256").sign(body.encode(), pem)).decode()
+    forged = jwt.get_algorithm_by_name("HS256").sign(body.encode(), pem)
+    signature = jwt.utils.base64url_encode(forged).decode()
     assert "none of the keys signed its token (HS256)" in get_rejection(rules, f"{body}.{signature}")
 
 

@@ -244,10 +244,8 @@ def test_invalid_token_is_rejected_after_the_clients_acknowledgement() -> None:
 
 
 def test_bearer_rejects_impersonation_and_malformed_messages() -> None:
-    assert (
-        "another user"
-        in expect_rejection(begin_authentication("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1").reason
-    )
+    rejection = expect_rejection(begin_authentication("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1")
+    assert "another user" in rejection.reason
     assert "malformed" in expect_rejection(begin_authentication("OAUTHBEARER"), b"hello").reason
 
 
@@ -266,10 +264,8 @@ def test_reauthentication_must_keep_the_principal_and_mechanism() -> None:
     server.answer(build_authenticate(ALICE))
     assert server.session == before
 
-    assert (
-        "cannot change the principal: it was User:alice"
-        in expect_rejection(begin_authentication(before=before), BOB).reason
-    )
+    rejection = expect_rejection(begin_authentication(before=before), BOB)
+    assert "cannot change the principal: it was User:alice" in rejection.reason
 
     with pytest.raises(AuthenticationFailedError, match="with another mechanism") as raised:
         begin_authentication("SCRAM-SHA-512", before=before).answer(build_authenticate(b"n,,n=alice,r=abc"))

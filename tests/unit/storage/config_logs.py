@@ -12,7 +12,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController
-from tests.unit.decisions.configs.reporting_brokers import telling
+from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.config_requests import (
     BROKER,
     CANARY,
@@ -23,9 +23,9 @@ from tests.unit.handlers.config_requests import (
 )
 from tests.unit.handlers.feature_requests import build_feature_update
 
-WITH_CONFIGS = SchemaSet.bundled("static-configs")
-PASSWORD = "listener.name.internal.ssl.key.password"
-PYTHON = """
+STATIC_CONFIGS_CODEC = SchemaSet.bundled("static-configs")
+PASSWORD_CONFIG = "listener.name.internal.ssl.key.password"
+CONSTRAINTS_SOURCE = """
 from kafkaproto.config.constraints import Constraint
 from kafkaproto.config.validators import at_least
 
@@ -34,7 +34,7 @@ CONSTRAINTS = [
     Constraint("retention.ms", 31, at_least(1000), "topic"),
 ]
 """
-BAD = (
+VIOLATIONS = (
     "broker 1, static num.io.threads=3",
     "the default of all brokers, dynamic num.io.threads=4",
     "topic t, dynamic retention.ms=7",
@@ -51,31 +51,31 @@ def exchange(mock: MockController, frame: bytes) -> bytes:
         return length + stream.read(int.from_bytes(length, "big"))
 
 
-def answer_to(mock: MockController, body: Message, version: int) -> Any:
-    frame = WITH_CONFIGS.encode_request(body, version, correlation_id=1, client_id="broker")
+def send_request(mock: MockController, body: Message, version: int) -> Any:
+    frame = STATIC_CONFIGS_CODEC.encode_request(body, version, correlation_id=1, client_id="broker")
     key = body.schema().api_key
     assert key is not None
-    return WITH_CONFIGS.decode_response(exchange(mock, frame), key, version).body
+    return STATIC_CONFIGS_CODEC.decode_response(exchange(mock, frame), key, version).body
 
 
 def alter(mock: MockController, resource_type: int, name: str, *changes: Change) -> int:
     """Change the configs of one resource, and return the error code."""
     request = IncrementalAlterConfigsRequest(resources=[build_resource(resource_type, name, *changes)])
-    (result,) = answer_to(mock, request, version=1).responses
+    (result,) = send_request(mock, request, version=1).responses
     return int(result.error_code)
 
 
 def upgrade(mock: MockController, level: int, *, dry_run: bool = False) -> tuple[int, str]:
     """Set metadata.version, and return the error code and message."""
-    response = answer_to(mock, build_feature_update(("metadata.version", level), dry_run=dry_run), version=2)
+    response = send_request(mock, build_feature_update(("metadata.version", level), dry_run=dry_run), version=2)
     return response.error_code, response.error_message or ""
 
 
-def fill(mock: MockController) -> None:
+def add_sample_configs(mock: MockController) -> None:
     """Register two brokers, of which one reports static configs, and set topic, broker and cluster configs."""
-    reporting = telling(1, ("num.io.threads", "3"), ("ssl.key.password", None))
-    assert answer_to(mock, reporting, version=6).error_code == ErrorCode.NONE
-    assert answer_to(mock, telling(2), version=4).error_code == ErrorCode.NONE
+    reporting = build_reporting_registration(1, ("num.io.threads", "3"), ("ssl.key.password", None))
+    assert send_request(mock, reporting, version=6).error_code == ErrorCode.NONE
+    assert send_request(mock, build_reporting_registration(2), version=4).error_code == ErrorCode.NONE
     assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET), ("cleanup.policy", "compact", SET)) == ErrorCode.NONE
-    assert alter(mock, BROKER, "1", ("num.io.threads", "9", SET), (PASSWORD, CANARY, SET)) == ErrorCode.NONE
+    assert alter(mock, BROKER, "1", ("num.io.threads", "9", SET), (PASSWORD_CONFIG, CANARY, SET)) == ErrorCode.NONE
     assert alter(mock, BROKER, "", ("num.io.threads", "4", SET)) == ErrorCode.NONE

@@ -35,11 +35,11 @@ END_OFFSET = 9
 """The end offset of the default sample's log."""
 
 
-def directory_id(node_id: int) -> uuid.UUID:
+def build_directory_id(node_id: int) -> uuid.UUID:
     return uuid.UUID(int=node_id, version=4)
 
 
-def registered(
+def build_registration(
     node_id: int, *, marked: bool = False, host: str = "there.example", listener: str = "CONTROLLER", highest: int = 25
 ) -> RegisterControllerRecord:
     """Build a registration that supports metadata.version up to ``highest``. ``marked`` decommissions it."""
@@ -54,17 +54,17 @@ def registered(
     )
 
 
-def leads(node_id: int, voters: Iterable[int]) -> LeaderChangeMessage:
+def build_leader_change(node_id: int, voters: Iterable[int]) -> LeaderChangeMessage:
     entries = [LeaderChangeVoter(voter_id=voter_id) for voter_id in voters]
     return LeaderChangeMessage(leader_id=node_id, voters=entries, granting_voters=entries)
 
 
-def voter_set(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersRecord:
+def build_voters(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersRecord:
     return VotersRecord(
         voters=[
             RecordVoter(
                 voter_id=voter_id,
-                voter_directory_id=directory_id(voter_id),
+                voter_directory_id=build_directory_id(voter_id),
                 endpoints=[Endpoint(name=listener, host="there.example", port=9000 + voter_id)],
                 kraft_version_feature=KRaftVersionFeature(min_supported_version=0, max_supported_version=1),
             )
@@ -73,11 +73,13 @@ def voter_set(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersRecord:
     )
 
 
-def feature(name: str = "metadata.version", level: int = 25) -> FeatureLevelRecord:
+def build_feature(name: str = "metadata.version", level: int = 25) -> FeatureLevelRecord:
     return FeatureLevelRecord(name=name, feature_level=level)
 
 
-def write(log: LogWriter, *messages: Message, epoch: int = LOG_EPOCH, control: bool = False, version: int = 0) -> int:
+def write_batch(
+    log: LogWriter, *messages: Message, epoch: int = LOG_EPOCH, control: bool = False, version: int = 0
+) -> int:
     """Append one batch, and return its base offset."""
     if control:
         data = control_batch(messages, base_offset=0, leader_epoch=0, timestamp=NOW_MS)
@@ -107,17 +109,21 @@ def cluster_directory(
     """
     partition = root / PARTITION
     with LogWriter(partition) as log:
-        control_records: list[Message] = [leads(leader_id, voters)]
+        control_records: list[Message] = [build_leader_change(leader_id, voters)]
         if dynamic:
-            control_records += [KRaftVersionRecord(kraft_version=1), voter_set(voters, listener)]
-        write(log, *control_records, control=True)
-        write(log, feature(level=level))
-        write(log, *[registered(voter_id, listener=listener) for voter_id in voters])
-        write(log, registered(9990, listener=listener), registered(9991, marked=True, listener=listener))
+            control_records += [KRaftVersionRecord(kraft_version=1), build_voters(voters, listener)]
+        write_batch(log, *control_records, control=True)
+        write_batch(log, build_feature(level=level))
+        write_batch(log, *[build_registration(voter_id, listener=listener) for voter_id in voters])
+        write_batch(
+            log, build_registration(9990, listener=listener), build_registration(9991, marked=True, listener=listener)
+        )
         if more:
-            write(log, *more)
+            write_batch(log, *more)
     if meta:
-        write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, node_id, directory_id(node_id)))
+        write_meta_properties(
+            root / "meta.properties", MetaProperties(CLUSTER_ID, node_id, build_directory_id(node_id))
+        )
     if state:
         quorum_state = QuorumStateData(leader_id=leader_id, leader_epoch=QUORUM_STATE_EPOCH, voted_id=-1)
         if not dynamic:

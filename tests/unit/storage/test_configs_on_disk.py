@@ -25,7 +25,7 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from tests.unit.command.process import run
-from tests.unit.decisions.configs.reporting_brokers import telling
+from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import (
     APPEND,
@@ -36,14 +36,14 @@ from tests.unit.handlers.config_requests import (
     TOPIC,
 )
 from tests.unit.storage.config_logs import (
-    BAD,
-    PASSWORD,
-    PYTHON,
-    WITH_CONFIGS,
+    CONSTRAINTS_SOURCE,
+    PASSWORD_CONFIG,
+    STATIC_CONFIGS_CODEC,
+    VIOLATIONS,
+    add_sample_configs,
     alter,
-    answer_to,
     exchange,
-    fill,
+    send_request,
     upgrade,
 )
 from tests.unit.storage.samples import fingerprints
@@ -58,7 +58,7 @@ FROM_CLUSTER = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
 def describe_config(mock: MockController, resource_type: int, name: str, config: str) -> tuple[str | None, int]:
     """Return the value and source of one config."""
     resource = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=[config])
-    (result,) = answer_to(mock, DescribeConfigsRequest(resources=[resource]), version=4).results
+    (result,) = send_request(mock, DescribeConfigsRequest(resources=[resource]), version=4).results
     (entry,) = result.configs
     return entry.value, entry.config_source
 
@@ -66,7 +66,7 @@ def describe_config(mock: MockController, resource_type: int, name: str, config:
 @pytest.fixture
 def rules(tmp_path: Path) -> Path:
     file = tmp_path / "rules.py"
-    file.write_text(PYTHON)
+    file.write_text(CONSTRAINTS_SOURCE)
     return file
 
 
@@ -75,12 +75,13 @@ def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Pat
     """Without the overlay the log is an error, as on a real node, and the error names the option."""
     data_dir = tmp_path / "data"
     with running(data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID) as mock:
-        assert answer_to(mock, telling(1, *STATIC_CONFIGS), version=6).error_code == ErrorCode.NONE
+        response = send_request(mock, build_reporting_registration(1, *STATIC_CONFIGS), version=6)
+        assert response.error_code == ErrorCode.NONE
         if snapshot:
             assert mock.snapshot() is not None
     with running(data_dir=data_dir, static_configs=True):
         pass
-    loaded = load(MetadataDirectory.find(data_dir), codec=WITH_CONFIGS)
+    loaded = load(MetadataDirectory.find(data_dir), codec=STATIC_CONFIGS_CODEC)
     assert loaded.image.brokers[1].static_configs == STATIC_CONFIGS
 
     with pytest.raises(DirectoryError, match=r"RegisterBrokerRecord.* not 5: .*--static-configs"):
@@ -104,7 +105,7 @@ def audit_and_fix(mock: MockController) -> None:
     for dry_run in (True, False):
         code, text = upgrade(mock, 31, dry_run=dry_run)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
-        assert [violation for violation in BAD if violation not in text] == []
+        assert [violation for violation in VIOLATIONS if violation not in text] == []
         assert CANARY not in text
 
     # Fix the dynamic configs. The static one blocks until its broker is unregistered.
@@ -112,8 +113,8 @@ def audit_and_fix(mock: MockController) -> None:
     assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NONE
     code, text = upgrade(mock, 31)
     assert code == ErrorCode.INVALID_UPDATE_VERSION
-    assert [violation in text for violation in BAD] == [True, False, False]
-    assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), version=0).error_code == ErrorCode.NONE
+    assert [violation in text for violation in VIOLATIONS] == [True, False, False]
+    assert send_request(mock, UnregisterBrokerRequest(broker_id=1), version=0).error_code == ErrorCode.NONE
     assert upgrade(mock, 31) == (ErrorCode.NONE, "")
 
 
@@ -123,7 +124,7 @@ def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool
     """S3: they can be described, altered and audited without changing the source, and a persistent copy keeps them."""
     source = tmp_path / "source"
     with running(data_dir=source, static_configs=True, cluster_id=CLUSTER_ID, metadata_version=30, topic="t") as mock:
-        fill(mock)
+        add_sample_configs(mock)
         if snapshot:
             assert mock.snapshot() is not None
 
@@ -135,13 +136,12 @@ def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool
         assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
         assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", FROM_TOPIC)
         assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
-        assert describe_config(mock, BROKER, "1", PASSWORD) == (None, FROM_BROKER)
+        assert describe_config(mock, BROKER, "1", PASSWORD_CONFIG) == (None, FROM_BROKER)
         assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", FROM_CLUSTER)
 
         # No constraint applies at this level. APPEND adds to the value from the log.
-        assert (
-            alter(mock, TOPIC, "t", ("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)) == ErrorCode.NONE
-        )
+        changes = [("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)]
+        assert alter(mock, TOPIC, "t", *changes) == ErrorCode.NONE
         assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", FROM_TOPIC)
         assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
         assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -161,7 +161,7 @@ def assert_only_leader_validates(leader: MockController, follower: MockControlle
     assert alter(follower, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NOT_CONTROLLER
     assert alter(leader, BROKER, "", ("num.io.threads", "abc", SET)) == ErrorCode.INVALID_CONFIG
     _, text = upgrade(leader, 31, dry_run=True)
-    assert all(violation in text for violation in BAD)
+    assert all(violation in text for violation in VIOLATIONS)
 
 
 @pytest.mark.parametrize("copied", [False, True])
@@ -177,10 +177,10 @@ def test_every_node_has_the_config_settings(tmp_path: Path, rules: Path, copied:
     with running_cluster(
         nodes="3000=4.4,3001=4.4", static_configs=True, config_validation="on", config_constraints=rules, **options
     ) as cluster:
-        fill(cluster.active)
+        add_sample_configs(cluster.active)
         for node in cluster.nodes.values():
             request = ApiVersionsRequest(client_software_name="t", client_software_version="1")
-            keys = answer_to(node, request, version=4).api_keys
+            keys = send_request(node, request, version=4).api_keys
             assert [api.max_version for api in keys if api.api_key == ApiKey.BROKER_REGISTRATION] == [6]
             assert describe_config(node, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
             assert describe_config(node, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)

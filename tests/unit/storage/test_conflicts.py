@@ -27,12 +27,12 @@ from mockcontroller.storage.loader import load
 from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.storage.replay import Conflict, LoadResult
 from mockcontroller.storage.unknown_records import UnknownRecords
-from tests.unit.storage.samples import NOW_MS, PARTITION, directory_id, feature, write
+from tests.unit.storage.samples import NOW_MS, PARTITION, build_directory_id, build_feature, write_batch
 
 LEVEL = 21
 ARCHIVES = Path(__file__).parents[2] / "golden" / "clusters"
 ID, OTHER_ID, THIRD_ID = (uuid.UUID(int=number, version=4) for number in (1, 2, 3))
-DISK = directory_id(5)
+DISK = build_directory_id(5)
 MIGRATING = uuid.UUID(int=0)
 BEGIN = BeginTransactionRecord()
 END = EndTransactionRecord()
@@ -78,7 +78,7 @@ def allocate_ids(next_id: int, broker_id: int = 5) -> Message:
 
 
 START = [
-    feature(level=LEVEL),
+    build_feature(level=LEVEL),
     messages.RegisterBrokerRecord(broker_id=5, broker_epoch=7),
     add_topic("t", ID),
     add_partition(),
@@ -142,7 +142,7 @@ TOLERATED = [
 def load_log(root: Path, records: Sequence[Message]) -> LoadResult:
     with LogWriter(root / PARTITION) as log:
         for record in records:
-            write(log, record, version=record_version(record, LEVEL))
+            write_batch(log, record, version=record_version(record, LEVEL))
     return load(MetadataDirectory.find(root))
 
 
@@ -192,9 +192,9 @@ def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("records", "level"),
     [
-        ([feature("group.version", 1)], 0),
-        ([feature(level=19), feature(level=20), feature(level=19)], 20),
-        ([feature(level=19), BEGIN, feature(level=20), ABORT], 20),
+        ([build_feature("group.version", 1)], 0),
+        ([build_feature(level=19), build_feature(level=20), build_feature(level=19)], 20),
+        ([build_feature(level=19), BEGIN, build_feature(level=20), ABORT], 20),
     ],
 )
 def test_highest_level_counts_every_replayed_record(tmp_path: Path, records: list[Message], level: int) -> None:
@@ -202,8 +202,8 @@ def test_highest_level_counts_every_replayed_record(tmp_path: Path, records: lis
 
 
 def test_snapshot_after_a_downgrade_lowers_the_highest_level(tmp_path: Path) -> None:
-    assert load_log(tmp_path, [feature(level=20), feature(level=19)]).highest_level == 20
-    assert load_snapshot(tmp_path, [feature(level=19), add_topic("t", ID)]).highest_level == 19
+    assert load_log(tmp_path, [build_feature(level=20), build_feature(level=19)]).highest_level == 20
+    assert load_snapshot(tmp_path, [build_feature(level=19), add_topic("t", ID)]).highest_level == 19
 
 
 def test_only_the_damaged_real_directory_has_a_conflict(tmp_path: Path) -> None:

@@ -26,11 +26,11 @@ from tests.unit.storage.samples import (
     CLUSTER_ID,
     NOW_MS,
     PARTITION,
+    build_feature,
+    build_registration,
     cluster_directory,
-    feature,
     fingerprints,
-    registered,
-    write,
+    write_batch,
 )
 
 
@@ -54,7 +54,7 @@ def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path:
     with LogWriter(partition) as log:
         if segments == 2:
             log.roll()
-        write(log, registered(7))
+        write_batch(log, build_registration(7))
     segment = partition / segment_name(0)
     with BatchFile(segment) as file:
         position, batch = list(file)[2]
@@ -115,7 +115,7 @@ def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed
     loaded = load(MetadataDirectory.of(root))
     write_snapshot(root / PARTITION, loaded.image, epoch=loaded.epoch, timestamp=NOW_MS)
     with SnapshotWriter(root, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
-        snapshot.append(feature(level=17), version=0)
+        snapshot.append(build_feature(level=17), version=0)
     snapshot.path.rename(root / "bootstrap.checkpoint")
     files = sorted(path.relative_to(root) for path in root.rglob("*") if path.is_file())
 

@@ -35,7 +35,7 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import CLUSTER_ID, PARTITION, cluster_directory, fingerprints, registered
+from tests.unit.storage.samples import CLUSTER_ID, PARTITION, build_registration, cluster_directory, fingerprints
 
 SELF = 3000
 STALE = 9990
@@ -370,7 +370,7 @@ def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
 
 def test_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
     """As in Kafka, the next leader's first record aborts it."""
-    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), registered(7)])
+    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
     for preceding_record in ("AbortTransactionRecord", "VotersRecord"):
         with running(data_dir=root) as mock:
             assert 7 not in mock.registrations

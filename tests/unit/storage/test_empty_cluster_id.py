@@ -13,9 +13,9 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import cluster_directory, directory_id, fingerprints
+from tests.unit.storage.samples import build_directory_id, cluster_directory, fingerprints
 
-META = MetaProperties("", 1, directory_id(1))
+META = MetaProperties("", 1, build_directory_id(1))
 
 
 @pytest.fixture

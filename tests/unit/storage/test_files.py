@@ -22,7 +22,7 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import CLUSTER_ID, NOW_MS, PARTITION, cluster_directory, registered, write
+from tests.unit.storage.samples import CLUSTER_ID, NOW_MS, PARTITION, build_registration, cluster_directory, write_batch
 
 
 @pytest.fixture
@@ -41,7 +41,7 @@ def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
     with running(from_=tmp_path / "new" / "first", data_dir=tmp_path / "old"):
         pass
     with LogWriter(tmp_path / "new" / "log") as log:
-        write(log, registered(1))
+        write_batch(log, build_registration(1))
     format_directory(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, 1))
     write_first_snapshot(tmp_path / "new" / "formatted", {}, timestamp=NOW_MS, kraft_version=0)
 
@@ -115,7 +115,7 @@ def test_store_works_under_the_file_rules_of_windows(tmp_path: Path, monkeypatch
         log = store.disk_log
         assert log is not None
         for number in range(10, 14):
-            log.append(PendingBatch.data(registered(number)), epoch=9, timestamp=NOW_MS)
+            log.append(PendingBatch.data(build_registration(number)), epoch=9, timestamp=NOW_MS)
             log.flush()
         log.truncate(log.end_offset - 2)
         log.flush()

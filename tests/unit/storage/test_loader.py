@@ -32,12 +32,12 @@ from tests.unit.storage.samples import (
     NOW_MS,
     PARTITION,
     QUORUM_STATE_EPOCH,
+    build_feature,
+    build_registration,
+    build_voters,
     cluster_directory,
-    feature,
     fingerprints,
-    registered,
-    voter_set,
-    write,
+    write_batch,
 )
 
 
@@ -69,7 +69,7 @@ def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_o
     write_snapshot(partition, before.image, epoch=before.epoch, timestamp=NOW_MS)
     with LogWriter(partition) as log:
         log.roll()
-        write(log, registered(7), epoch=4)
+        write_batch(log, build_registration(7), epoch=4)
     if not keeps_old_log:
         log_segments(partition)[0].unlink()
 
@@ -86,7 +86,7 @@ def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_o
 
 def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
     """D13: byte for byte, repeated names and odd ranges included."""
-    odd = registered(5, marked=True)
+    odd = build_registration(5, marked=True)
     odd.features += [odd.features[0], odd.features[1]]
     image = load_directory(cluster_directory(tmp_path / "a", more=[odd])).image
     first = tmp_path / "b" / PARTITION
@@ -124,7 +124,7 @@ def test_torn_tail_is_skipped_and_reported(tmp_path: Path) -> None:
 
 
 def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
-    loaded = load_directory(cluster_directory(tmp_path, more=[BeginTransactionRecord(), registered(7)]))
+    loaded = load_directory(cluster_directory(tmp_path, more=[BeginTransactionRecord(), build_registration(7)]))
     assert loaded.image.in_transaction
     loaded.image.abort_transaction()
     assert 7 not in loaded.image.registrations
@@ -175,7 +175,7 @@ def test_unknown_control_record_is_rejected(tmp_path: Path) -> None:
 def test_log_with_a_missing_start_or_a_gap_is_rejected(tmp_path: Path) -> None:
     partition = tmp_path / PARTITION
     with LogWriter(partition, start_offset=4) as log:
-        write(log, NoOpRecord())
+        write_batch(log, NoOpRecord())
     with pytest.raises(LoadError, match="the log begins at offset 4, and there is no snapshot of what came before"):
         load_directory(tmp_path)
 
@@ -204,9 +204,9 @@ def test_truncated_snapshot_is_rejected(tmp_path: Path, cut: int) -> None:
         epoch=1,
         timestamp=NOW_MS,
         kraft_version=KRaftVersionRecord(kraft_version=1),
-        voters=voter_set([1]),
+        voters=build_voters([1]),
     ) as snapshot:
-        snapshot.append(feature(), version=0)
+        snapshot.append(build_feature(), version=0)
     data = snapshot.path.read_bytes()
     assert load_directory(tmp_path).end_offset == 4
     snapshot.path.write_bytes(data[:-cut])
@@ -261,7 +261,7 @@ def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
     image = load_directory(tmp_path).image
     with LogWriter(partition) as log:
         log.roll()
-        write(log, registered(7))
+        write_batch(log, build_registration(7))
     _, segment = log_segments(partition)
     hidden = partition / "later"
     has_disappeared = False
@@ -285,11 +285,11 @@ def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_pat
     old_snapshot = write_snapshot(partition, load_directory(tmp_path).image, epoch=LOG_EPOCH, timestamp=NOW_MS)
     with LogWriter(partition) as log:
         log.roll()
-        write(log, registered(7))
+        write_batch(log, build_registration(7))
         log.flush()
         image = load_directory(tmp_path).image
         log.roll()
-        write(log, registered(8))
+        write_batch(log, build_registration(8))
 
     def report(_: Progress) -> None:
         if old_snapshot.exists():
@@ -322,8 +322,8 @@ def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None
     partition = cluster_directory(tmp_path) / PARTITION
     with LogWriter(partition) as log:
         for _ in range(120):
-            messages: list[Message] = [registered(number % 5) for number in range(50)]
-            write(log, *messages)
+            messages: list[Message] = [build_registration(number % 5) for number in range(50)]
+            write_batch(log, *messages)
     size = sum(path.stat().st_size for path in log_segments(partition))
     load_directory(tmp_path)
     tracemalloc.start()

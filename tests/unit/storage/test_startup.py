@@ -40,14 +40,14 @@ from tests.unit.storage.samples import (
     NOW_MS,
     PARTITION,
     QUORUM_STATE_EPOCH,
+    build_directory_id,
+    build_feature,
+    build_leader_change,
+    build_registration,
+    build_voters,
     cluster_directory,
-    directory_id,
-    feature,
     fingerprints,
-    leads,
-    registered,
-    voter_set,
-    write,
+    write_batch,
 )
 
 
@@ -178,9 +178,8 @@ def test_copy_of_a_static_quorum_runs_as_one_of_the_listed_voters(tmp_path: Path
             assert store.config.voters == store.config.static_voters
             assert node_id in store.config.voters
 
-    assert get_open_error(source=root, static_voters="2,3", node_id=1).startswith(
-        "--static-voters 2,3: this node (1) leads"
-    )
+    error = get_open_error(source=root, static_voters="2,3", node_id=1)
+    assert error.startswith("--static-voters 2,3: this node (1) leads")
     assert get_open_error(source=root, quorum="static", static_voters="1") == (
         "--quorum: with --from, the copied log determines this"
     )
@@ -287,7 +286,7 @@ def test_log_stays_readable_after_an_empty_segment_beyond_its_end(tmp_path: Path
         with using_store(root) as store:
             assert store.disk_log is not None
             assert store.disk_log.end_offset == end_offset
-            store.disk_log.append(PendingBatch.data(registered(7)), epoch=9, timestamp=NOW_MS)
+            store.disk_log.append(PendingBatch.data(build_registration(7)), epoch=9, timestamp=NOW_MS)
 
 
 def test_log_that_lags_its_snapshot_restarts_at_the_snapshot(tmp_path: Path) -> None:
@@ -306,16 +305,16 @@ def test_formatted_directory_starts_with_its_bootstrap_records(tmp_path: Path) -
     """From Kafka 4.3 they are in a snapshot before the log. Earlier releases use bootstrap.checkpoint."""
     partition = tmp_path / PARTITION
     partition.mkdir()
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, directory_id(3)))
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, build_directory_id(3)))
     with SnapshotWriter(
         partition,
         end_offset=0,
         epoch=0,
         timestamp=NOW_MS,
         kraft_version=KRaftVersionRecord(kraft_version=1),
-        voters=voter_set([3, 4]),
+        voters=build_voters([3, 4]),
     ) as snapshot:
-        snapshot.append(feature(level=21), version=0)
+        snapshot.append(build_feature(level=21), version=0)
 
     assert "was formatted, but no node has run on it: its log is empty" in get_open_error(source=tmp_path)
     with using_store(tmp_path) as store:
@@ -329,7 +328,7 @@ def test_formatted_directory_starts_with_its_bootstrap_records(tmp_path: Path) -
         assert dict(store.raft.image.features) == {}
 
     with SnapshotWriter(tmp_path, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
-        snapshot.append(feature(level=17), version=0)
+        snapshot.append(build_feature(level=17), version=0)
     snapshot.path.rename(tmp_path / "bootstrap.checkpoint")
     shutil.rmtree(partition)
     with using_store(tmp_path) as store:
@@ -341,11 +340,11 @@ def test_formatted_directory_starts_with_its_bootstrap_records(tmp_path: Path) -
 @pytest.mark.parametrize("in_partition", [True, False])
 def test_bootstrap_records_survive_a_kill_after_the_first_election(tmp_path: Path, in_partition: bool) -> None:
     """Finalized features come later, so the next start has to write them, as the directory was formatted."""
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, directory_id(3)))
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, build_directory_id(3)))
     (tmp_path / PARTITION).mkdir()
     directory = tmp_path / PARTITION if in_partition else tmp_path
     with SnapshotWriter(directory, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
-        snapshot.append(feature(level=21), version=0)
+        snapshot.append(build_feature(level=21), version=0)
     if not in_partition:
         snapshot.path.rename(tmp_path / "bootstrap.checkpoint")
     for end_offset in (0, 1):
@@ -354,7 +353,7 @@ def test_bootstrap_records_survive_a_kill_after_the_first_election(tmp_path: Pat
             assert store.disk_log.end_offset == end_offset
             assert store.config.metadata_version == 21
             assert store.raft.image is None or dict(store.raft.image.features) == {}
-            store.disk_log.append(PendingBatch.control_batch(leads(3, [3])), epoch=1, timestamp=NOW_MS)
+            store.disk_log.append(PendingBatch.control_batch(build_leader_change(3, [3])), epoch=1, timestamp=NOW_MS)
 
 
 def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_path: Path) -> None:
@@ -424,7 +423,7 @@ def test_copy_uses_the_clusters_listener_name(tmp_path: Path) -> None:
 
 
 def test_copy_of_node_0_prefers_that_nodes_listener_name(tmp_path):
-    source = cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[registered(0, listener="OWN")])
+    source = cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[build_registration(0, listener="OWN")])
 
     with using_store(source=source) as store:
         assert store.config.listener_name == "OWN"
@@ -446,7 +445,7 @@ def test_unsupported_finalized_features_are_rejected(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "a", level=99)
     assert "supports metadata.version 7 to" in get_open_error(source=root)
     assert "not 99, which is finalized there, and 4.4 is the newest release known here" in get_open_error(source=root)
-    root = cluster_directory(tmp_path / "b", more=[feature("quantum.version", 1)])
+    root = cluster_directory(tmp_path / "b", more=[build_feature("quantum.version", 1)])
     assert "supports quantum.version 0 to 0, not 1" in get_open_error(source=root)
 
 
@@ -467,7 +466,7 @@ def test_copy_into_a_data_directory_starts_with_a_snapshot_and_can_be_continued(
     assert meta.cluster_id == CLUSTER_ID
     assert meta.node_id == 2
     assert meta.directory_id is not None
-    assert (meta.directory_id == directory_id(2)) == dynamic
+    assert (meta.directory_id == build_directory_id(2)) == dynamic
     assert (target / PARTITION / f"{end_offset:020}-0000000003.checkpoint").exists()
     assert "already holds a log; omit --from to continue it" in get_open_error(target, root)
 
@@ -489,7 +488,7 @@ def test_copy_never_goes_into_its_source(tmp_path: Path) -> None:
 
 def test_copy_aborts_an_unfinished_transaction(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """Its leader is gone, so it is aborted, as the next leader would."""
-    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), registered(7)])
+    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
     with caplog.at_level(logging.INFO), using_store(source=root) as store:
         assert store.raft.image is not None
         assert store.raft.image.in_transaction is False
@@ -501,7 +500,7 @@ def test_directory_in_use_can_be_copied(tmp_path: Path) -> None:
     """The copy takes no lock, and does not wait for later records."""
     root = cluster_directory(tmp_path)
     with using_store(root), LogWriter(root / PARTITION) as log:
-        write(log, registered(8))
+        write_batch(log, build_registration(8))
         log.flush()
         with using_store(source=root) as copy:
             assert copy.raft.image is not None

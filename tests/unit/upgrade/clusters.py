@@ -26,7 +26,7 @@ from mockcontroller.upgrade.remedies import Connection
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 VOTERS = "controller.quorum.voters"
-AT = ("--bootstrap-controller", "c1:9093")
+BOOTSTRAP = ("--bootstrap-controller", "c1:9093")
 
 # The exit codes of an assessment.
 PASSED = 0
@@ -84,7 +84,7 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
         dynamic_configs=DynamicConfigs({}),
         log=LogFacts(highest_level=levels["metadata.version"]),
         static_configs=configs,
-        connection=Connection(AT, AT, AT),
+        connection=Connection(BOOTSTRAP, BOOTSTRAP, BOOTSTRAP),
     )
 
 

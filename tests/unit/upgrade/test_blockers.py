@@ -19,10 +19,17 @@ from mockcontroller.options.behaviour import VANILLA, Behaviour
 from mockcontroller.options.configs import ConfigSettings
 from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
 from tests.unit.controller.harness import STALE, running
-from tests.unit.decisions.features.contexts import OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.decisions.features.contexts import (
+    RANGES_4_0,
+    RANGES_4_4,
+    build_broker,
+    build_context,
+    build_controller,
+    build_image,
+)
 from tests.unit.handlers.config_requests import BROKER, TOPIC
 from tests.unit.handlers.feature_requests import update_features
-from tests.unit.upgrade.config_records import config
+from tests.unit.upgrade.config_records import build_config
 
 TO_4_2 = [Update("metadata.version", 29)]
 ALIVE = {9991}
@@ -34,16 +41,16 @@ REMOVE_3001 = (
 
 def build_blocked_cluster(*, patched: bool = True, metadata_version: int = 21) -> FeatureContext:
     """A cluster with one node of each kind that blocks."""
-    image = image_of(
-        *(controller(node_id, OF_4_0) for node_id in (3001, 9990, 9991)),
-        controller(9992, OF_4_0, marker=True),
-        broker(1, OF_4_0, fenced=False),
-        broker(2, OF_4_0),
+    image = build_image(
+        *(build_controller(node_id, RANGES_4_0) for node_id in (3001, 9990, 9991)),
+        build_controller(9992, RANGES_4_0, marker=True),
+        build_broker(1, RANGES_4_0, fenced=False),
+        build_broker(2, RANGES_4_0),
         metadata_version=metadata_version,
     )
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
     image.quorum.set_voters(VotersRecord(voters=[Voter(node_id, DIRECTORY).entry() for node_id in (3000, 3001)]))
-    return situation(image, static_voters=(3000, 7), patched=patched)
+    return build_context(image, static_voters=(3000, 7), patched=patched)
 
 
 def build_report(context: FeatureContext, updates: list[Update] = TO_4_2, behaviour: Behaviour | None = None) -> Report:
@@ -77,7 +84,8 @@ def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
 def test_node_that_lacks_several_features_gets_one_text() -> None:
     """The structured report still has an obstacle for each feature."""
     updates = [Update("streams.version", 1), *TO_4_2, Update("share.version", 1)]
-    report = build_report(situation(image_of(controller(9990, OF_4_0))), updates)
+    image = build_image(build_controller(9990, RANGES_4_0))
+    report = build_report(build_context(image), updates)
     assert [obstacle.update.feature for obstacle in report.obstacles] == [
         "metadata.version",
         "share.version",
@@ -91,8 +99,8 @@ def test_node_that_lacks_several_features_gets_one_text() -> None:
 
 
 def test_nodes_with_the_same_remedy_share_it() -> None:
-    controllers = [controller(node_id, OF_4_0) for node_id in (9, 99, 9990)]
-    (text,) = build_report(situation(image_of(*controllers))).texts()
+    controllers = [build_controller(node_id, RANGES_4_0) for node_id in (9, 99, 9990)]
+    (text,) = build_report(build_context(build_image(*controllers))).texts()
     _, _, details = text.partition(": ")
     assert details == (
         "controller 9 supports only level 7 to 25; controller 99 supports only level 7 to 25; "
@@ -145,9 +153,8 @@ def test_remedy_fits_the_behaviour_and_level(behaviour: Behaviour, metadata_vers
 
 
 def test_obstacles_of_feature_rules_have_no_node() -> None:
-    report = build_report(
-        situation(image_of()), [Update("eligible.leader.replicas.version", 1), Update("nope.version", 0)]
-    )
+    updates = [Update("eligible.leader.replicas.version", 1), Update("nope.version", 0)]
+    report = build_report(build_context(build_image()), updates)
     assert [(obstacle.as_json()["cause"], obstacle.node_id, obstacle.role) for obstacle in report.obstacles] == [
         (Cause.UNKNOWN_FEATURE, None, None),
         (Cause.DEPENDENCY, None, None),
@@ -157,13 +164,15 @@ def test_obstacles_of_feature_rules_have_no_node() -> None:
 
 def test_remedy_is_conditional_if_liveness_is_unknown() -> None:
     upgrade_context = UpgradeContext(frozenset({3000}))
-    report = find_blockers(situation(image_of(controller(9990, OF_4_0))), TO_4_2, upgrade_context)
+    image = build_image(build_controller(9990, RANGES_4_0))
+    report = find_blockers(build_context(image), TO_4_2, upgrade_context)
     assert [obstacle.role for obstacle in report.obstacles] == [Role.NO_VOTER]
     assert report.obstacles[0].remedy.startswith("if it is gone: ")
 
 
 def test_decommissioned_controller_does_not_block() -> None:
-    report = build_report(situation(image_of(controller(9992, OF_4_0, marker=True))))
+    image = build_image(build_controller(9992, RANGES_4_0, marker=True))
+    report = build_report(build_context(image))
     assert not report.blocked
     assert [*report.lines()] == [
         "update of metadata.version=29: not blocked",
@@ -181,17 +190,17 @@ def build_audited_report(context: FeatureContext, updates: list[Update] = TO_4_2
 
 def build_misconfigured_cluster(**levels: int) -> FeatureContext:
     """Build a cluster with a config of each kind that violates the rules of level 29, and one that does not."""
-    image = image_of(
-        broker(1, OF_4_4),
-        broker(2, OF_4_4, fenced=False),
-        controller(3001, OF_4_4),
-        config(BROKER, "", "num.io.threads", "3"),
-        config(BROKER, "", "min.insync.replicas", "1"),
-        config(BROKER, "2", "num.io.threads", "0"),
-        config(BROKER, "7", "num.io.threads", "4"),
-        config(BROKER, "3001", "num.io.threads", "5"),
-        config(TOPIC, "t", "retention.ms", "x"),
-        config(BROKER, "1", "num.io.threads", "9"),
+    image = build_image(
+        build_broker(1, RANGES_4_4),
+        build_broker(2, RANGES_4_4, fenced=False),
+        build_controller(3001, RANGES_4_4),
+        build_config(BROKER, "", "num.io.threads", "3"),
+        build_config(BROKER, "", "min.insync.replicas", "1"),
+        build_config(BROKER, "2", "num.io.threads", "0"),
+        build_config(BROKER, "7", "num.io.threads", "4"),
+        build_config(BROKER, "3001", "num.io.threads", "5"),
+        build_config(TOPIC, "t", "retention.ms", "x"),
+        build_config(BROKER, "1", "num.io.threads", "9"),
         **levels,
     )
     static_configs = {1: (("num.io.threads", "6"), ("ssl.key.password", None)), 2: ()}
@@ -201,7 +210,7 @@ def build_misconfigured_cluster(**levels: int) -> FeatureContext:
             for node_id, registration in image.brokers.items()
         }
     )
-    return situation(image)
+    return build_context(image)
 
 
 def test_c5_invalid_configs_are_listed_with_owner_and_remedy() -> None:
@@ -290,8 +299,8 @@ def test_configs_count_only_where_metadata_version_changes() -> None:
 def test_c5_config_obstacles_follow_node_obstacles() -> None:
     context = build_misconfigured_cluster()
     image = context.image.clone()
-    image.brokers.register(broker(5, OF_4_0), 0)
-    report = build_audited_report(situation(image))
+    image.brokers.register(build_broker(5, RANGES_4_0), 0)
+    report = build_audited_report(build_context(image))
     assert [obstacle.is_config for obstacle in report.obstacles] == [False, *[True] * 7]
     assert [omission.broker_id for omission in report.omissions] == [1, 2, 5]
 

@@ -145,7 +145,8 @@ def test_replica_that_the_operator_places_may_be_on_any_broker():
 
 
 def test_replicas_on_an_unregistered_broker_are_reassigned_too():
-    assert summarize(plan(with_topics(SEPARATE, thin=Topic((4, 5, 100), min_isr=2))))[0] == "reassign"
+    facts = with_topics(SEPARATE, thin=Topic((4, 5, 100), min_isr=2))
+    assert summarize(plan(facts))[0] == "reassign"
 
 
 def test_ongoing_reassignment_is_judged_by_its_result():
@@ -168,9 +169,8 @@ def test_present_outage_blocks_unless_the_verdict_only_predicts_kafka():
 
 @pytest.mark.parametrize(("release", "warnings"), [("3.6", 1), ("3.7", 0)])
 def test_minimum_above_the_replication_factor_matters_only_before_3_7(release, warnings):
-    assessment = check_cluster(
-        with_topics(build_cluster(release, brokers=(4,), dynamic=False), single=Topic((4,), min_isr=2))
-    )
+    facts = build_cluster(release, brokers=(4,), dynamic=False)
+    assessment = check_cluster(with_topics(facts, single=Topic((4,), min_isr=2)))
     assert assessment.exit_code == PASSED
     assert len(assessment.warnings) == warnings
 

@@ -15,9 +15,17 @@ from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.report import UpgradeReport
-from tests.unit.decisions.features.contexts import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.decisions.features.contexts import (
+    ELR,
+    RANGES_4_0,
+    RANGES_4_4,
+    build_broker,
+    build_context,
+    build_controller,
+    build_image,
+)
 from tests.unit.handlers.config_requests import BROKER, TOPIC
-from tests.unit.upgrade.config_records import config
+from tests.unit.upgrade.config_records import build_config
 
 MIN_ISR = "min.insync.replicas"
 RANGES_3_9 = registered_features("3.9")
@@ -25,14 +33,14 @@ RANGES_3_9 = registered_features("3.9")
 
 def build_report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **facts):
     """Plan the upgrade of an image with these records, and check that no step of the plan is blocked."""
-    image = image_of(*records)
+    image = build_image(*records)
     if dynamic:
         image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
         image.quorum.set_voters(VotersRecord(voters=[Voter(voter).entry() for voter in voters]))
     before = image.clone()
     context = UpgradeContext(frozenset(voters), VANILLA, {3000, 3001}.__contains__)
     updates = tuple(Update(*level) for level in upgrade_levels(version).items())
-    upgrade = Upgrade(situation(image, static_voters=static, patched=False), context, updates, version, 3000)
+    upgrade = Upgrade(build_context(image, static_voters=static, patched=False), context, updates, version, 3000)
     report = UpgradeReport(replace(upgrade, **facts), plan=True)
     assert image == before
     assert not any(step.obstacles for step in report.steps)
@@ -49,14 +57,13 @@ def test_healthy_cluster_needs_one_step():
 
 
 def test_silent_voters_and_brokers_are_removed_only_when_named():
-    nodes = controller(3001, OF_4_0), controller(3002, OF_4_0), broker(1, OF_4_0)
+    nodes = build_controller(3001, RANGES_4_0), build_controller(3002, RANGES_4_0), build_broker(1, RANGES_4_0)
     restart, finalize = list_actions(build_report(*nodes, voters=(3000, 3001, 3002)))
     assert restart == [3002, 1, 3001]
     assert finalize.split()[0] == "kafka-features"
 
-    removal, restart, *commands = list_actions(
-        build_report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
-    )
+    report = build_report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
+    removal, restart, *commands = list_actions(report)
     assert restart == [3001]
     assert [command.split()[1] for command in (removal, *commands)] == [
         "remove-controller",
@@ -71,8 +78,8 @@ def test_silent_voters_and_brokers_are_removed_only_when_named():
 def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
     ids = (3000, 3001, 3002)
     report = build_report(
-        controller(3001, OF_4_4),
-        controller(3002, OF_4_0),
+        build_controller(3001, RANGES_4_4),
+        build_controller(3002, RANGES_4_0),
         voters=ids,
         static=ids,
         dynamic=dynamic,
@@ -101,8 +108,8 @@ def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
     ],
 )
 def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, static, pinned_value, enabled):
-    brokers = (broker(node, OF_4_4, fenced=False) for node in (1, 2))
-    configs = (config(BROKER, owner, MIN_ISR, value) for owner, value in dynamic.items())
+    brokers = (build_broker(node, RANGES_4_4, fenced=False) for node in (1, 2))
+    configs = (build_config(BROKER, owner, MIN_ISR, value) for owner, value in dynamic.items())
     report = build_report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
 
     *preparations, finalization = report.steps
@@ -119,21 +126,21 @@ def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, stati
 
 @pytest.mark.parametrize(("version", "steps"), [("4.0", 2), ("4.1", 3)])
 def test_thousands_of_topics_are_one_step(version, steps):
-    topics = (config(TOPIC, f"t{number}", "segment.bytes", "100") for number in range(2000))
-    report = build_report(broker(1, RANGES_3_9, fenced=False), *topics, version=version)
+    topics = (build_config(TOPIC, f"t{number}", "segment.bytes", "100") for number in range(2000))
+    report = build_report(build_broker(1, RANGES_3_9, fenced=False), *topics, version=version)
     assert len(report.steps) == steps
     assert len(list(report.lines())) < 50
 
 
 def test_broker_that_registered_at_an_old_controller_restarts_again():
     old = registered_features("3.8")
-    records = controller(3001, old), broker(1, old), broker(2, old, fenced=False)
+    records = build_controller(3001, old), build_broker(1, old), build_broker(2, old, fenced=False)
     assert list_actions(build_report(*records, voters=(3000, 3001)))[:2] == [[1, 3001, 2], [1]]
 
 
 def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
-    report = build_report(broker(1, RANGES_3_9, fenced=False), properties={1: values})
+    report = build_report(build_broker(1, RANGES_3_9, fenced=False), properties={1: values})
     assert report.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
     assert "use delegation.token.secret.key" in str(report.warnings)
     assert "12345" not in str(report.as_json())
@@ -142,10 +149,10 @@ def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
 def test_plan_upgrade_lists_only_commands():
     def plan(level, *records):
         context = UpgradeContext(frozenset({3000, 3001}))
-        return plan_upgrade(situation(image_of(*records)), [Update("metadata.version", level)], context)
+        return plan_upgrade(build_context(build_image(*records)), [Update("metadata.version", level)], context)
 
     assert plan(21).steps == ()
     assert plan(22).loses_metadata is None
     assert plan(25).as_json()["losesMetadataFromStep"] == 1
     assert plan(20).steps[0].obstacles
-    assert "STILL BLOCKED: controller 3001" in "".join(plan(26, controller(3001, OF_4_0)).markdown())
+    assert "STILL BLOCKED: controller 3001" in "".join(plan(26, build_controller(3001, RANGES_4_0)).markdown())

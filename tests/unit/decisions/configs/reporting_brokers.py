@@ -7,7 +7,9 @@ from kafkaproto.messages.static_configs.broker_registration_request import Stati
 from tests.unit.handlers.broker_requests import build_broker_registration
 
 
-def telling(broker_id: int, *configs: tuple[str, str | None], **overrides: object) -> overlay.BrokerRegistrationRequest:
+def build_reporting_registration(
+    broker_id: int, *configs: tuple[str, str | None], **overrides: object
+) -> overlay.BrokerRegistrationRequest:
     """Build a BrokerRegistration of the overlay schema that reports these static configs."""
     plain = build_broker_registration(broker_id, **overrides)  # type: ignore[arg-type]
     request_class = overlay.BrokerRegistrationRequest

@@ -20,7 +20,7 @@ from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer, running
-from tests.unit.decisions.configs.reporting_brokers import telling
+from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID, build_broker_registration
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET, TOPIC, alter_configs
 from tests.unit.handlers.feature_requests import build_feature_update, send_feature_update
@@ -99,9 +99,9 @@ async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
         few_threads = ("num.io.threads", "5")
         secret = ("ssl.key.password", None)
         # An existing violation does not prevent a registration.
-        assert await register(peer, telling(1, ("num.io.threads", "3"), secret)) == ErrorCode.NONE
-        assert await register(peer, telling(2, few_threads)) == ErrorCode.NONE
-        assert await register(peer, telling(3)) == ErrorCode.NONE
+        assert await register(peer, build_reporting_registration(1, ("num.io.threads", "3"), secret)) == ErrorCode.NONE
+        assert await register(peer, build_reporting_registration(2, few_threads)) == ErrorCode.NONE
+        assert await register(peer, build_reporting_registration(3)) == ErrorCode.NONE
         assert await alter_configs(peer, BROKER, "1", ("num.io.threads", "9", SET)) == ErrorCode.NONE
         invalid_defaults = [("num.io.threads", "6", SET), ("ssl.key.password", CANARY, SET)]
         assert await alter_configs(peer, BROKER, "", *invalid_defaults) == ErrorCode.NONE
@@ -130,11 +130,11 @@ async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
         assert CANARY not in caplog.text + text
 
         # Once every violation is fixed, the upgrade succeeds.
-        code = await register(peer, telling(1, ("num.io.threads", "8")))
+        code = await register(peer, build_reporting_registration(1, ("num.io.threads", "8")))
         assert code in (ErrorCode.NONE, ErrorCode.DUPLICATE_BROKER_REGISTRATION)
         for broker_id in (1, 2):
             broker = peer.controller.state.committed.brokers[broker_id]
-            body = telling(
+            body = build_reporting_registration(
                 broker_id, ("num.io.threads", "8"), incarnation_id=broker.incarnation_id, log_dirs=list(broker.log_dirs)
             )
             assert await register(peer, body) == ErrorCode.NONE
@@ -151,7 +151,8 @@ async def test_fenced_brokers_are_audited_too(rules: Path) -> None:
         static_configs=True, config_constraints=rules, metadata_version=30, cluster_id=CLUSTER_ID
     ) as peer:
         for broker_id in (1, 2):
-            assert await register(peer, telling(broker_id, ("num.io.threads", "5"))) == ErrorCode.NONE
+            registration = build_reporting_registration(broker_id, ("num.io.threads", "5"))
+            assert await register(peer, registration) == ErrorCode.NONE
         epoch = peer.controller.state.committed.brokers[2].epoch
         change = BrokerRegistrationChangeRecord(broker_id=2, broker_epoch=epoch, fenced=UNFENCE)
         await peer.controller.append(PendingBatch.data(change))
@@ -203,7 +204,7 @@ async def test_oversized_error_message_is_shortened_but_names_every_config(rules
 
 async def test_without_validation_nothing_is_audited() -> None:
     async with running(metadata_version=30, cluster_id=CLUSTER_ID, static_configs=True) as peer:
-        assert await register(peer, telling(1, ("num.io.threads", "abc"))) == ErrorCode.NONE
+        assert await register(peer, build_reporting_registration(1, ("num.io.threads", "abc"))) == ErrorCode.NONE
         assert (await upgrade(peer, 33)).code == ErrorCode.NONE
 
 
@@ -241,7 +242,7 @@ async def test_static_configs_are_stored_from_level_30() -> None:
     reported = (("num.io.threads", "8"), ("ssl.key.password", None))
     for level, version, stored in ((29, 3, ()), (30, 5, reported), (33, 5, reported)):
         async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
-            assert await register(peer, telling(1, *reported)) == ErrorCode.NONE
+            assert await register(peer, build_reporting_registration(1, *reported)) == ErrorCode.NONE
             record = get_last_record(peer)
             assert record.version == version
             assert record.message.NAME == "RegisterBrokerRecord"
@@ -256,7 +257,7 @@ async def test_static_configs_are_stored_from_level_30() -> None:
             assert dict(image.clone().brokers) == dict(image.brokers)
 
             for older_version in (4, 5):
-                body = telling(
+                body = build_reporting_registration(
                     1,
                     incarnation_id=image.brokers[1].incarnation_id,
                     log_dirs=[build_broker_registration().incarnation_id],

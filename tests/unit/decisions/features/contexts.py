@@ -20,11 +20,11 @@ from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 ACTIVE = 3000
 ELR = "eligible.leader.replicas.version"
 Ranges = dict[str, tuple[int, int]]
-OF_4_0: Ranges = release_facts("4.0").feature_ranges()
-OF_4_4: Ranges = release_facts("4.4").feature_ranges()
+RANGES_4_0: Ranges = release_facts("4.0").feature_ranges()
+RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
 
 
-def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> Image:
+def build_image(*messages: Message, metadata_version: int = 21, **levels: int) -> Image:
     """Replay feature levels and then ``messages`` into an image. ``share=1`` sets share.version to 1."""
     log = InMemoryLog()
     finalized = [FeatureLevelRecord(name=METADATA_VERSION, feature_level=metadata_version)]
@@ -36,7 +36,7 @@ def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> I
     return image
 
 
-def controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> RegisterControllerRecord:
+def build_controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> RegisterControllerRecord:
     """Build a controller's registration, with the decommission marker if ``marker`` is set."""
     features = [
         ControllerFeature(name=name, min_supported_version=low, max_supported_version=high)
@@ -47,7 +47,7 @@ def controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> R
     return RegisterControllerRecord(controller_id=controller_id, features=features)
 
 
-def broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBrokerRecord:
+def build_broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBrokerRecord:
     return RegisterBrokerRecord(
         broker_id=broker_id,
         fenced=fenced,
@@ -58,7 +58,7 @@ def broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBr
     )
 
 
-def situation(
+def build_context(
     image: Image, release: str = "4.4", *, patched: bool = True, static_voters: tuple[int, ...] = ()
 ) -> FeatureContext:
     """Build the context in which the controller ``ACTIVE`` validates updates."""

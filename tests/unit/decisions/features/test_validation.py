@@ -38,13 +38,13 @@ from mockcontroller.metadata.registrations import ControllerRegistration
 from tests.unit.decisions.features.contexts import (
     ACTIVE,
     ELR,
-    OF_4_0,
-    OF_4_4,
+    RANGES_4_0,
+    RANGES_4_4,
     Ranges,
-    broker,
-    controller,
-    image_of,
-    situation,
+    build_broker,
+    build_context,
+    build_controller,
+    build_image,
 )
 
 RANGES_4_2: Ranges = release_facts("4.2").feature_ranges()
@@ -110,21 +110,22 @@ def test_f1_single_update_is_validated_at_metadata_version_21(
     feature: str, level: int, upgrade_type: int, cause: Cause | None
 ) -> None:
     expected = [] if cause is None else [cause]
-    rejections = list_rejections(situation(image_of(share=1)), (feature, level, upgrade_type))
+    rejections = list_rejections(build_context(build_image(share=1)), (feature, level, upgrade_type))
     assert [rejection.cause for rejection in rejections] == expected
 
 
 @pytest.mark.parametrize("upgrade_type", [SAFE_DOWNGRADE, UNSAFE_DOWNGRADE])
 def test_kraft_version_cannot_be_downgraded(upgrade_type: int) -> None:
-    image = image_of()
+    image = build_image()
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
-    assert list_causes(situation(image), (KRAFT_VERSION, 0, upgrade_type)) == [(KRAFT_VERSION, Cause.WAY_BACK, None)]
-    assert list_causes(situation(image), (KRAFT_VERSION, 0, UPGRADE)) == [(KRAFT_VERSION, Cause.DIRECTION, None)]
+    causes = list_causes(build_context(image), (KRAFT_VERSION, 0, upgrade_type))
+    assert causes == [(KRAFT_VERSION, Cause.WAY_BACK, None)]
+    assert list_causes(build_context(image), (KRAFT_VERSION, 0, UPGRADE)) == [(KRAFT_VERSION, Cause.DIRECTION, None)]
 
 
 @pytest.mark.parametrize(("metadata_version", "passes"), [(22, False), (23, True)])
 def test_dependency_may_be_among_the_updates(metadata_version: int, passes: bool) -> None:
-    context = situation(image_of())
+    context = build_context(build_image())
     updates = ((ELR, 1), (METADATA_VERSION, metadata_version))
     assert (list_causes(context, *updates) == []) is passes
 
@@ -132,14 +133,14 @@ def test_dependency_may_be_among_the_updates(metadata_version: int, passes: bool
 @pytest.mark.parametrize("level", [6, 0, -1])
 def test_invalid_metadata_version_is_first_reported_as_a_missing_dependency(level: int) -> None:
     """As in 4.4.0, any level from 1 depends on the lowest metadata.version, and group.version is checked first."""
-    first, *_ = list_rejections(situation(image_of()), ("group.version", 1), (METADATA_VERSION, level))
+    first, *_ = list_rejections(build_context(build_image()), ("group.version", 1), (METADATA_VERSION, level))
     assert first.update.feature == "group.version"
     assert first.cause == Cause.DEPENDENCY
     assert first.needs == (METADATA_VERSION, 7)
 
 
 def test_last_update_of_a_repeated_feature_wins() -> None:
-    context = situation(image_of())
+    context = build_context(build_image())
     assert list_causes(context, ("group.version", 9), ("group.version", 1)) == []
     assert list_causes(context, ("group.version", 1), ("group.version", 9)) == [("group.version", Cause.LOCAL, ACTIVE)]
 
@@ -164,16 +165,19 @@ def test_updates_are_checked_in_the_order_of_kafkas_hash_map() -> None:
         "transaction.version",
         ELR,
     ]
-    first, *_ = list_rejections(situation(image_of()), (METADATA_VERSION, 99), ("group.version", 9))
+    first, *_ = list_rejections(build_context(build_image()), (METADATA_VERSION, 99), ("group.version", 9))
     assert first.update.feature == "group.version"
 
 
 def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -> None:
     """All rejections are found, and the response reports the first."""
-    image = image_of(
-        controller(9990, OF_4_0), controller(9000, OF_4_0), broker(7, OF_4_0), broker(5, OF_4_0, fenced=False)
+    image = build_image(
+        build_controller(9990, RANGES_4_0),
+        build_controller(9000, RANGES_4_0),
+        build_broker(7, RANGES_4_0),
+        build_broker(5, RANGES_4_0, fenced=False),
     )
-    context = situation(image, static_voters=(ACTIVE, 3002, 3001))
+    context = build_context(image, static_voters=(ACTIVE, 3002, 3001))
     assert list_causes(context, (METADATA_VERSION, 29)) == [
         (METADATA_VERSION, Cause.BROKER, 5),
         (METADATA_VERSION, Cause.BROKER, 7),
@@ -189,31 +193,30 @@ def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -
 def test_controllers_are_checked_from_metadata_version_15() -> None:
     """So is the static voter list, or no static quorum could reach that level."""
     for metadata_version, expected in ((14, []), (15, [Cause.CONTROLLER, Cause.NOT_REGISTERED])):
-        context = situation(
-            image_of(controller(9990, OF_4_0), metadata_version=metadata_version), static_voters=(3000, 1)
-        )
+        image = build_image(build_controller(9990, RANGES_4_0), metadata_version=metadata_version)
+        context = build_context(image, static_voters=(3000, 1))
         assert [rejection.cause for rejection in list_rejections(context, (METADATA_VERSION, 29))] == expected
 
 
 def test_unlisted_feature_is_supported_only_at_level_0() -> None:
-    context = situation(image_of(controller(9990, {}), broker(1, {}), share=1))
+    context = build_context(build_image(build_controller(9990, {}), build_broker(1, {}), share=1))
     assert [rejection.node_id for rejection in list_rejections(context, ("share.version", 1))] == [1, 9990]
     assert list_rejections(context, ("share.version", 0, SAFE_DOWNGRADE)) == []
 
 
 def test_registered_ranges_are_not_normalized() -> None:
     """An inverted range supports nothing, the last of a repeated name wins, and the node's own record is ignored."""
-    inverted = controller(1, {METADATA_VERSION: (30, 7)})
-    repeated = controller(2, {METADATA_VERSION: (7, 21)})
+    inverted = build_controller(1, {METADATA_VERSION: (30, 7)})
+    repeated = build_controller(2, {METADATA_VERSION: (7, 21)})
     repeated.features.append(
         ControllerFeature(name=METADATA_VERSION, min_supported_version=7, max_supported_version=33)
     )
-    context = situation(image_of(inverted, repeated, controller(ACTIVE, OF_4_0)))
+    context = build_context(build_image(inverted, repeated, build_controller(ACTIVE, RANGES_4_0)))
     assert list_causes(context, (METADATA_VERSION, 29)) == [(METADATA_VERSION, Cause.CONTROLLER, 1)]
 
 
 def _build_decommissioned(encoding: str, ranges: Ranges, release: str) -> RegisterControllerRecord:
-    registration = ControllerRegistration.of(controller(9990, ranges))
+    registration = ControllerRegistration.of(build_controller(9990, ranges))
     return mark_decommissioned(registration, encoding, release_facts(release)).record()
 
 
@@ -231,48 +234,53 @@ def _build_decommissioned(encoding: str, ranges: Ranges, release: str) -> Regist
 def test_d16_passing_features_depend_on_encoding_and_patch(
     encoding: str, release: str, patched: bool, passing: set[str]
 ) -> None:
-    context = situation(image_of(_build_decommissioned(encoding, OF_4_0, "4.2")), release, patched=patched)
+    context = build_context(build_image(_build_decommissioned(encoding, RANGES_4_0, "4.2")), release, patched=patched)
     levels = {METADATA_VERSION: 29, "group.version": 1, "share.version": 1, "streams.version": 1}
     assert {name for name, level in levels.items() if not list_rejections(context, (name, level))} == passing
 
 
 def test_d16_record_written_by_4_0_still_blocks_what_4_0_does_not_know() -> None:
-    context = situation(image_of(_build_decommissioned("A+G", OF_4_0, "4.0")), "4.2", patched=False)
+    context = build_context(build_image(_build_decommissioned("A+G", RANGES_4_0, "4.0")), "4.2", patched=False)
     assert list_rejections(context, (METADATA_VERSION, 29)) == []
     assert list_causes(context, ("share.version", 1)) == [("share.version", Cause.CONTROLLER, 9990)]
 
 
 def test_d17_marked_and_in_the_static_list() -> None:
     """A patched node waits for it to register; an unpatched one finds the registration."""
-    image = image_of(_build_decommissioned("A+G", OF_4_0, "4.2"))
-    patched = situation(image, static_voters=(ACTIVE, 9990))
+    image = build_image(_build_decommissioned("A+G", RANGES_4_0, "4.2"))
+    patched = build_context(image, static_voters=(ACTIVE, 9990))
     assert list_causes(patched, ("group.version", 1)) == [("group.version", Cause.NOT_REGISTERED, 9990)]
-    assert list_rejections(situation(image, static_voters=(ACTIVE, 9990), patched=False), ("group.version", 1)) == []
+    unpatched = build_context(image, static_voters=(ACTIVE, 9990), patched=False)
+    assert list_rejections(unpatched, ("group.version", 1)) == []
 
 
 def test_d2_only_a_patched_node_skips_decommissioned_controllers() -> None:
-    image = image_of(controller(9991, OF_4_4), controller(9990, OF_4_0, marker=True), controller(ACTIVE, OF_4_4))
-    assert situation(image).skipped() == (9990,)
-    assert situation(image, patched=False).skipped() == ()
+    image = build_image(
+        build_controller(9991, RANGES_4_4),
+        build_controller(9990, RANGES_4_0, marker=True),
+        build_controller(ACTIVE, RANGES_4_4),
+    )
+    assert build_context(image).skipped() == (9990,)
+    assert build_context(image, patched=False).skipped() == ()
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
 def test_d16_marker_of_4_2_is_honoured_by_patched_4_4_at_every_level(encoding: str) -> None:
     """An unpatched 4.4 is blocked above level 25 by encoding A, which keeps the old ranges."""
-    record = _build_decommissioned(encoding, OF_4_0, "4.2")
+    record = _build_decommissioned(encoding, RANGES_4_0, "4.2")
     steps = [version.level for version in release_facts("4.4").metadata_versions if 21 <= version.level <= 33]
     for level, next_level in zip(steps, [*steps[1:], 33], strict=True):
-        image = image_of(record, metadata_version=level)
-        assert list_rejections(situation(image), (METADATA_VERSION, next_level), ("share.version", 1)) == []
-        assert situation(image).skipped() == (9990,)
-        blocked = list_rejections(situation(image, patched=False), (METADATA_VERSION, next_level))
+        image = build_image(record, metadata_version=level)
+        assert list_rejections(build_context(image), (METADATA_VERSION, next_level), ("share.version", 1)) == []
+        assert build_context(image).skipped() == (9990,)
+        blocked = list_rejections(build_context(image, patched=False), (METADATA_VERSION, next_level))
         assert bool(blocked) is (encoding == "A" and next_level > 25)
 
 
 def test_d19_decommissioned_controller_is_equivalent_to_an_unregistered_one(seed: int) -> None:
     """Uses random registrations and updates. The controller is never in the static voter list."""
     rng = random.Random(seed)
-    names = [*OF_4_4, "nope.version", DECOMMISSION_MARKER]
+    names = [*RANGES_4_4, "nope.version", DECOMMISSION_MARKER]
     for _ in range(300):
         random_ranges: Ranges = {}
         for name in rng.sample(names, 5):
@@ -280,26 +288,26 @@ def test_d19_decommissioned_controller_is_equivalent_to_an_unregistered_one(seed
                 random_ranges[name] = (rng.randrange(9), rng.randrange(35))
         others = []
         for node_id in rng.sample(range(10), 3):
-            ranges = rng.choice([OF_4_0, RANGES_4_2, OF_4_4, random_ranges])
-            others.append(controller(node_id, ranges, marker=rng.random() < 0.2))
-        brokers = [broker(node_id, rng.choice([RANGES_4_2, OF_4_4])) for node_id in range(rng.randrange(3))]
-        base = [*others, *brokers, controller(77, random_ranges)]
+            ranges = rng.choice([RANGES_4_0, RANGES_4_2, RANGES_4_4, random_ranges])
+            others.append(build_controller(node_id, ranges, marker=rng.random() < 0.2))
+        brokers = [build_broker(node_id, rng.choice([RANGES_4_2, RANGES_4_4])) for node_id in range(rng.randrange(3))]
+        base = [*others, *brokers, build_controller(77, random_ranges)]
         level = rng.choice([14, 15, 21, 25, 33])
-        with_marked = image_of(*base, controller(77, random_ranges, marker=True), metadata_version=level)
-        with_deleted = image_of(*base, UnregisterControllerRecord(controller_id=77), metadata_version=level)
+        with_marked = build_image(*base, build_controller(77, random_ranges, marker=True), metadata_version=level)
+        with_deleted = build_image(*base, UnregisterControllerRecord(controller_id=77), metadata_version=level)
         static = tuple(rng.sample(range(10), 2)) if rng.random() < 0.5 else ()
         upgrade_types = [UPGRADE, UPGRADE, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE]
         updates = [Update(name, rng.randrange(-1, 35), rng.choice(upgrade_types)) for name in rng.sample(names, 3)]
 
-        if_marked = find_rejections(situation(with_marked, static_voters=static), updates)
-        if_deleted = find_rejections(situation(with_deleted, static_voters=static), updates)
+        if_marked = find_rejections(build_context(with_marked, static_voters=static), updates)
+        if_deleted = find_rejections(build_context(with_deleted, static_voters=static), updates)
         assert list(if_marked) == list(if_deleted)
 
 
 def list_batches(image: Image, *updates: tuple[str, int] | tuple[str, int, int]) -> list[list[Message]]:
     """Return the messages of each batch that the updates write."""
     voters = [Voter(3000), Voter(3001)]
-    batches = update_batches(situation(image), [Update(*update) for update in updates], voters)
+    batches = update_batches(build_context(image), [Update(*update) for update in updates], voters)
     return [[record.message for record in batch.records] for batch in batches]
 
 
@@ -314,7 +322,7 @@ def _build_min_isr(resource: str, value: str | None) -> ConfigRecord:
 
 
 def test_each_update_writes_a_record_in_kafkas_order() -> None:
-    image = image_of()
+    image = build_image()
     assert list_batches(image, (METADATA_VERSION, 22), ("group.version", 1)) == [
         [_build_level("group.version", 1), _build_level(METADATA_VERSION, 22)]
     ]
@@ -323,16 +331,15 @@ def test_each_update_writes_a_record_in_kafkas_order() -> None:
 
 
 def test_equal_kraft_version_is_a_no_op_for_upgrades_only() -> None:
-    image = image_of()
+    image = build_image()
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
     assert list_batches(image, (KRAFT_VERSION, 1)) == [[NoOpRecord()]]
     assert list_batches(image, (KRAFT_VERSION, 1, SAFE_DOWNGRADE)) == []
 
 
 def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
-    control, data = update_batches(
-        situation(image_of()), [Update("group.version", 1), Update(KRAFT_VERSION, 1)], [Voter(3000), Voter(3001)]
-    )
+    updates = [Update("group.version", 1), Update(KRAFT_VERSION, 1)]
+    control, data = update_batches(build_context(build_image()), updates, [Voter(3000), Voter(3001)])
     assert control.control is True
     assert data.control is False
     version, voters = (record.message for record in control.records)
@@ -345,8 +352,10 @@ def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
 def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
     """KIP-966: a missing cluster default is set and per-broker values are deleted. A downgrade changes no config."""
     enable_elr = (ELR, 1)
-    assert list_batches(image_of(metadata_version=23), enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, 1)]]
-    configured = image_of(
+    unconfigured = build_image(metadata_version=23)
+    assert list_batches(unconfigured, enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, 1)]]
+
+    configured = build_image(
         _build_min_isr("", "2"),
         _build_min_isr("1", "3"),
         ConfigRecord(resource_type=ConfigResourceType.BROKER, resource_name="2", name="log.cleaner.threads", value="1"),
@@ -354,4 +363,4 @@ def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
         metadata_version=23,
     )
     assert list_batches(configured, enable_elr) == [[_build_min_isr("1", None), _build_level(ELR, 1)]]
-    assert list_batches(image_of(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, 0)]]
+    assert list_batches(build_image(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, 0)]]

@@ -196,9 +196,8 @@ def test_n2_directory_change_writes_the_whole_list() -> None:
     partition = build_partition(isr=[1, 2], leader=1, replicas=[1, 2], directories=[first_dir, second_dir])
     context = build_context([1, 2, 3], level=LATEST_LEVEL)
     assert compute_changes(partition, PartitionChange(directories={2: second_dir}), context) == {}
-    assert compute_changes(partition, PartitionChange(directories={2: third_dir}), context) == {
-        "directories": [first_dir, third_dir]
-    }
+    move = PartitionChange(directories={2: third_dir})
+    assert compute_changes(partition, move, context) == {"directories": [first_dir, third_dir]}
     assert compute_changes(partition, reassign(partition, [3, 2]), context)["directories"] == [
         uuid.UUID(int=3),
         second_dir,
