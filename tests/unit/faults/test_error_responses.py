@@ -8,7 +8,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller import arunning_cluster
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.faults.error_responses import InjectedErrorBuilder
+from mockcontroller.faults.error_responses import InjectedErrorBuilder, can_deliver_error
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.options.api_versions import list_api_versions
 from tests.unit.controller.large_messages import large_message
@@ -104,6 +104,7 @@ def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgeme
     forwarded = errors.remainder.body
     assert [len(partition.acknowledgement_batches) for partition in forwarded.topics[0].partitions] == [2, 0]
     assert forwarded.max_records == 0
+    assert forwarded.max_wait_ms == 0
     merged = errors.merge(inject(errors.remainder, "CORRUPT_MESSAGE"))
     results = [(result.error_code, result.acknowledge_error_code) for result in merged.responses[0].partitions]
     assert results == [(ErrorCode.CORRUPT_MESSAGE,) * 2, (code, code)]
@@ -114,3 +115,38 @@ async def test_an_error_without_a_place_is_only_a_warning_at_the_mocks_listeners
         cluster.fault("Metadata error=LEADER_NOT_AVAILABLE")
         await exchange(cluster, messages.MetadataRequest(topics=None), 12)
     assert "names no item that can carry LEADER_NOT_AVAILABLE" in caplog.text
+
+
+def test_failed_partition_has_unknown_offsets_and_empty_records():
+    response = inject(build_request(ApiKey.FETCH, 12), "OFFSET_OUT_OF_RANGE")
+    partition = response.responses[0].partitions[0]
+    assert partition.high_watermark == -1
+    assert partition.records == b""
+
+
+def test_nested_struct_of_a_failed_partition_names_no_leader():
+    response = inject(build_request(ApiKey.SHARE_FETCH, 1), "NOT_LEADER_OR_FOLLOWER")
+    assert response.responses[0].partitions[0].current_leader.leader_id == -1
+
+
+@pytest.mark.parametrize(("version", "protocol_name"), [(6, ""), (7, None)])
+def test_failed_join_has_a_null_protocol_in_the_versions_that_allow_it(version, protocol_name):
+    response = inject(build_request(ApiKey.JOIN_GROUP, version), "NOT_COORDINATOR")
+    assert response.protocol_name == protocol_name
+
+
+def test_results_skip_the_directories_around_the_requested_topics():
+    request = build_request(ApiKey.ALTER_REPLICA_LOG_DIRS, 2)
+    requested_names = [topic.name for directory in request.body.dirs for topic in directory.topics]
+    response = inject(request, "KAFKA_STORAGE_ERROR")
+    assert [topic.topic_name for topic in response.results] == requested_names
+
+
+def test_topic_can_carry_an_error_without_listing_partitions():
+    assert can_deliver_error(CODEC, build_request(ApiKey.METADATA, 12), ErrorCode.LEADER_NOT_AVAILABLE)
+
+
+def test_topic_whose_partitions_all_fail_is_not_forwarded():
+    pattern = {"topic": "a0", "partitions": [{"partition": 0}, {"partition": 1}]}
+    errors = ItemErrors(CODEC, build_request(ApiKey.FETCH, 12), pattern, ErrorCode.OFFSET_OUT_OF_RANGE, "text")
+    assert [topic.topic for topic in errors.remainder.body.topics] == ["a1"]

@@ -25,6 +25,7 @@ def find_warning(options, fault):
     [
         ({}, "Produce hold", "needs --broker-listen, or --real-brokers 1 --proxy-brokers"),
         ({}, "lag", "needs --broker-listen"),
+        ({}, "Produce node=3000 hold", "needs --broker-listen"),
         ({}, "DescribeCluster version=99 hold", "the served versions of DescribeCluster are 0-"),
         ({}, "principal=User:alice hold", "needs --sasl-user"),
         ({"api_versions": "CreateTopics=none"}, "CreateTopics hold", "--api-versions"),
@@ -61,6 +62,7 @@ def test_the_warning_names_what_is_missing(options, fault, warning):
         (PROXIED, "hold"),
         (PROXIED, "Fetch hold"),
         (PROXIED, "EndTxn node=1 hold"),
+        (PROXIED, "Produce version=3 hold"),
         (PROXIED, "CreateTopics commit=fail"),
         ({**PROXIED, "release": "3.9"}, "Produce version=2 hold"),
         ({**PROXIED, **SASL}, "SaslAuthenticate hold"),
@@ -109,3 +111,7 @@ def test_the_control_port_shows_the_warning():
         path = f"/clusters/{port.make()['id']}/faults"
         assert "--broker-listen" in port.ask("POST", path, {"api": "Produce", "hold": True}).body["warning"]
         assert "warning" not in port.ask("POST", path, {"api": "DescribeCluster", "hold": True}).body
+
+
+def test_kill_without_an_id_is_not_taken_for_real_broker_1():
+    assert find_warning({**PROXIED, "fault": "kill"}, "kill") is None

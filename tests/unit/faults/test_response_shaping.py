@@ -203,6 +203,8 @@ async def test_unsupported_version_uses_version_0(cluster):
         ({"fault": 'Metadata edit={"controllerId": "5"}'}, "controllerId"),
         ({"fault": 'Metadata edit={"controllerId": 4294967296}'}, "controllerId"),
         ({"fault": 'Metadata edit={"topics": 5}'}, "topics"),
+        ({"fault": 'Metadata edit={"controllerId": {}}'}, "controllerId"),
+        ({"fault": 'Metadata edit={"errorCode": 1.5}'}, "errorCode"),
         ({"fault": 'Metadata edit={"topics": {"errorCode": "LEADER_NOT_AVAILBLE"}}'}, "unknown error.*AVAILABLE"),
         ({"fault": 'Metadata edit={"topics": {"where": {"name": 5}, "errorCode": 3}}'}, "name"),
         ({"fault": 'Metadata edit={"brokers": [{"nodeId": 1}]}'}, "host"),
@@ -237,3 +239,9 @@ async def test_an_error_at_a_mock_broker_keeps_its_released_form(cluster):
     credentials = await call(cluster, "DescribeUserScramCredentials", 0, users=[{"name": "alice"}])
     assert quotas.entries == []
     assert credentials.results == []
+
+
+async def test_pattern_of_an_edit_may_omit_fields_of_array_elements(cluster):
+    has_third_partition = {"partitions": [{"partitionIndex": 2}]}
+    cluster.fault("Metadata", edit={"topics": {"where": has_third_partition, "name": "edited"}})
+    assert await list_topics(cluster) == {"edited": 3, "b": 1}
