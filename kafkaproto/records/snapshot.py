@@ -122,17 +122,17 @@ class SnapshotWriter:
             self._flush_batch()
 
     def __exit__(
-        self, exc_type: type[BaseException] | None, exc: BaseException | None, traceback: TracebackType | None
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         try:
-            if exc_type is None:
+            if kind is None:
                 self._flush_batch()
                 self._write_control([SnapshotFooterRecord()])
         except BaseException as write_error:
             # Passing the error on makes open_atomically discard the incomplete file.
             self._atomic_file.__exit__(type(write_error), write_error, write_error.__traceback__)
             raise
-        self._atomic_file.__exit__(exc_type, exc, traceback)
+        self._atomic_file.__exit__(kind, error, trace)
 
     def _flush_batch(self) -> None:
         """Write the pending records as one batch."""

@@ -354,7 +354,8 @@ def _read_pem_blocks(source: Source, pem: str) -> Sequence[tuple[str, bytes]]:
         encoded = "".join(body.split())
         try:
             data = binascii.a2b_base64(encoded, strict_mode=True)
-        except binascii.Error:
+        except ValueError:
+            # Non-ASCII text raises a plain ValueError, not a binascii.Error.
             raise source.error("has PEM whose base64 is broken") from None
         blocks.append((label, data))
     return blocks

@@ -87,7 +87,7 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
 
 
 def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    inline_data = data_word(arguments.positionals)
+    inline_data = data_word(arguments.words)
     if arguments.records:
         _check_records_option(arguments, schemas)
         return _show_explanation(arguments, explain_batches(schemas, read_bytes(arguments, inline_data)))
@@ -97,7 +97,7 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         explain_frame = _select_frame_explainer(arguments, schemas)
         return _show_message(arguments, schemas, explain_frame(read_bytes(arguments, inline_data)))
 
-    if names_message(arguments.positionals, schemas):
+    if names_message(arguments.words, schemas):
         return _show_message(arguments, schemas, _explain_named_message(arguments, schemas))
 
     content = read_packets_or_blocks(arguments, inline_data)
@@ -112,7 +112,7 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 
 def _check_records_option(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     selects_frame = arguments.request_frame or arguments.response_frame or arguments.open is not None
-    if selects_frame or names_message(arguments.positionals, schemas):
+    if selects_frame or names_message(arguments.words, schemas):
         raise UsageError("--records cannot be used with NAME VERSION, --request-frame, --response-frame or --open")
 
 
@@ -329,8 +329,8 @@ def _suggest_command(arguments: argparse.Namespace, api: str, version: int, *, h
 
     Inline data is replaced by ``DATA`` if it is long or holds a secret.
     """
-    argv: list[str] = arguments.argv
-    inline_data = set(arguments.positionals) - {STDIN}
+    argv: list[str] = arguments.given
+    inline_data = set(arguments.words) - {STDIN}
     is_long = sum(map(len, inline_data)) > _MAX_REPEATED_DATA_LENGTH
     if inline_data and (has_secrets or is_long):
         argv = [argument for argument in argv if argument not in inline_data]

@@ -51,9 +51,7 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``encode``."""
     parser.epilog = _ENCODE_EXAMPLES
     parser.usage = f"{parser.prog} [options] NAME VERSION [JSON | -]"
-    parser.add_argument(
-        "positionals", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form"
-    )
+    parser.add_argument("words", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form")
     parser.add_argument("--file", type=Path, metavar="FILE", help="read the JSON from this file")
     parser.add_argument("--frame", action="store_true", help="the whole frame of a request or a response")
     parser.add_argument("--correlation-id", type=int, default=0, metavar="N", help="of the frame (%(default)s)")
@@ -111,7 +109,7 @@ def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
 
 def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[Request | Response, int, int]:
     """Decode the input as a frame. Returns the frame, its API key and its version."""
-    inline_data = data_word(arguments.positionals)
+    inline_data = data_word(arguments.words)
     if arguments.request_frame:
         data = read_bytes(arguments, inline_data)
         check_length(data)

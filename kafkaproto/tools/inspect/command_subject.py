@@ -29,7 +29,7 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
     parser.usage = f"\n{_USAGE_INDENT}".join(usage_lines)
 
     parser.add_argument(
-        "positionals", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
+        "words", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
     )
     group = parser.add_mutually_exclusive_group()
     group.add_argument("--request-frame", action="store_true", help="a request frame, which identifies its API")
@@ -43,7 +43,7 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
 
 def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
     """Return the message name, the version, and the inline data if there is any. Raises ``UsageError``."""
-    positionals: list[str] = arguments.positionals
+    positionals: list[str] = arguments.words
     if len(positionals) < 2:
         detail = "; only one argument is given" if positionals else ""
         raise UsageError(f"NAME and VERSION are missing{detail}")

@@ -41,7 +41,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    if arguments.offline_command is not None:
+    if arguments.lookup is not None:
         return run_tool(TOOL, lambda: _run_offline(arguments))
 
     apply_fallback(parser, arguments)
@@ -51,8 +51,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         from kafkaproto.client.features import FeaturesAdmin
 
         # Invalid levels are reported before anything is read or sent.
-        if arguments.select_levels is not None:
-            arguments.levels = arguments.select_levels(arguments)
+        if arguments.check is not None:
+            arguments.levels = arguments.check(arguments)
         config = load_config(arguments, TOOL)
         async with FeaturesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
@@ -71,7 +71,7 @@ def build_parser() -> ToolParser:
 
     def add_command(name: str, summary: str, epilog: str | None = None) -> ToolParser:
         subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
-        subparser.set_defaults(command=None, offline_command=None, select_levels=None)
+        subparser.set_defaults(command=None, lookup=None, check=None)
         return subparser
 
     describe = add_command("describe", "Shows supported and finalized levels.")
@@ -81,28 +81,28 @@ def build_parser() -> ToolParser:
     upgrade = add_command("upgrade", "Raises finalized levels.", epilog=_UPGRADE_HELP)
     _add_release_options(upgrade)
     _add_update_options(upgrade, feature_metavar="FEATURE=LEVEL")
-    upgrade.set_defaults(command=_update, verb="upgrade", select_levels=_select_upgrade_levels)
+    upgrade.set_defaults(command=_update, verb="upgrade", check=_select_upgrade_levels)
 
     downgrade = add_command("downgrade", "Lowers finalized levels.")
     _add_release_options(downgrade)
     _add_update_options(downgrade, feature_metavar="FEATURE=LEVEL")
     _add_unsafe_option(downgrade)
-    downgrade.set_defaults(command=_update, verb="downgrade", select_levels=_select_downgrade_levels)
+    downgrade.set_defaults(command=_update, verb="downgrade", check=_select_downgrade_levels)
 
     disable = add_command("disable", "Lowers finalized levels to 0.")
     _add_update_options(disable, feature_metavar="FEATURE")
     _add_unsafe_option(disable)
-    disable.set_defaults(command=_update, verb="disable", select_levels=_select_disable_levels)
+    disable.set_defaults(command=_update, verb="disable", check=_select_disable_levels)
 
     mapping = add_command("version-mapping", "Shows the default feature levels of a release.")
     mapping.add_argument("--release-version", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
-    mapping.set_defaults(offline_command=_print_version_mapping)
+    mapping.set_defaults(lookup=_print_version_mapping)
 
     dependencies = add_command("feature-dependencies", "Shows the dependencies of feature levels.")
     dependencies.add_argument(
         "--feature", metavar="FEATURE=LEVEL", action="append", required=True, help="may be repeated"
     )
-    dependencies.set_defaults(offline_command=_print_dependencies)
+    dependencies.set_defaults(lookup=_print_dependencies)
     return parser
 
 
@@ -126,7 +126,7 @@ def _add_unsafe_option(parser: ToolParser) -> None:
 
 
 async def _run_offline(arguments: argparse.Namespace) -> int:
-    arguments.offline_command(arguments)
+    arguments.lookup(arguments)
     return SUCCESS
 
 

@@ -258,6 +258,14 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
             {"ssl.keystore.key": key, "ssl.key.password": PASSWORD, "ssl.keystore.certificate.chain": "x"},
             "chain: has no certificate in the form PEM",
         ),
+        (
+            {
+                "ssl.keystore.key": key,
+                "ssl.key.password": PASSWORD,
+                "ssl.keystore.certificate.chain": chain.replace("MII", "…"),
+            },
+            "chain: has PEM whose base64 is broken",
+        ),
         ({"ssl.enabled.protocols": "TLSv1.1"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.enabled.protocols": "TLSv1.2,TLSv9"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.cipher.suites": "TLS_NONE"}, "ssl.cipher.suites: has a suite that OpenSSL doesn't have"),
