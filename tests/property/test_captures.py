@@ -225,7 +225,7 @@ def test_every_packet_of_a_damaged_capture_has_one_outcome():
 def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
     for rng, seed in iter_rounds(200):
         frames = [random_damage(rng, frame) if rng.random() < 0.2 else frame for frame in FRAMES]
-        whole = connection(frames, most=rng.choice([3, 16, 1400]))
+        whole = connection(frames, segment_size=rng.choice([3, 16, 1400]))
         missed_count = rng.choice([0, 3, 6])
         packets = captured(whole[missed_count:])
         sent = sum(read_segment(packet).size for packet in packets)

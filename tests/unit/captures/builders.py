@@ -139,10 +139,10 @@ def tcp(source, target, sequence, acknowledgement, flags, data=b""):
     return ip(TCP, header + data, (source.host, target.host))
 
 
-def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), most=1400, syn_data=b""):
+def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), segment_size=1400, syn_data=b""):
     """Return the IP packets of a connection in which client and server send the frames in turn, and acknowledge each.
 
-    ``numbers`` are the initial sequence numbers, and ``most`` is the maximum payload of a packet.
+    ``numbers`` are the initial sequence numbers, and ``segment_size`` is the maximum payload of a packet.
     """
     client_side = 0
     server_side = 1
@@ -161,8 +161,8 @@ def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E37
     send(server_side, SYN | ACK)
     send(client_side, ACK)
     for number, frame in enumerate(frames):
-        for start in range(0, len(frame), most):
-            send(number % 2, PSH | ACK, frame[start : start + most])
+        for start in range(0, len(frame), segment_size):
+            send(number % 2, PSH | ACK, frame[start : start + segment_size])
         send(1 - number % 2, ACK)
     send(client_side, FIN | ACK)
     send(server_side, FIN | ACK)

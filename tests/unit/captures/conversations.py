@@ -40,20 +40,20 @@ def encode_response(message: Message, version: int, correlation_id: int) -> byte
     return kafkaproto.encode_response(message, version, correlation_id=correlation_id)
 
 
-def build_pcap(frames: Iterable[bytes], most: int = 65_000) -> bytes:
+def build_pcap(frames: Iterable[bytes], segment_size: int = 65_000) -> bytes:
     """Return a pcap file in which client and server send the frames in turn."""
     file = io.BytesIO()
     connection = CaptureWriter(file).connection(CLIENT, SERVER, 0)
     for number, frame in enumerate(frames):
-        for start in range(0, len(frame), most):
-            connection.add(frame[start : start + most], number / 10, by_client=number % 2 == 0)
+        for start in range(0, len(frame), segment_size):
+            connection.add(frame[start : start + segment_size], number / 10, by_client=number % 2 == 0)
     connection.end(9, by_client=True)
     return file.getvalue()
 
 
-def build_packets(frames: Iterable[bytes], *, most: int = 65_000) -> list[Packet]:
+def build_packets(frames: Iterable[bytes], *, segment_size: int = 65_000) -> list[Packet]:
     """Return the packets of a connection in which client and server send the frames in turn."""
-    return list(read_packets(build_pcap(frames, most)))
+    return list(read_packets(build_pcap(frames, segment_size)))
 
 
 def talk(exchange_count: int) -> list[bytes]:

@@ -120,7 +120,7 @@ def test_truncated_file_yields_its_complete_packets(name: str) -> None:
 def test_reordered_and_retransmitted_segments_are_reassembled() -> None:
     rng = random.Random(SEED)
     frames = talk(20)
-    sent = build_packets(frames, most=7)
+    sent = build_packets(frames, segment_size=7)
     sent += rng.sample(sent, 30)
     handshake = sent[:FIRST_REQUEST]
     rest = sent[FIRST_REQUEST:]
@@ -146,7 +146,7 @@ def test_sequence_numbers_may_wrap_around() -> None:
 
 def test_capture_may_begin_in_the_middle_of_a_connection() -> None:
     frames = talk(6)
-    middle = build_packets(frames, most=20)[6:]
+    middle = build_packets(frames, segment_size=20)[6:]
     result = read_capture(BUNDLED, middle)
     assert pairs(result)[-4:] == pair_frames(frames)[-4:]
     assert "connection 1: begins before the capture" in result.notes

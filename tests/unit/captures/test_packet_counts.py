@@ -103,9 +103,9 @@ def test_unrecognized_bytes_are_counted(junk):
     assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]
 
 
-@pytest.mark.parametrize("most", [1, 1400])
-def test_request_after_an_unrecognized_one_is_read(most):
-    capture = read_ip_packets(connection([PROBE + FRAMES[0], *FRAMES[1:]], most=most))
+@pytest.mark.parametrize("segment_size", [1, 1400])
+def test_request_after_an_unrecognized_one_is_read(segment_size):
+    capture = read_ip_packets(connection([PROBE + FRAMES[0], *FRAMES[1:]], segment_size=segment_size))
     assert pairs(capture) == PAIRS
     assert capture.notes == [f"connection 1: {len(PROBE)} bytes belong to no recognizable request or response"]
 
@@ -117,5 +117,5 @@ def test_plausible_header_after_an_unrecognized_frame_is_not_a_request():
 
 def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    capture = read_ip_packets(connection([b"\xff" * 1000, b"", *talk(20)], most=30)[FIRST_REQUEST:])
+    capture = read_ip_packets(connection([b"\xff" * 1000, b"", *talk(20)], segment_size=30)[FIRST_REQUEST:])
     assert "connection 1: 1000 bytes belong to no recognizable request or response" in capture.notes

@@ -30,11 +30,11 @@ def connect_with(header, **options):
     return connection([header + FRAMES[0], *FRAMES[1:]], **options)
 
 
-@pytest.mark.parametrize("most", [1, 5, 1400])
+@pytest.mark.parametrize("segment_size", [1, 5, 1400])
 @pytest.mark.parametrize("name", PROXY_HEADERS)
-def test_header_names_the_client(name, most):
+def test_header_names_the_client(name, segment_size):
     header, client = PROXY_HEADERS[name]
-    capture = read_ip_packets(connect_with(header, most=most))
+    capture = read_ip_packets(connect_with(header, segment_size=segment_size))
     (dialogue,) = capture.dialogues
     assert pairs(capture) == PAIRS
     assert capture.notes == []
@@ -58,10 +58,10 @@ def test_last_header_of_a_chain_names_the_client():
     assert capture.dialogues[0].client == ORIGINAL_CLIENT_6
 
 
-@pytest.mark.parametrize("most", [40, 1400])
-def test_chain_has_at_most_16_headers(most):
-    assert read_ip_packets(connect_with(HEADER * 16, most=most)).notes == []
-    capture = read_ip_packets(connection([HEADER * 17, b"", *FRAMES[:2]], most=most))
+@pytest.mark.parametrize("segment_size", [40, 1400])
+def test_chain_has_at_most_16_headers(segment_size):
+    assert read_ip_packets(connect_with(HEADER * 16, segment_size=segment_size)).notes == []
+    capture = read_ip_packets(connection([HEADER * 17, b"", *FRAMES[:2]], segment_size=segment_size))
     assert pairs(capture) == PAIRS[:1]
     assert capture.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
 
@@ -82,9 +82,9 @@ def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
     assert first_exchange["server"] == str(SERVER)
 
 
-@pytest.mark.parametrize("most", [1, 1400])
-def test_tls_after_a_header_is_reported(most):
-    capture = read_ip_packets(connection([HEADER + bytes.fromhex("16030100050100000100")], most=most))
+@pytest.mark.parametrize("segment_size", [1, 1400])
+def test_tls_after_a_header_is_reported(segment_size):
+    capture = read_ip_packets(connection([HEADER + bytes.fromhex("16030100050100000100")], segment_size=segment_size))
     assert capture.exchanges == []
     assert [note.split(": ")[1] for note in capture.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
 

@@ -151,7 +151,7 @@ def test_capture_across_nat_may_begin_anywhere():
 
 def test_copies_may_be_segmented_differently_and_fill_gaps():
     before = connection(FRAMES, CLIENT, SERVICE)
-    after = connection(FRAMES, most=9)
+    after = connection(FRAMES, segment_size=9)
     del before[SECOND_REQUEST]
     assert sorted(pairs(read_ip_packets(before[:FIRST_FIN] + after))) == PAIRS
 
@@ -184,12 +184,12 @@ def change_frame(index):
 
 
 @pytest.mark.parametrize("skipped", [0, FIRST_REQUEST], ids=["with handshake", "without"])
-@pytest.mark.parametrize("most", [1, 1400])
+@pytest.mark.parametrize("segment_size", [1, 1400])
 @pytest.mark.parametrize("index", range(len(FRAMES)))
-def test_equal_numbers_with_other_bytes_are_not_a_copy(index, most, skipped):
+def test_equal_numbers_with_other_bytes_are_not_a_copy(index, segment_size, skipped):
     frames, changed_pairs = change_frame(index)
     first = connection(FRAMES)[skipped:]
-    second = connection(frames, MASQUERADED, most=most)
+    second = connection(frames, MASQUERADED, segment_size=segment_size)
     result = read_ip_packets(first[:FIRST_FIN] + second + first[FIRST_FIN:])
     assert list_by_client(result) == {CLIENT: PAIRS, MASQUERADED: changed_pairs}
     assert result.notes == (["connection 1: begins before the capture"] if skipped else [])
@@ -235,9 +235,9 @@ def test_route_that_differs_after_its_bytes_were_read_is_separated(late_client, 
     assert "connection 1: some requests may belong to a connection with equal sequence numbers" in result.notes
 
 
-@pytest.mark.parametrize("most", [9, 1400], ids=["segmented differently", "segmented equally"])
+@pytest.mark.parametrize("segment_size", [9, 1400], ids=["segmented differently", "segmented equally"])
 @pytest.mark.parametrize("index", [2, 3], ids=["request", "response"])
-def test_packet_dropped_between_capture_points_does_not_separate_copies(index, most, monkeypatch):
+def test_packet_dropped_between_capture_points_does_not_separate_copies(index, segment_size, monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
     client_side = connection(FRAMES)
     server_side = connection(FRAMES, MASQUERADED)
@@ -245,8 +245,8 @@ def test_packet_dropped_between_capture_points_does_not_separate_copies(index, m
     upstream, downstream = (client_side, server_side) if is_request else (server_side, client_side)
     dropped = FIRST_REQUEST + 2 * index
     start = interleave(client_side[:dropped], server_side[:dropped])
-    resegmented = connection(FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, most=most)
-    segment_count = math.ceil(len(FRAMES[index]) / most)
+    resegmented = connection(FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, segment_size=segment_size)
+    segment_count = math.ceil(len(FRAMES[index]) / segment_size)
     # The segments of the last frame are followed by an ACK and two FINs.
     retransmission = resegmented[-3 - segment_count : -3]
     rest = interleave(upstream[dropped + 1 :], downstream[dropped + 1 :])

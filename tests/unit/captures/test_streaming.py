@@ -34,7 +34,7 @@ def test_packets_reordered_across_windows_are_reassembled(monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 20_000)
     rng = random.Random(SEED)
     frames = talk(100)
-    sent = build_packets(frames, most=9)
+    sent = build_packets(frames, segment_size=9)
     segments = sent[FIRST_REQUEST:]
     retransmissions = segments[::7]
     sent[FIRST_REQUEST:] = sorted(segments + retransmissions, key=lambda packet: packet.number + rng.randrange(10))
