@@ -1,0 +1,54 @@
+"""Tests how one node is asked for its cluster, on old releases and while it starts."""
+
+import pytest
+
+from kafkaproto.client import AdminError, ErrorCode, NotReadyError
+from kafkaproto.client.cluster_description import try_description
+from kafkaproto.messages import ApiVersionsResponse, DescribeClusterResponse, MetadataRequest, MetadataResponse
+from kafkaproto.messages.api_versions_response import SupportedFeatureKey
+from kafkaproto.protocol.api_keys import ApiKey
+from tests.unit.client.scripted import build_api_keys
+from tests.unit.client.scripted_cluster import BROKER_ADDRESS, DENIED, FOLLOWER, FOLLOWER_ID, LEADER, NO_DEADLINE
+
+NOT_LOADED = -1
+
+
+async def test_version_1_can_describe_controllers(cluster):
+    cluster.endpoints[LEADER].apis[ApiKey.DESCRIBE_CLUSTER] = (0, 1)
+    description = await cluster.make_client(LEADER).describe_cluster()
+    assert description.node(FOLLOWER_ID).address == FOLLOWER
+
+
+async def test_broker_without_describe_cluster_is_asked_with_metadata(cluster):
+    del cluster.endpoints[BROKER_ADDRESS].apis[ApiKey.DESCRIBE_CLUSTER]
+    cluster.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse(error_code=DENIED))
+    with pytest.raises(AdminError, match=DENIED.name):
+        await cluster.make_client(BROKER_ADDRESS).describe_cluster()
+    assert cluster.list_requests(BROKER_ADDRESS, ApiKey.METADATA) == [
+        MetadataRequest(topics=[], allow_auto_topic_creation=False)
+    ]
+
+
+async def test_retriable_error_is_not_taken_for_a_rejection(cluster):
+    cluster.script(LEADER, ApiKey.DESCRIBE_CLUSTER, DescribeClusterResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
+    connection = await cluster.open_connection(LEADER)
+    with pytest.raises(AdminError, match="REQUEST_TIMED_OUT"):
+        await try_description(connection, NO_DEADLINE)
+
+
+@pytest.mark.parametrize(
+    ("address", "features_epoch", "error_class"),
+    [(LEADER, NOT_LOADED, NotReadyError), (LEADER, 0, AdminError), (BROKER_ADDRESS, NOT_LOADED, AdminError)],
+)
+async def test_rejection_is_temporary_only_at_a_controller_without_metadata(
+    cluster, address, features_epoch, error_class
+):
+    versions = ApiVersionsResponse(
+        api_keys=build_api_keys(cluster.endpoints[address].apis),
+        supported_features=[SupportedFeatureKey(name="metadata.version")],
+        finalized_features_epoch=features_epoch,
+    )
+    cluster.script(address, ApiKey.API_VERSIONS, versions)
+    cluster.script(address, ApiKey.DESCRIBE_CLUSTER, DescribeClusterResponse(error_code=ErrorCode.UNSUPPORTED_VERSION))
+    with pytest.raises(error_class):
+        await cluster.make_client(address).describe_cluster()

@@ -1,0 +1,37 @@
+"""Tests the calls about configs: their invalid responses, and the redaction of secret values."""
+
+import pytest
+
+from kafkaproto.client import ConfigChange, ConfigResourceType, ProtocolError, Resource
+from kafkaproto.client.configs import list_changes, redact_values
+from kafkaproto.messages import DescribeConfigsResponse, IncrementalAlterConfigsResponse
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.secrets import HIDDEN
+from tests.unit.client.scripted_cluster import LEADER
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "shown"),
+    [("retention.ms", "1000", "1000"), ("ssl.key.password", "wonderland", HIDDEN), ("ssl.key.password", None, None)],
+)
+def test_repr_hides_only_secret_values(name, value, shown):
+    assert f"value={shown!r}" in repr(ConfigChange(name, value))
+
+
+def test_redaction_hides_overlapping_secrets_and_keeps_other_values():
+    changes = list_changes({"plugin.key": "open", "plugin.phrase": "open sesame", "retention.ms": 1000})
+    topic = Resource(ConfigResourceType.TOPIC, "orders")
+    assert redact_values("invalid: open sesame, 1000", topic, changes) == f"invalid: {HIDDEN}, 1000"
+
+
+async def test_oldest_supported_description_must_have_the_resource(cluster):
+    cluster.endpoints[LEADER].apis[ApiKey.DESCRIBE_CONFIGS] = (0, 1)
+    cluster.script(LEADER, ApiKey.DESCRIBE_CONFIGS, DescribeConfigsResponse())
+    with pytest.raises(ProtocolError, match="no result for the resource"):
+        await cluster.make_client(LEADER).describe_configs("orders")
+
+
+async def test_response_to_a_change_must_have_the_resource(cluster):
+    cluster.script(LEADER, ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsResponse())
+    with pytest.raises(ProtocolError, match="no result for the resource"):
+        await cluster.make_client(LEADER).alter_configs("orders", {"retention.ms": 1000})

@@ -1,0 +1,52 @@
+"""Tests the validation of address mappings and SASL settings, and overrides of a caller's config."""
+
+import copy
+from types import SimpleNamespace
+
+import pytest
+
+from kafkaproto.client import ClientConfig, ConfigError, SecurityProtocol
+from kafkaproto.client.config_overlay import amend_config
+from tests.unit.client.scripted_cluster import LOGIN
+
+PLAIN = {"sasl.mechanism": "PLAIN"}
+LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+
+
+def test_address_mapping_is_stored_as_entries():
+    assert ClientConfig(connect_to={"kafka-0:9090": "127.0.0.1:19090"}).connect_to == ("kafka-0:9090=127.0.0.1:19090",)
+
+
+def test_invalid_address_mapping_is_rejected():
+    with pytest.raises(ConfigError, match="connect_to"):
+        ClientConfig(connect_to=["kafka-0:9090"])
+
+
+def test_config_providers_is_a_known_setting():
+    assert ClientConfig.from_properties({"config.providers": ""}).unknown_settings == ()
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({}, "the default, GSSAPI, can't be used"),
+        (PLAIN, "sasl.jaas.config: is missing"),
+        (PLAIN | {"sasl.login.class": "com.example.Login"}, "is a Java class"),
+        (PLAIN | {"sasl.jaas.config": f'{LOGIN_MODULE} tokenauth="true";'}, "delegation tokens are not supported"),
+        (PLAIN | {"sasl.jaas.config": f'{LOGIN_MODULE} username="alice";'}, "must have password="),
+    ],
+)
+def test_unusable_sasl_setting_reports_reason(monkeypatch, settings, reason):
+    monkeypatch.delenv("KAFKA_OPTS", raising=False)
+    with pytest.raises(ConfigError, match=reason):
+        ClientConfig.from_properties({"security.protocol": "SASL_PLAINTEXT"} | settings)
+
+
+@pytest.mark.parametrize("config", [ClientConfig(), SimpleNamespace(login=None, tls=None)], ids=["config", "wrapper"])
+def test_security_protocol_follows_amended_credentials(config):
+    assert amend_config(config, login=LOGIN).security_protocol is SecurityProtocol.SASL_PLAINTEXT
+
+
+def test_amended_wrapper_can_be_copied():
+    amended = amend_config(SimpleNamespace(retries=3))
+    assert copy.copy(amended).retries == 3
