@@ -1,0 +1,102 @@
+"""Tests when a plan makes a static quorum dynamic, which cannot be undone."""
+
+import pytest
+
+from kafkaproto.protocol.releases import KRAFT_VERSION
+from mockcontroller.decisions.features.validation import Update
+from mockcontroller.upgrade import finalization, restart_steps
+from mockcontroller.upgrade.findings import Severity
+from mockcontroller.upgrade.rules import conversion, features
+from mockcontroller.upgrade.situation import STRIMZI_LISTENER
+from tests.unit.upgrade.clusters import (
+    build_cluster,
+    change_controller,
+    configure,
+)
+from tests.unit.upgrade.situations import (
+    UNREADABLE,
+    apply_rule,
+    build_situation,
+    change_quorum,
+    convert_to_copy,
+    hide_configs,
+    list_severities,
+)
+
+STATIC = build_cluster(dynamic=False)
+STRIMZI = build_cluster(dynamic=False, listener=STRIMZI_LISTENER)
+
+
+def check_conversion(facts):
+    return apply_rule(conversion.conversion_is_safe, facts, dynamic_quorum=True)
+
+
+@pytest.mark.parametrize("is_requested", [True, False])
+def test_kraft_version_is_raised_only_on_request(is_requested):
+    updates = finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=is_requested))
+    assert (Update(KRAFT_VERSION, 1) in updates) == is_requested
+
+
+def test_verified_endpoints_have_no_findings():
+    assert not check_conversion(STATIC)
+
+
+@pytest.mark.parametrize(
+    ("facts", "reason"),
+    [(STATIC, "unless you pass --dynamic-quorum"), (STRIMZI, "Strimzi supports only static quorums")],
+)
+def test_warning_explains_why_the_quorum_stays_static(facts, reason):
+    [finding] = apply_rule(conversion.conversion_is_requested, facts, "4.1")
+    assert reason in finding.text
+
+
+def test_strimzi_is_recognized_by_the_voter_set_alone():
+    facts = change_controller(build_cluster(voters=(1,), listener=STRIMZI_LISTENER), 1, endpoints=())
+    assert build_situation(facts).is_strimzi
+
+
+@pytest.mark.parametrize(
+    ("host", "claim"), [("other", "advertises other:9093"), ("0.0.0.0", "listens on 0.0.0.0:9093")]
+)
+def test_voter_that_advertises_an_unlisted_address_is_a_hazard(host, claim):
+    [finding] = check_conversion(configure(STATIC, 2, {"listeners": f"CONTROLLER://{host}:9093"}))
+    assert finding.severity is Severity.HAZARD
+    assert finding.text.startswith(f"Voter 2 {claim}")
+
+
+def test_unlisted_address_is_only_a_warning_without_a_conversion():
+    facts = configure(STATIC, 2, {"listeners": "CONTROLLER://other:9093"})
+    _, mismatch = apply_rule(conversion.conversion_is_requested, facts, "4.1")
+    assert mismatch.severity is Severity.WARNING
+    assert not apply_rule(conversion.conversion_is_safe, facts, "4.1")
+
+
+def test_unknown_configs_are_never_assumed_for_a_conversion():
+    *unknowns, warning = check_conversion(hide_configs(STATIC, 2))
+    assert set(list_severities(unknowns)) == {Severity.NOT_CHECKED}
+    assert warning.text.startswith("The plan leaves the quorum static despite --dynamic-quorum")
+
+
+def test_quorum_with_unknown_voters_is_not_converted():
+    facts = change_quorum(STATIC, voters=UNREADABLE)
+    assert not conversion.converts_quorum(build_situation(facts, dynamic_quorum=True))
+
+
+@pytest.mark.parametrize(("voters", "assumption_count"), [((1,), 0), ((1, 2), 2)])
+def test_copy_assumes_that_several_voters_are_running(voters, assumption_count):
+    facts = convert_to_copy(build_cluster(voters=voters, dynamic=False))
+    assert list_severities(check_conversion(facts)) == [Severity.ASSUMPTION] * assumption_count
+
+
+def test_voter_that_has_not_reported_blocks_the_conversion():
+    facts = change_controller(STATIC, 2, has_reported=False)
+    [finding] = apply_rule(features.leader_accepts_target, facts, dynamic_quorum=True)
+    assert finding.node_ids == (2,)
+
+
+@pytest.mark.parametrize(("voters", "pause_s"), [((1,), 0), ((1, 2), 10)])
+def test_restart_pauses_for_reports_only_if_the_leader_has_followers(voters, pause_s):
+    situation = build_situation(build_cluster(voters=voters, dynamic=False), "4.2", dynamic_quorum=True)
+    step = restart_steps.plan_rolling_restart(situation, edits={})
+    assert step.pause_s == pause_s
+    assert ("to report to the leader" in step.about) == bool(pause_s)

@@ -1,0 +1,167 @@
+"""Tests the findings and the advice for nodes that keep Kafka from finalizing the target."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.decisions.configs.rules import rules_of
+from mockcontroller.metadata.features import MIGRATION
+from mockcontroller.options.configs import ConfigSettings
+from mockcontroller.upgrade import finalization
+from mockcontroller.upgrade.facts import DryRun
+from mockcontroller.upgrade.findings import Severity
+from mockcontroller.upgrade.goal import Goal
+from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.rules import features, min_isr
+from mockcontroller.upgrade.transitions import change_log
+from tests.unit.upgrade.clusters import (
+    VOTERS,
+    build_cluster,
+    change_controller,
+    configure,
+    edit_file,
+    format_voter_list,
+    stop,
+)
+from tests.unit.upgrade.situations import (
+    UNOBSERVABLE,
+    UNREADABLE,
+    add_stale_controller,
+    apply_rule,
+    build_situation,
+    change_broker,
+)
+
+TARGET = "4.2"
+OLD_RANGES = find_release_ranges("4.1")
+READY = build_cluster(TARGET, level="4.1", brokers=(4, 5))
+"""A cluster whose nodes all support the target, which is not finalized yet."""
+
+
+def check_target(facts, **goal):
+    return apply_rule(features.leader_accepts_target, facts, TARGET, **goal)
+
+
+def test_outdated_nodes_of_one_role_share_a_finding():
+    brokers, controllers = check_target(build_cluster(brokers=(4,)))
+    assert brokers.text.startswith("Broker 4 supports only metadata.version")
+    assert brokers.advice.text == "restart with Kafka 4.2"
+    assert controllers.text.startswith("Controllers 1, 2, 3 support only metadata.version")
+    assert "decommissioned" not in brokers.text + controllers.text
+
+
+def test_outdated_broker_that_is_down_may_be_declared_gone():
+    [finding] = check_target(stop(change_broker(READY, 4, ranges=OLD_RANGES), 4))
+    assert finding.advice.text == "start with Kafka 4.2 or, if permanently gone, pass --gone 4"
+
+
+@pytest.mark.parametrize(("voters", "suggests_gone"), [((1,), False), ((1, 2), True)])
+def test_voter_of_unknown_state_may_be_gone_unless_it_is_the_only_voter(voters, suggests_gone):
+    facts = build_cluster(TARGET, level="4.1", voters=voters)
+    [finding] = check_target(change_controller(facts, 1, registered=OLD_RANGES, running=UNREADABLE))
+    assert ("--gone 1" in finding.advice.text) == suggests_gone
+
+
+@pytest.mark.parametrize(
+    ("running", "advice"),
+    [
+        (False, "stale registration: not a voter, and not fetching. Decommission"),
+        (UNOBSERVABLE, "not a voter. If running, restart with Kafka 4.2; if not, decommission"),
+    ],
+)
+def test_advice_to_decommission_is_conditional_if_the_controller_may_run(running, advice):
+    [finding] = check_target(add_stale_controller(READY, running=running))
+    assert finding.advice.text == advice
+    assert "still in use" not in finding.text
+
+
+def test_decommissioned_controller_that_still_runs_is_judged_by_its_binaries():
+    [finding] = check_target(change_controller(READY, 2, ranges=OLD_RANGES, decommissioned=True))
+    assert finding.text.endswith("it is still in use, and would exit on the new level.")
+
+
+@pytest.mark.parametrize("registered", [None, UNREADABLE])
+def test_controller_without_a_known_registration_is_judged_by_its_binaries(registered):
+    [finding] = check_target(change_controller(READY, 2, ranges=OLD_RANGES, registered=registered))
+    assert finding.node_ids == (2,)
+
+
+def test_leader_is_judged_by_its_binaries_and_a_follower_by_its_registration():
+    facts = change_controller(READY, 1, registered=OLD_RANGES)
+    facts = change_controller(facts, 2, registered=OLD_RANGES)
+    [finding] = check_target(facts)
+    assert finding.node_ids == (2,)
+
+
+def test_unregistered_id_in_the_only_followers_list_is_a_hazard():
+    facts = build_cluster(TARGET, level="4.1", voters=(1, 2))
+    facts = configure(facts, 2, {VOTERS: format_voter_list([1, 2, 7])})
+    [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)
+    assert finding.text.startswith("As the leader, voter 2 would reject the upgrade")
+    assert finding.advice.text == "it is not a voter: remove it from that setting on every node"
+
+
+def test_listed_leader_without_a_registration_blocks_under_the_other_voters():
+    facts = change_controller(build_cluster(TARGET, level="4.1", dynamic=False), 1, registered=None)
+    [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)
+    assert finding.text.startswith("As the leader, voters 2, 3 would reject the upgrade")
+
+
+def test_remedy_for_a_dynamic_voter_removes_it_from_the_voter_set():
+    [finding] = check_target(change_controller(READY, 2, registered=OLD_RANGES))
+    assert "remove-controller --controller-id 2" in finding.obstacles[0].remedy
+
+
+def test_remedy_for_a_static_voter_removes_it_from_the_lists():
+    [finding] = check_target(build_cluster(dynamic=False))
+    assert f"remove its id from {VOTERS}" in finding.obstacles[0].remedy
+
+
+def test_config_audit_is_not_checked_without_the_dynamic_configs():
+    config_rules = rules_of(ConfigSettings(validation=True))
+    facts = replace(READY, brokers={}, dynamic_configs=UNREADABLE)
+    [finding] = check_target(facts, config_rules=config_rules)
+    assert finding.severity is Severity.NOT_CHECKED
+    assert finding.text == "the dynamic configs"
+
+
+@pytest.mark.parametrize(
+    ("subject", "needs_operator"),
+    [
+        ("Broker 4", False),
+        ("Controller 2", False),
+        ("Broker 2", True),
+        ("Controller 4", True),
+        ("Broker 7", True),
+        ("The cluster", True),
+    ],
+)
+def test_rejected_dry_run_needs_the_operator_unless_the_plan_restarts_the_named_node(subject, needs_operator):
+    dry_run = DryRun(Goal(release_version=TARGET).level, rejection=f"{subject} only supports versions 7-27")
+    [finding] = apply_rule(features.kafka_accepts_dry_run, replace(READY, dry_run=dry_run), TARGET)
+    assert finding.severity is Severity.BLOCKER
+    assert finding.needs_operator == needs_operator
+
+
+def test_eligible_leader_replicas_are_left_out_while_the_brokers_are_unknown():
+    facts = replace(build_cluster("4.0"), partitions=UNREADABLE)
+    assert not min_isr.compare_min_isr(build_situation(facts, "4.1")).safe
+
+
+def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum():
+    facts = edit_file(build_cluster("4.0", brokers=(4,)), 4, {"min.insync.replicas": "2"})
+    effect = min_isr.compare_min_isr(build_situation(facts, "4.1"))
+    assert not effect.safe
+    assert "(unknown on broker 4) with the active controller's static value (1). The plan leaves" in effect.warning
+    assert "pass the --server-properties" in effect.warning
+
+
+@pytest.mark.parametrize(("release", "is_blocked"), [("3.9", True), ("4.0", False)])
+def test_only_a_leader_before_4_0_rejects_an_update_during_a_migration(release, is_blocked):
+    situation = build_situation(change_log(build_cluster(release, level="3.8"), migration_state=MIGRATION), "3.9")
+    assert bool(finalization.find_obstacles(situation, finalization.select_updates(situation))) == is_blocked
+
+
+def test_prediction_judges_the_levels_that_a_plan_leaves_out():
+    situation = build_situation(build_cluster(dynamic=False), TARGET, predicts_kafka=True)
+    assert finalization.list_judged_updates(situation) == situation.goal.updates

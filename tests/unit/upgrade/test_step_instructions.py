@@ -1,0 +1,156 @@
+"""Tests the instructions, cautions and command lines of restart steps and feature steps."""
+
+import pytest
+
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
+from mockcontroller.decisions.features.validation import Update
+from mockcontroller.upgrade import feature_steps, remedies, restart_steps
+from mockcontroller.upgrade.goal import Goal
+from mockcontroller.upgrade.situation import STRIMZI_LISTENER
+from mockcontroller.upgrade.steps import Restart
+from tests.unit.upgrade.clusters import (
+    CLUSTER_ID,
+    VOTERS,
+    build_cluster,
+    change_controller,
+    configure,
+    format_voter_list,
+    plan,
+    stop,
+)
+from tests.unit.upgrade.situations import (
+    STALE_ID,
+    UNOBSERVABLE,
+    add_stale_controller,
+    build_situation,
+    change_broker,
+    convert_to_copy,
+    with_layout,
+)
+
+CLUSTER = build_cluster()
+STRIMZI = build_cluster(dynamic=False, listener=STRIMZI_LISTENER)
+INSTALL_4_3 = "install Kafka 4.3.0 or a later 4.3.x"
+LEVEL_4_2 = Update(METADATA_VERSION, Goal(release_version="4.2").level)
+
+
+def plan_restart(facts, target, **goal):
+    return restart_steps.plan_rolling_restart(build_situation(facts, target, **goal), edits={})
+
+
+def plan_raise(facts, update):
+    return feature_steps.plan_finalization(build_situation(facts), [update])
+
+
+@pytest.mark.parametrize(("voters", "order"), [((1,), "node 1"), ((1, 2), "nodes 2, 1 one at a time in this order")])
+def test_restart_states_its_order_and_release(voters, order):
+    step = plan_restart(build_cluster(voters=voters), "4.3")
+    assert step.about == f"Restart {order}: {INSTALL_4_3}."
+    assert step.pause_s == 0
+
+
+def test_node_that_is_down_starts_first_and_may_be_declared_gone():
+    step = plan_restart(stop(CLUSTER, 3), "4.3")
+    assert step.about.startswith("Start node 3, then restart nodes 2, 1 ")
+    assert step.about.endswith("plan again with --gone ID.")
+
+
+def test_differing_changes_are_listed_by_node():
+    edits = {2: {"num.io.threads": "4"}, 3: {"broker.rack": None}}
+    step = restart_steps.plan_rolling_restart(build_situation(CLUSTER), edits)
+    assert "On node 2: keep the current release, set num.io.threads=4." in step.about
+    assert "On node 3: keep the current release, remove broker.rack." in step.about
+
+
+def test_restart_names_the_voters_to_drop():
+    step = plan_restart(stop(build_cluster(dynamic=False), 3), "4.1", gone={3})
+    assert step.about.endswith(f"remove id 3 from {VOTERS}.")
+
+
+def test_listed_id_without_a_known_controller_is_not_dropped():
+    assert plan_restart(configure(CLUSTER, 2, {VOTERS: format_voter_list([1, 7])}), "4.1") is None
+
+
+def test_node_whose_list_becomes_empty_keeps_its_bootstrap_servers():
+    facts = configure(add_stale_controller(CLUSTER), 2, {VOTERS: format_voter_list([STALE_ID])})
+    assert plan_restart(facts, "4.1").restarts == (Restart(2, drop_voters=(STALE_ID,)),)
+
+
+def test_broker_keeps_its_voter_list_when_it_is_started_early():
+    facts = stop(build_cluster(dynamic=False, brokers=(4,)), 3, 4)
+    assert restart_steps.plan_starts(build_situation(facts, gone={3})).restarts == (Restart(4),)
+
+
+def test_lagging_broker_restarts_before_brokers_that_are_in_sync():
+    facts = with_layout(build_cluster(brokers=(4, 5)), {4, 5}, isr={4})
+    assert [restart.node_id for restart in plan_restart(facts, "4.2").restarts] == [2, 3, 1, 5, 4]
+
+
+@pytest.mark.parametrize(
+    ("facts", "caution"),
+    [
+        (CLUSTER, "4.2.0 can break transactional producers"),
+        (STRIMZI, "set spec.kafka.version to 4.2.1 or later"),
+        (change_controller(CLUSTER, 2, ranges=UNOBSERVABLE), "Keep the binaries of node 2 if they are 4.2 or later"),
+    ],
+)
+def test_new_binaries_come_with_cautions(facts, caution):
+    assert caution in plan_restart(facts, "4.2").about
+
+
+@pytest.mark.parametrize(("facts", "names_field"), [(STRIMZI, True), (CLUSTER, False)])
+def test_finalization_names_the_kafka_resource_only_under_strimzi(facts, names_field):
+    assert ("spec.kafka.metadataVersion" in plan_raise(facts, LEVEL_4_2).about) == names_field
+
+
+def test_enabling_a_reversible_feature_states_its_effect():
+    step = plan_raise(build_cluster(level="3.9"), Update("group.version", 1))
+    assert step.has_way_back
+    assert step.effects == ("group.version=1 enables the new consumer rebalance protocol",)
+
+
+def test_eligible_leader_replicas_are_irreversible():
+    assert not plan_raise(build_cluster(level="4.0"), Update(ELIGIBLE_LEADER_REPLICAS_VERSION, 1)).has_way_back
+
+
+def test_level_that_changes_the_metadata_format_is_irreversible():
+    step = plan_raise(build_cluster("4.2", level="3.9"), LEVEL_4_2)
+    assert not step.has_way_back
+    assert step.effects[0].endswith("cannot be downgraded to 21 (3.9-IV0)")
+
+
+@pytest.mark.parametrize(("release", "has_dry_run"), [("4.1", True), ("4.2", False)])
+def test_only_a_finalization_after_restarts_has_a_dry_run(release, has_dry_run):
+    *_, last_step = plan(build_cluster(release, level="4.1")).steps
+    assert last_step.update == LEVEL_4_2
+    assert (last_step.dry_run is not None) == has_dry_run
+
+
+@pytest.mark.parametrize(("predicts_kafka", "pins_all_commands"), [(False, True), (True, False)])
+def test_prediction_pins_the_cluster_id_only_for_the_planner(predicts_kafka, pins_all_commands):
+    connection = build_situation(CLUSTER, predicts_kafka=predicts_kafka).connection
+    assert CLUSTER_ID in connection.planner_options
+    assert (CLUSTER_ID in connection.options) == pins_all_commands
+
+
+@pytest.mark.parametrize(("voters", "accepts_outage"), [((1, 2), True), ((1, 2, 3), False)])
+def test_stop_command_accepts_an_outage_only_if_it_is_unavoidable(voters, accepts_outage):
+    step, _ = plan(build_cluster(voters=voters)).steps
+    assert step.restarts[0].ok_to_stop.endswith("--accept-unavoidable") == accepts_outage
+
+
+def test_add_controller_replaces_the_clients_config_by_the_nodes_file():
+    connection = remedies.Connection(options=("--command-config", "client.properties", "--bootstrap-server=b:9092"))
+    assert (
+        remedies.add_controller(connection)
+        == "kafka-metadata-quorum --bootstrap-server=b:9092 --command-config server.properties add-controller"
+    )
+
+
+def test_node_that_is_down_precedes_a_combined_node_whose_broker_is_down():
+    facts = change_broker(stop(build_cluster(brokers=(2, 4)), 4), 2, running=False)
+    assert plan_restart(facts, "4.1").restarts == (Restart(4), Restart(2))
+
+
+def test_nodes_of_unknown_state_are_restarted_one_at_a_time():
+    assert plan_restart(convert_to_copy(CLUSTER), "4.3").about.startswith("Restart nodes 2, 3, 1 one at a time")
