@@ -459,6 +459,8 @@ NAMES = {
         "SnapshotKeeper": "SnapshotGenerator",
         "write_snapshot": "mockcontroller.metadata.snapshot:write_snapshot",
     },
+    "mockcontroller.storage.startup": {"logger": "mockcontroller.storage.store:logger"},
+    "mockcontroller.testing.plugin": {"W": "HandleT"},
     "mockcontroller.upgrade.blockers": {
         "Surroundings": "UpgradeContext",
         "Obstacle": "Blocker",

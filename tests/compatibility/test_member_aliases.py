@@ -7,6 +7,7 @@ from mockcontroller.controller.promise import Promise
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.faults.fault import Fault
+from mockcontroller.faults.registry import FaultRegistry
 from mockcontroller.node.notifier import Notifier
 from mockcontroller.replication.fetch_waiters import FetchWaiters
 from mockcontroller.state.raft import Raft
@@ -16,6 +17,7 @@ from mockcontroller.state.raft import Raft
     ("owner", "released_name", "current_name"),
     [
         (ControllerResult, "refuses", "reject"),
+        (FaultRegistry, "whose_turn", "find_due_fault"),
         (FetchWaiters, "happened", "notify"),
         (Notifier, "happened", "notify"),
         (Promise, "keep", "set_result"),
@@ -59,3 +61,11 @@ def test_fault_words_are_its_parameters():
 
 def test_api_error_refusal_is_its_code_and_message():
     assert ApiError(ErrorCode.INVALID_REQUEST, "reason").refusal == (ErrorCode.INVALID_REQUEST, "reason")
+
+
+def test_api_error_refusal_can_be_replaced():
+    error = ApiError(ErrorCode.INVALID_REQUEST, "reason")
+
+    error.refusal = (ErrorCode.POLICY_VIOLATION, "other")
+
+    assert error.rejection == (ErrorCode.POLICY_VIOLATION, "other")

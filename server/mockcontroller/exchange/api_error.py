@@ -31,5 +31,9 @@ class ApiError(Exception):
         """The error code and the message."""
         return self.code, self.text
 
+    @rejection.setter
+    def rejection(self, rejection: Rejection) -> None:
+        self.code, self.text = rejection
+
     # A deprecated alias, kept because it was released.
     refusal = rejection
