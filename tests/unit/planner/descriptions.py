@@ -1,0 +1,42 @@
+"""Builds what nodes report: descriptions of the quorum, and probes."""
+
+import uuid
+
+from kafkaproto.client import Address
+from kafkaproto.client.node_probe import Probe
+from kafkaproto.client.quorum_info import QuorumInfo, Replica
+from kafkaproto.client.views import NodeApiVersions
+from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.planner.liveness import FetchActivity
+from mockcontroller.upgrade.members import find_release_ranges
+from tests.unit.client.scripted_cluster import ALL_VERSIONS, EPOCH, LEADER_ID, NOW_MS
+
+START_MS = NOW_MS - 500
+"""The leader's time at the first description. Later descriptions have `NOW_MS`."""
+NEVER = -1
+HIGH_WATERMARK = 100
+DIRECTORY_ID = uuid.UUID(int=77)
+
+
+def build_replica(node_id, *, fetched_ms=NOW_MS, caught_up_ms=NOW_MS, end_offset=HIGH_WATERMARK):
+    return Replica(node_id, DIRECTORY_ID, end_offset, fetched_ms, caught_up_ms)
+
+
+def build_quorum(*followers, observers=(), now_ms=NOW_MS, epoch=EPOCH):
+    voters = (build_replica(LEADER_ID, fetched_ms=now_ms), *followers)
+    return QuorumInfo(LEADER_ID, epoch, HIGH_WATERMARK, voters, tuple(observers), endpoints={})
+
+
+def build_activity(*followers, observers=()):
+    return FetchActivity(before=build_quorum(now_ms=START_MS), after=build_quorum(*followers, observers=observers))
+
+
+def build_probe(release="4.1", *, apis=(ApiKey.DESCRIBE_CONFIGS,), static=None):
+    """Build the probe of a node, which reports no features if ``release`` is ``None``."""
+    versions = NodeApiVersions(
+        apis=dict.fromkeys(apis, ALL_VERSIONS),
+        supported_features={} if release is None else find_release_ranges(release),
+        finalized_features={},
+        finalized_features_epoch=0,
+    )
+    return Probe(Address("node.invalid", 9093), versions, static)

@@ -1,0 +1,94 @@
+"""Tests the addresses and files by which the commands of a report reach the cluster."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from kafkaproto.client import Address, ClientConfig
+from kafkaproto.constants import SecurityProtocol
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.planner import Unknown
+from mockcontroller.planner.command_options import add_connection, choose_registered_addresses
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.node_files import NodeFile
+from tests.unit.upgrade.clusters import CLUSTER_ID, build_cluster
+
+PLAINTEXT = Endpoint("INTERNAL", "plain", 9092)
+TLS = Endpoint("EXTERNAL", "tls", 9094, SecurityProtocol.SSL)
+CONTROLLERS = (Address("c1", 9093),)
+BROKERS = (Address("b1", 9092),)
+AT_CONTROLLER = ("--bootstrap-controller", "c1:9093")
+AT_BROKER = ("--bootstrap-server", "b1:9092")
+PIN = ("--expect-cluster-id", CLUSTER_ID)
+
+
+def build_connection(*, level="4.1", controllers=CONTROLLERS, needed_files=(), **options):
+    facts = add_connection(
+        build_cluster(level=level),
+        Inputs(**options),
+        controllers=controllers,
+        brokers=BROKERS,
+        needed_files=needed_files,
+    )
+    return facts.connection
+
+
+@pytest.mark.parametrize(
+    ("endpoints", "hosts"),
+    [
+        pytest.param([TLS, PLAINTEXT], ["plain"], id="matching-protocol"),
+        pytest.param([TLS], ["tls"], id="only-another-protocol"),
+        pytest.param([PLAINTEXT._replace(host="0.0.0.0"), PLAINTEXT], ["plain"], id="wildcard"),
+        pytest.param([PLAINTEXT.without_address()], [], id="redacted"),
+    ],
+)
+def test_registered_address_is_dialable_and_preferably_has_the_protocol_of_the_client(endpoints, hosts):
+    addresses = choose_registered_addresses([endpoints], ClientConfig())
+    assert [address.host for address in addresses] == hosts
+
+
+@pytest.mark.parametrize(("level", "bootstrap"), [("3.6", AT_BROKER), ("3.7-IV0", AT_CONTROLLER)])
+def test_tools_use_brokers_until_controllers_register(level, bootstrap):
+    assert build_connection(level=level).options == (*bootstrap, *PIN)
+
+
+def test_tools_use_controllers_if_the_level_is_unknown():
+    facts = replace(build_cluster(), levels=Unknown("no leader"))
+    facts = add_connection(facts, Inputs(), controllers=CONTROLLERS, brokers=BROKERS)
+    assert facts.connection.options == (*AT_CONTROLLER, *PIN)
+
+
+@pytest.mark.parametrize(
+    ("level", "controllers", "bootstrap"),
+    [("3.6", CONTROLLERS, AT_CONTROLLER), ("3.6", (), AT_BROKER), ("4.1", (), ("--bootstrap-controller", "HOST:PORT"))],
+)
+def test_planner_uses_controllers_unless_only_the_brokers_of_the_tools_are_known(level, controllers, bootstrap):
+    assert build_connection(level=level, controllers=controllers).planner_options == (*bootstrap, *PIN)
+
+
+def test_tools_pin_the_cluster_id_only_at_discovered_addresses():
+    connection = build_connection(bootstrap_servers="b1:9092")
+    assert connection.options == AT_BROKER
+    assert connection.controller_options == (*AT_CONTROLLER, *PIN)
+
+
+def test_tools_keep_the_cluster_id_that_the_operator_expects():
+    connection = build_connection(bootstrap_servers="b1:9092", config=ClientConfig(expect_cluster_id=CLUSTER_ID))
+    assert connection.options == (*AT_BROKER, *PIN)
+
+
+def test_config_file_of_a_role_replaces_the_shared_one():
+    connection = build_connection(
+        level="3.6",
+        config_file="shared.conf",
+        broker_config_file="broker.conf",
+        controller_config_file="controller.conf",
+    )
+    assert connection.options == (*AT_BROKER, "--command-config", "broker.conf", *PIN)
+    assert connection.controller_options == (*AT_CONTROLLER, "--command-config", "controller.conf", *PIN)
+
+
+def test_planner_gets_the_needed_files_with_their_node_ids():
+    connection = build_connection(needed_files=[NodeFile(Path("node.env"), node_id=2, properties={})])
+    assert connection.planner_options == (*AT_CONTROLLER, "--server-properties", "2=node.env", *PIN)

@@ -1,0 +1,89 @@
+"""Tests the inspection of a controller's metadata directory."""
+
+import pytest
+
+from kafkaproto.client import ClientConfig
+from kafkaproto.messages import BeginTransactionRecord, QuorumStateData
+from kafkaproto.protocol.releases import METADATA_VERSION
+from kafkaproto.records.snapshot import SnapshotWriter
+from kafkaproto.records.state_files import write_quorum_state
+from mockcontroller.planner import inspect_directory
+from mockcontroller.storage.errors import DirectoryError
+from tests.unit.client.scripted_cluster import FORWARD
+from tests.unit.planner.live_cluster import LEVEL_3_9, LEVEL_4_0, NO_LEADER
+from tests.unit.storage.samples import LOG_EPOCH, PARTITION, build_feature, build_registration, write_cluster_directory
+from tests.unit.upgrade.clusters import VOTERS
+
+VOTER_ID = 1
+
+
+def write_election(root, *, leader_id, epoch):
+    state = QuorumStateData(leader_id=leader_id, leader_epoch=epoch)
+    write_quorum_state(root / PARTITION / "quorum-state", state, version=1)
+
+
+def write_single_voter(root, *, registered_host):
+    registration = build_registration(VOTER_ID, host=registered_host)
+    return write_cluster_directory(root, voters=[VOTER_ID], leader_id=VOTER_ID, more=[registration])
+
+
+@pytest.mark.parametrize(("has_meta", "problem"), [(True, "belongs to cluster"), (False, "has no cluster id")])
+def test_directory_without_the_expected_cluster_id_is_rejected(tmp_path, has_meta, problem):
+    write_cluster_directory(tmp_path, meta=has_meta)
+    with pytest.raises(DirectoryError, match=problem):
+        inspect_directory(tmp_path, config=ClientConfig(expect_cluster_id="another"))
+
+
+@pytest.mark.parametrize(("stored_id", "expected_id"), [(0, 0), (NO_LEADER, 2)])
+def test_leader_comes_from_the_quorum_state_or_else_from_the_log(tmp_path, stored_id, expected_id):
+    write_cluster_directory(tmp_path, voters=[0, 1, 2], leader_id=2)
+    write_election(tmp_path, leader_id=stored_id, epoch=LOG_EPOCH + 1)
+    assert inspect_directory(tmp_path).quorum.leader_id == expected_id
+
+
+@pytest.mark.parametrize(
+    ("leader_id", "epoch", "has_gap"),
+    [(0, LOG_EPOCH + 1, True), (0, LOG_EPOCH, False), (NO_LEADER, LOG_EPOCH + 1, False)],
+)
+def test_records_are_missing_if_a_leader_was_elected_after_the_log_ends(tmp_path, leader_id, epoch, has_gap):
+    write_cluster_directory(tmp_path, voters=[0, 1, 2], leader_id=0)
+    write_election(tmp_path, leader_id=leader_id, epoch=epoch)
+    gaps = inspect_directory(tmp_path).gaps
+    assert any(gap.subject.startswith("records from offset") for gap in gaps) is has_gap
+
+
+def test_open_transaction_does_not_count(tmp_path):
+    write_cluster_directory(tmp_path, level=LEVEL_3_9, more=[BeginTransactionRecord(), build_feature(level=LEVEL_4_0)])
+    assert inspect_directory(tmp_path).levels == {METADATA_VERSION: LEVEL_3_9}
+
+
+def test_caller_receives_the_image(tmp_path):
+    images = []
+    inspect_directory(write_cluster_directory(tmp_path, level=LEVEL_3_9), on_image=images.append)
+    assert [image.features.metadata_version for image in images] == [LEVEL_3_9]
+
+
+@pytest.mark.parametrize(("end_offset", "hides_history"), [(0, False), (1, True)])
+def test_only_a_snapshot_that_replaces_records_hides_history(tmp_path, end_offset, hides_history):
+    with SnapshotWriter(tmp_path, end_offset=end_offset, epoch=0, timestamp=0) as snapshot:
+        snapshot.append(build_feature(), version=0)
+    assert inspect_directory(snapshot.path).log.begins_with_snapshot is hides_history
+
+
+@pytest.mark.parametrize(("registered_host", "is_replaced"), [("0.0.0.0", True), ("registered.invalid", False)])
+def test_declared_address_replaces_only_a_registered_wildcard(tmp_path, registered_host, is_replaced):
+    write_single_voter(tmp_path, registered_host=registered_host)
+    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: FORWARD})
+    assert (str(FORWARD) in facts.connection.options) is is_replaced
+
+
+def test_voter_list_in_a_file_replaces_a_registered_wildcard(tmp_path):
+    directory = write_single_voter(tmp_path / "data", registered_host="0.0.0.0")
+    path = tmp_path / "server.properties"
+    path.write_text(f"node.id={VOTER_ID}\n{VOTERS}={VOTER_ID}@{FORWARD}\n")
+    assert str(FORWARD) in inspect_directory(directory, server_properties=path).connection.options
+
+
+def test_commands_have_a_placeholder_if_only_a_wildcard_is_known(tmp_path):
+    write_single_voter(tmp_path, registered_host="0.0.0.0")
+    assert "HOST:PORT" in inspect_directory(tmp_path).connection.options

@@ -1,0 +1,81 @@
+"""Tests what the nodes' files add to the facts."""
+
+from pathlib import Path
+
+import pytest
+
+from kafkaproto.records.state_files import MetaProperties, write_meta_properties
+from mockcontroller.planner import Unknown, file_facts
+from mockcontroller.planner.node_files import NodeFile, read_node_files
+from mockcontroller.upgrade.facts import Gap, StaticConfig, StoredIdentity
+from tests.unit.upgrade.clusters import CLUSTER_ID, VOTERS, build_cluster, configure, format_voter_list
+
+UNREADABLE = Unknown("unreadable")
+RACK_CONFIG = {"broker.rack": "a"}
+
+
+def build_file(node_id, properties=RACK_CONFIG):
+    return NodeFile(Path(f"{node_id}.properties"), node_id, properties)
+
+
+def build_cluster_without_configs_of(node_id):
+    return build_cluster().with_static_configs({node_id: StaticConfig(current=UNREADABLE, next=UNREADABLE)})
+
+
+def test_meta_properties_adds_the_stored_ids(tmp_path):
+    path = tmp_path / "meta.properties"
+    path.write_text(f"version=1\nnode.id=2\ncluster.id={CLUSTER_ID}\ndirectory.id=zbYBjy6jQsecZuWVTQWD4g\n")
+    facts = file_facts.add_node_files(build_cluster(), read_node_files([f"1={path}"]))
+    assert facts.identities == (
+        StoredIdentity(node_id=1, origin=str(path), stored_node_id=2, stored_cluster_id=CLUSTER_ID),
+    )
+
+
+def test_file_stands_in_for_running_configs_that_are_unknown():
+    facts = file_facts.add_node_files(build_cluster_without_configs_of(node_id=1), [build_file(node_id=1)])
+    assert facts.static_configs[1] == StaticConfig(current=RACK_CONFIG, next=RACK_CONFIG, is_from_file=True)
+
+
+def test_unreadable_file_makes_only_the_next_configs_unknown():
+    cluster = build_cluster()
+    facts = file_facts.add_node_files(cluster, [build_file(node_id=1, properties=UNREADABLE)])
+    assert facts.static_configs[1] == StaticConfig(current=cluster.static_configs[1].current, next=UNREADABLE)
+
+
+def test_only_the_file_of_a_node_that_hides_its_configs_is_needed():
+    files = [build_file(node_id=1), build_file(node_id=2)]
+    _, needed_files = file_facts.add_files_of_live_nodes(build_cluster_without_configs_of(node_id=2), files)
+    assert needed_files == [build_file(node_id=2)]
+
+
+def test_missing_files_are_assumed_to_be_unedited():
+    facts, _ = file_facts.add_files_of_live_nodes(build_cluster(), files=[])
+    (assumption,) = facts.assumptions
+    assert "file still has the configs that it runs with" in assumption
+
+
+def test_file_of_a_node_outside_the_cluster_is_a_gap():
+    files = [build_file(node_id) for node_id in (1, 4, 9)]
+    facts = file_facts.report_unused_files(build_cluster(voters=[1], brokers=[4]), files)
+    assert facts.gaps == (Gap("the file 9.properties", Unknown("the cluster shows no node 9")),)
+
+
+def test_controller_that_only_a_voter_list_names_is_added():
+    leader_id, listed_id = 1, 9
+    facts = configure(build_cluster(), leader_id, {VOTERS: format_voter_list([leader_id, listed_id])})
+    facts = file_facts.add_listed_controllers(facts, running=UNREADABLE)
+    assert facts.controllers[listed_id].running == UNREADABLE
+
+
+@pytest.mark.parametrize(("stored_id", "is_certain"), [(1, True), (2, False)])
+def test_log_directory_certainly_belongs_to_a_node_only_if_it_stores_its_id(tmp_path, stored_id, is_certain):
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, stored_id))
+    (identity,) = file_facts.read_stored_identities([build_file(node_id=1, properties={"log.dirs": str(tmp_path)})])
+    assert identity.stored_node_id == stored_id
+    assert identity.is_certain is is_certain
+
+
+def test_log_directory_that_two_nodes_name_is_attributed_to_neither(tmp_path):
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1))
+    files = [build_file(node_id, {"log.dirs": str(tmp_path)}) for node_id in (1, 2)]
+    assert list(file_facts.read_stored_identities(files)) == []
