@@ -1,4 +1,4 @@
-"""Kafka's own clients of a release, at the brokers that a test runs: ``Clients.java`` says what they can do."""
+"""Drives the Java clients of a Kafka release. ``Clients.java`` defines the commands."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ class BrokerClients:
         )
         return self
 
-    def ask(self, *words: object) -> list[str]:
-        """Have one thing done, and return what was read. ``AssertionError`` with the program's error if it fails."""
+    def ask(self, *command: object) -> list[str]:
+        """Run one command and return the values that it read. Raises ``AssertionError`` if the command fails."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
-        self._process.stdin.write(" ".join(map(str, words)) + "\n")
+        self._process.stdin.write(" ".join(map(str, command)) + "\n")
         self._process.stdin.flush()
-        answer = self._process.stdout.readline().split()
-        if answer[:1] != ["done"]:
+        output = self._process.stdout.readline().split()
+        if output[:1] != ["done"]:
             self._errors.seek(0)
-            raise AssertionError(f"{words}: {self._errors.read()}")
-        return answer[1:]
+            raise AssertionError(f"{command}: {self._errors.read()}")
+        return output[1:]
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -49,25 +49,25 @@ class BrokerClients:
 
 
 def use_broker(clients: BrokerClients, broker_id: int, *, share: bool) -> None:
-    """A topic, a producer, a transaction, a consumer and, where the release has them, a share group."""
+    """Exercise a topic, a producer, a transaction, a consumer and, with ``share``, a share group."""
     clients.ask("create", "t", broker_id)
     clients.ask("produce", "t", "plain")
     clients.ask("transact", "t", "committed")
     assert clients.ask("consume", "t", 2) == ["plain", "committed"]
     if share:
-        # Such groups read what was aborted too, unless they are told otherwise.
+        # By default, share groups also read aborted records.
         assert clients.ask("share", "t", 3) == ["plain", "aborted", "committed"]
 
 
-def kinds_of_complaints(node: RealNode) -> set[str]:
-    """The warnings and errors in a node's log without what differs from run to run: numbers, and what is in brackets.
+def collect_log_warnings(node: RealNode) -> set[str]:
+    """Return the warnings and errors in a node's log, without numbers and bracketed text, which vary between runs.
 
-    Left out is a race that brokers lose at real controllers too: a client uses a new topic before the broker has read
-    of it, so the broker asks for that topic once more.
+    TOPIC_ALREADY_EXISTS is ignored, because the race also occurs with real controllers: a client uses a new topic
+    before the broker has its metadata, so the broker tries to create it again.
     """
-    found = set()
+    warnings = set()
     for line in node.complaints():
         if "TOPIC_ALREADY_EXISTS" not in line:
             text = re.split(r"(?= WARN | ERROR )", line, maxsplit=1)[1]
-            found.add(re.sub(r"\[[^]]*\]|\d+", "", text).partition("(")[0].strip())
-    return found
+            warnings.add(re.sub(r"\[[^]]*\]|\d+", "", text).partition("(")[0].strip())
+    return warnings

@@ -1,4 +1,4 @@
-"""Fixtures that boot real Kafka nodes, and what makes every test of this folder an `interop` test."""
+"""Provides fixtures that start real Kafka nodes, and marks every test in this directory as `interop`."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _controller_ids = itertools.count(9000)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    # The hook is given the whole run's items, not only those of this folder.
+    # The hook receives the items of the whole run.
     for item in items:
         if HERE in item.path.parents:
             item.add_marker("interop")
@@ -37,14 +37,14 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("any_release", os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split())
 
 
-# Each fixture below asks `kafka_tools` first: where real Kafka can't run, it is the one that says so.
+# Each fixture calls `kafka_tools` first, which skips or fails the test if real Kafka cannot run.
 
 
 @pytest.fixture(scope="session")
 def real_controller(kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealController]:
     """A 4.4.0 controller, alone in a dynamic quorum, at the latest metadata.version.
 
-    Shared: keep to ids of your own.
+    It is shared, so take ids from the `controller_id` fixture.
     """
     kafka_tools(NEWEST)
     with RealController(NEWEST, folder=tmp_path_factory.mktemp("real-controller")) as controller:
@@ -53,7 +53,7 @@ def real_controller(kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPat
 
 @pytest.fixture(scope="session")
 def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
-    """Of an authority that the secured listeners of `real_cluster` trust."""
+    """Certificates from the authority that the secured listeners of `real_cluster` trust."""
     return Certificates(tmp_path_factory.mktemp("certificates"), trustme.CA())
 
 
@@ -66,18 +66,20 @@ class RealCluster(NamedTuple):
 def real_cluster(
     kafka_tools: GetKafkaTools, certificates: Certificates, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[RealCluster]:
-    """A 4.4.0 controller and a broker of the same release, id 1. Shared: keep to ids of your own.
+    """A 4.4.0 controller and a broker with id 1. They are shared, so take ids from the `controller_id` fixture.
 
     Each also has the listeners of `secured`.
     """
     kafka_tools(NEWEST)
-    folder = tmp_path_factory.mktemp("cluster")
-    properties = secured.server_properties(certificates)
+    directory = tmp_path_factory.mktemp("cluster")
+    properties = secured.build_server_properties(certificates)
     with (
         RealController(
-            NEWEST, folder=folder / "controller", listeners=secured.LISTENERS, properties=properties
+            NEWEST, folder=directory / "controller", listeners=secured.LISTENERS, properties=properties
         ) as controller,
-        RealBroker(controller, folder=folder / "broker", listeners=secured.LISTENERS, properties=properties) as broker,
+        RealBroker(
+            controller, folder=directory / "broker", listeners=secured.LISTENERS, properties=properties
+        ) as broker,
     ):
         yield RealCluster(controller, broker)
 
@@ -110,10 +112,9 @@ def make_real_controller(
 def make_unstarted_controller(
     kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Callable[..., RealController]]:
-    """Controllers to be started later, or on what others make of their data folder; stopped at the end.
+    """Creates controllers that the test starts itself, and stops them afterwards.
 
-    With ``formatted=False`` there is a server.properties, and no data folder; else the arguments are those of
-    RealController.
+    ``formatted=False`` writes server.properties but no data directory. The other arguments go to RealController.
     """
     with ExitStack() as nodes:
 

@@ -1,4 +1,4 @@
-"""Requests about features as frames, to a mock or a real controller alike."""
+"""Sends controller registrations and feature updates to a mock or a real controller."""
 
 from __future__ import annotations
 
@@ -14,35 +14,47 @@ from kafkaproto.messages import ControllerRegistrationRequest, UpdateFeaturesReq
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_facts
 from mockcontroller import MockController
 
 from .kafka_frames import receive_exactly
 from .real_kafka import RealController, wait_until
 
-STALE = 9990
 Ranges = Mapping[str, tuple[int, int]]
-OF_4_0: Ranges = release_facts("4.0").feature_ranges()
-OF_4_4: Ranges = release_facts("4.4").feature_ranges()
-A: Ranges = {**OF_4_0, DECOMMISSION_MARKER: (1, 1)}
-A_AND_G: Ranges = {**{name: (low, 32767) for name, (low, _) in OF_4_4.items()}, DECOMMISSION_MARKER: (1, 1)}
-A_AND_G_OF_4_0: Ranges = {**{name: (low, 32767) for name, (low, _) in OF_4_0.items()}, DECOMMISSION_MARKER: (1, 1)}
+
+STALE = 9990
+UPGRADE = 1
+MAX_LEVEL = 32767
+
+
+def _mark_and_widen(ranges: Ranges) -> Ranges:
+    """Add the decommission marker, and raise each maximum so that it blocks no upgrade."""
+    widened = {name: (low, MAX_LEVEL) for name, (low, _) in ranges.items()}
+    return {**widened, DECOMMISSION_MARKER: (1, 1)}
+
+
+RANGES_4_0: Ranges = release_facts("4.0").feature_ranges()
+RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
+MARKED_4_0: Ranges = {**RANGES_4_0, DECOMMISSION_MARKER: (1, 1)}
+PERMISSIVE_4_0 = _mark_and_widen(RANGES_4_0)
+PERMISSIVE_4_4 = _mark_and_widen(RANGES_4_4)
 
 
 class Client:
-    """One connection on which requests are sent and answered."""
+    """A blocking connection to one node."""
 
     def __init__(self, host: str, port: int) -> None:
         self._socket = socket.create_connection((host, port), timeout=30)
 
     def ask(self, body: Message, version: int) -> dict[str, Any]:
-        """The response in Kafka's JSON form."""
+        """Send a request, and return the response in Kafka's JSON form."""
         self._socket.sendall(kafkaproto.encode_request(body, version, correlation_id=1, client_id="test"))
-        head = receive_exactly(self._socket, 4)
-        frame = head + receive_exactly(self._socket, *struct.unpack(">i", head))
-        key = body.schema().api_key
-        assert key is not None
-        value = kafkaproto.to_json(kafkaproto.decode_response(frame, key, version).body, version)
+        size_prefix = receive_exactly(self._socket, 4)
+        frame = size_prefix + receive_exactly(self._socket, *struct.unpack(">i", size_prefix))
+        api_key = body.schema().api_key
+        assert api_key is not None
+        value = kafkaproto.to_json(kafkaproto.decode_response(frame, api_key, version).body, version)
         assert isinstance(value, dict)
         return value
 
@@ -51,40 +63,42 @@ class Client:
 
 
 @contextmanager
-def client(host: str, port: int) -> Iterator[Client]:
-    one = Client(host, port)
+def open_client(host: str, port: int) -> Iterator[Client]:
+    client = Client(host, port)
     try:
-        yield one
+        yield client
     finally:
-        one.close()
+        client.close()
 
 
-def register(where: MockController | RealController, controller_id: int, ranges: Ranges) -> None:
-    """A controller's registration with these features, written as they are."""
+def register(node: MockController | RealController, controller_id: int, ranges: Ranges) -> None:
+    """Register a controller with exactly these feature ranges."""
     features = [
         Feature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
     ]
     request = ControllerRegistrationRequest(
         controller_id=controller_id,
-        incarnation_id=some_uuid(controller_id),
+        incarnation_id=build_uuid(controller_id),
         listeners=[Listener(name="CONTROLLER", host="127.0.0.1", port=1)],
         features=features,
     )
-    with client(where.host, where.port) as one:
-        assert one.ask(request, 0)["errorCode"] == 0
-    if isinstance(where, RealController):
-        wait_until(lambda: where.lists(controller_id), f"{controller_id} is listed")
+    with open_client(node.host, node.port) as client:
+        response = client.ask(request, version=0)
+    assert response["errorCode"] == ErrorCode.NONE
+    if isinstance(node, RealController):
+        wait_until(lambda: node.lists(controller_id), f"{controller_id} is listed")
 
 
-def some_uuid(number: int) -> uuid.UUID:
+def build_uuid(number: int) -> uuid.UUID:
+    """Build a reproducible UUID outside the range that Kafka reserves."""
     return uuid.UUID(int=(4 << 76) | (1 << 127) | number)
 
 
-def update(mock: MockController, feature: str, level: int, *, dry_run: bool = False) -> str:
-    """An upgrade by frame; what stands against it, or nothing."""
-    wanted = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=1)
-    with client(mock.host, mock.port) as one:
-        answer = one.ask(UpdateFeaturesRequest(feature_updates=[wanted], validate_only=dry_run), 2)
-    assert answer["errorCode"] in {0, 95}
-    return answer["errorMessage"] or ""
+def try_upgrade(mock: MockController, feature: str, level: int, *, dry_run: bool = False) -> str:
+    """Request an upgrade. Returns the error message, which is empty on success."""
+    update = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=UPGRADE)
+    with open_client(mock.host, mock.port) as client:
+        response = client.ask(UpdateFeaturesRequest(feature_updates=[update], validate_only=dry_run), version=2)
+    assert response["errorCode"] in {ErrorCode.NONE, ErrorCode.INVALID_UPDATE_VERSION}
+    return response["errorMessage"] or ""

@@ -1,4 +1,4 @@
-"""Java programs of this folder, which ask Kafka's own classes: lines in, lines out."""
+"""Runs the Java programs in this directory, which expose Kafka's own classes through stdin and stdout."""
 
 from __future__ import annotations
 
@@ -13,14 +13,23 @@ TIMEOUT_S = 600.0
 
 
 def run_java(tools: KafkaTools, program: str | Path, lines: Iterable[str]) -> list[str]:
-    """What the program, such as ``Batches.java``, prints on these lines of input beside the jars of that release."""
+    """Feed lines to a program such as ``Batches.java``, with the release's jars, and return its output lines."""
     command = [
-        str(tools.java), "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", tools.distribution.classpath,
+        str(tools.java),
+        "-Xmx1g",
+        "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
+        "-cp",
+        tools.distribution.classpath,
         str(Path(__file__).parent / program),
-    ]  # fmt: skip
-    done = subprocess.run(
-        command, input="".join(f"{line}\n" for line in lines), env=java_environment(), capture_output=True,
-        encoding="utf-8", timeout=TIMEOUT_S, check=False,
-    )  # fmt: skip
-    assert done.returncode == 0, done.stderr
-    return done.stdout.split("\n")[:-1]
+    ]
+    result = subprocess.run(
+        command,
+        input="".join(f"{line}\n" for line in lines),
+        env=java_environment(),
+        capture_output=True,
+        encoding="utf-8",
+        timeout=TIMEOUT_S,
+        check=False,
+    )
+    assert result.returncode == 0, result.stderr
+    return result.stdout.split("\n")[:-1]

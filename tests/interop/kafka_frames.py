@@ -1,4 +1,4 @@
-"""What the harness asks real nodes, in frames written out by hand: what proves the codec must not be made by it."""
+"""The requests with which the harness probes real nodes, encoded independently of the codec under test."""
 
 from __future__ import annotations
 
@@ -15,24 +15,32 @@ UNSUPPORTED_VERSION = 35
 
 _CLIENT_ID = b"real-kafka-harness"
 _PLAINTEXT = 0
+_API_VERSIONS = 18
+_DESCRIBE_QUORUM = 55
+_DESCRIBE_CLUSTER = 60
+_CONTROLLER_REGISTRATION = 70
+
+_FALSE = b"\0"
+_NO_TAGS = b"\0"
+_ONE_ELEMENT = b"\2"  # A compact array starts with its length plus one.
 
 
-def _compact_string(text: str) -> bytes:
+def _encode_compact_string(text: str) -> bytes:
     raw = text.encode()
     assert len(raw) < 127, "one byte of length is enough for what tests send"
     return bytes([len(raw) + 1]) + raw
 
 
-def _request(api_key: int, version: int, body: bytes, correlation_id: int = 1) -> bytes:
-    """A frame with its length, under request header v2."""
-    header = struct.pack(">hhih", api_key, version, correlation_id, len(_CLIENT_ID)) + _CLIENT_ID + b"\0"
+def _encode_request(api_key: int, version: int, body: bytes, correlation_id: int = 1) -> bytes:
+    """Encode a size-prefixed frame with request header v2."""
+    header = struct.pack(">hhih", api_key, version, correlation_id, len(_CLIENT_ID)) + _CLIENT_ID + _NO_TAGS
     return struct.pack(">i", len(header) + len(body)) + header + body
 
 
 def exchange(host: str, port: int, frame: bytes, timeout: float = 2.0) -> bytes:
-    """Send one frame on a connection of its own; the response without its length.
+    """Send one frame on a new connection, and return the response without its size prefix.
 
-    OSError or EOFError if there is none; `timeout` is in seconds, for each step.
+    Raises OSError or EOFError if there is no response. `timeout` is in seconds and applies to each step.
     """
     with socket.create_connection((host, port), timeout=timeout) as connection:
         connection.sendall(frame)
@@ -41,14 +49,14 @@ def exchange(host: str, port: int, frame: bytes, timeout: float = 2.0) -> bytes:
 
 
 def receive_exactly(connection: socket.socket, count: int) -> bytes:
-    """That many bytes; EOFError if the connection ends before."""
-    pieces = bytearray()
-    while len(pieces) < count:
-        piece = connection.recv(count - len(pieces))
-        if not piece:
-            raise EOFError(f"connection closed after {len(pieces)} of {count} bytes")
-        pieces += piece
-    return bytes(pieces)
+    """Read `count` bytes. Raises EOFError if the connection closes first."""
+    received = bytearray()
+    while len(received) < count:
+        chunk = connection.recv(count - len(received))
+        if not chunk:
+            raise EOFError(f"connection closed after {len(received)} of {count} bytes")
+        received += chunk
+    return bytes(received)
 
 
 class _Reader:
@@ -56,16 +64,16 @@ class _Reader:
 
     def __init__(self, data: bytes) -> None:
         self._data = data
-        self._at = 0
+        self._position = 0
 
     def take(self, count: int) -> bytes:
-        self._at += count
-        return self._data[self._at - count : self._at]
+        self._position += count
+        return self._data[self._position - count : self._position]
 
-    def integer(self, size: int) -> int:
+    def read_int(self, size: int) -> int:
         return int.from_bytes(self.take(size), signed=True)
 
-    def uvarint(self) -> int:
+    def read_uvarint(self) -> int:
         value = shift = 0
         while True:
             byte = self.take(1)[0]
@@ -74,16 +82,16 @@ class _Reader:
                 return value
             shift += 7
 
-    def compact_string(self) -> str | None:
-        length = self.uvarint()
+    def read_compact_string(self) -> str | None:
+        length = self.read_uvarint()
         return self.take(length - 1).decode() if length else None
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterView:
-    """DescribeCluster's answer: the active controller's id (-1: none), and the (host, port) of each node listed.
+    """A DescribeCluster response: the active controller's id (-1 if none), and each node's host and port.
 
-    With an `error` code other than 0 there is nothing else.
+    The other fields are unset if `error` is not 0.
     """
 
     error: int
@@ -91,60 +99,67 @@ class ClusterView:
     nodes: Mapping[int, tuple[str, int]] = field(default_factory=dict)
 
 
-def answers_api_versions(host: str, port: int) -> bool:
-    """Does the node answer ApiVersions v3 without an error?"""
-    body = _compact_string("harness") + _compact_string("1") + b"\0"
-    answer = exchange(host, port, _request(18, 3, body))
-    # Response header v0: the correlation id alone.
-    return answer[4:6] == b"\0\0"
+def serves_api_versions(host: str, port: int) -> bool:
+    """Return whether the node responds to ApiVersions v3 without an error."""
+    body = _encode_compact_string("harness") + _encode_compact_string("1") + _NO_TAGS
+    response = exchange(host, port, _encode_request(_API_VERSIONS, version=3, body=body))
+    error_code = response[4:6]  # after the correlation id
+    return error_code == b"\0\0"
 
 
 def describe_cluster(host: str, port: int, endpoint_type: int = CONTROLLER_ENDPOINT) -> ClusterView:
-    """DescribeCluster v1 of the controllers, or of the brokers (endpoint type 1), asked at one node."""
-    body = b"\0" + bytes([endpoint_type]) + b"\0"
-    answer = _Reader(exchange(host, port, _request(60, 1, body)))
-    answer.take(4 + 1 + 4)  # correlation id, header tags, throttle time
-    error = answer.integer(2)
-    answer.compact_string()
+    """List the controllers or the brokers with DescribeCluster v1."""
+    include_authorized_operations = _FALSE
+    body = include_authorized_operations + bytes([endpoint_type]) + _NO_TAGS
+    response = _Reader(exchange(host, port, _encode_request(_DESCRIBE_CLUSTER, version=1, body=body)))
+    response.take(4 + 1 + 4)  # correlation id, header tags, throttle time
+    error = response.read_int(2)
+    response.read_compact_string()  # error message
     if error:
         return ClusterView(error)
-    answer.take(1)
-    answer.compact_string()
-    active_id = answer.integer(4)
+    response.take(1)  # endpoint type
+    response.read_compact_string()  # cluster id
+    active_id = response.read_int(4)
     nodes = {}
-    for _ in range(answer.uvarint() - 1):
-        node_id = answer.integer(4)
-        name = answer.compact_string()
-        node_port = answer.integer(4)
-        answer.compact_string()
-        answer.take(1)
-        nodes[node_id] = (name or "", node_port)
+    for _ in range(response.read_uvarint() - 1):
+        node_id = response.read_int(4)
+        node_host = response.read_compact_string()
+        node_port = response.read_int(4)
+        response.read_compact_string()  # rack
+        response.take(1)  # tags
+        nodes[node_id] = (node_host or "", node_port)
     return ClusterView(0, active_id, nodes)
 
 
 def leads_quorum(host: str, port: int) -> bool:
-    """Does the node answer DescribeQuorum v0 as its leader? Unlike DescribeCluster it tells at any metadata.version."""
-    body = b"\2" + _compact_string("__cluster_metadata") + b"\2" + struct.pack(">i", 0) + b"\0" + b"\0" + b"\0"
-    answer = _Reader(exchange(host, port, _request(55, 0, body)))
-    answer.take(4 + 1)  # correlation id, header tags
-    if answer.integer(2) or answer.uvarint() != 2:
+    """Return whether the node is the leader. Unlike DescribeCluster, DescribeQuorum works at any metadata.version."""
+    partition = struct.pack(">i", 0) + _NO_TAGS
+    topic = _encode_compact_string("__cluster_metadata") + _ONE_ELEMENT + partition + _NO_TAGS
+    body = _ONE_ELEMENT + topic + _NO_TAGS
+    response = _Reader(exchange(host, port, _encode_request(_DESCRIBE_QUORUM, version=0, body=body)))
+    response.take(4 + 1)  # correlation id, header tags
+    error = response.read_int(2)
+    topic_count = response.read_uvarint() - 1
+    if error or topic_count != 1:
         return False
-    answer.compact_string()
-    answer.take(1 + 4)  # how many partitions, the index of the first
-    return answer.integer(2) == 0
+    response.read_compact_string()  # topic name
+    response.take(1 + 4)  # partition count, partition index
+    partition_error = response.read_int(2)
+    return partition_error == 0
 
 
 def register_controller(
     host: str, port: int, controller_id: int, features: Mapping[str, tuple[int, int]], listener: tuple[str, str, int]
 ) -> int:
-    """ControllerRegistration v0 under a fresh incarnation; `listener` is name, host and port. The error code."""
+    """Register a new incarnation of a controller, and return the error code. `listener` is name, host and port."""
     name, listener_host, listener_port = listener
-    body = struct.pack(">i", controller_id) + uuid.uuid4().bytes + b"\0"
-    body += bytes([2]) + _compact_string(name) + _compact_string(listener_host)
-    body += struct.pack(">Hh", listener_port, _PLAINTEXT) + b"\0"
+    zk_migration_ready = _FALSE
+    body = struct.pack(">i", controller_id) + uuid.uuid4().bytes + zk_migration_ready
+    body += _ONE_ELEMENT + _encode_compact_string(name) + _encode_compact_string(listener_host)
+    body += struct.pack(">Hh", listener_port, _PLAINTEXT) + _NO_TAGS
     body += bytes([len(features) + 1])
     for feature, (lowest, highest) in features.items():
-        body += _compact_string(feature) + struct.pack(">hh", lowest, highest) + b"\0"
-    answer = exchange(host, port, _request(70, 0, body + b"\0"))
-    error: int = struct.unpack(">h", answer[9:11])[0]  # after correlation id, header tags and throttle time
+        body += _encode_compact_string(feature) + struct.pack(">hh", lowest, highest) + _NO_TAGS
+    response = exchange(host, port, _encode_request(_CONTROLLER_REGISTRATION, version=0, body=body + _NO_TAGS))
+    error: int = struct.unpack(">h", response[9:11])[0]  # after correlation id, header tags and throttle time
     return error

@@ -3,11 +3,11 @@
     with RealController("4.4.0") as controller:
         KafkaTools("4.4.0").cluster("cluster-id", "--bootstrap-controller", controller.bootstrap)
 
-Promises: when a `with` block is entered, the node answers, knows who leads, and is listed by itself and by those that
-it joined, so that no client has to wait; when it is left, the process is gone. Each node writes `node.log` in its
-folder; a node that doesn't come up raises NodeFailedError with the end of that log.
-`mockcontroller.real_kafka.process` has the process, `kafka_frames` what is asked of it; what other modules need of both
-is named here.
+Inside the `with` block the node responds, knows the leader, and is listed by itself and by the nodes that it joined, so
+no client has to wait. Leaving the block stops the process. Each node writes `node.log` in its directory, and a node
+that fails to start raises NodeFailedError with the end of that log.
+
+The names that tests need from `mockcontroller.real_kafka.process` and `kafka_frames` are re-exported here.
 """
 
 from __future__ import annotations
@@ -43,10 +43,10 @@ from .kafka_frames import (
     CONTROLLER_ENDPOINT,
     UNSUPPORTED_VERSION,
     ClusterView,
-    answers_api_versions,
     describe_cluster,
     leads_quorum,
     register_controller,
+    serves_api_versions,
 )
 
 __all__ = [
@@ -61,13 +61,13 @@ __all__ = [
     "RealNode",
     "RealQuorum",
     "Voter",
-    "answers_api_versions",
+    "add_stale_registration",
     "describe_cluster",
     "free_port",
     "leads_quorum",
     "random_uuid",
     "running_nodes",
-    "stale_registration",
+    "serves_api_versions",
     "start_voters",
     "wait_until",
 ]
@@ -82,7 +82,7 @@ FEATURES_OF_4_0: Mapping[str, tuple[int, int]] = {
 """What a 4.0 controller registers: name → (lowest, highest) level."""
 
 
-def stale_registration(
+def add_stale_registration(
     controller: RealController,
     controller_id: int,
     *,
@@ -91,18 +91,18 @@ def stale_registration(
     port: int = 1,
     listener: str = "CONTROLLER",
 ) -> None:
-    """Leave the registration of a controller that isn't there behind; `controller` is the active one.
+    """Register a controller that does not exist. `controller` must be the active controller.
 
-    `features` are name → (lowest, highest). Returns once the registration counts, and is listed if `listener` is the
-    controllers' own. NodeFailedError with the error code if refused.
+    `features` maps names to (lowest, highest). Returns once the registration is committed and, for the CONTROLLER
+    listener, listed. Raises NodeFailedError with the error code if it is rejected.
     """
     error = register_controller(controller.host, controller.port, controller_id, features, (listener, host, port))
     if error:
         raise NodeFailedError(
-            f"registering controller {controller_id} at {controller.bootstrap} answered error {error}"
+            f"registering controller {controller_id} at {controller.bootstrap} returned error {error}"
         )
     if listener == "CONTROLLER":
-        # The answer leaves after the commit; what DescribeCluster reads follows a moment later.
+        # The response is sent at the commit, shortly before DescribeCluster shows the change.
         wait_until(lambda: controller.lists(controller_id), f"controller {controller_id} is listed")
 
 
@@ -119,34 +119,35 @@ class Voter:
         return f"127.0.0.1:{self.port}"
 
 
-class NodeAskedByFrames(RealNode):
-    """One that is ready when it answers what tests ask."""
+class ProbedNode(RealNode):
+    """A node whose readiness is probed with ApiVersions and DescribeCluster."""
 
     endpoint_type: int
 
     def readiness(self) -> str:
-        if not answers_api_versions(self.host, self.port):
-            return "ApiVersions answers an error"
+        """Return why the node is not ready, or an empty string if it is."""
+        if not serves_api_versions(self.host, self.port):
+            return "ApiVersions returns an error"
         view = describe_cluster(self.host, self.port, self.endpoint_type)
         if view.error == CLUSTER_AUTHORIZATION_FAILED:
-            return ""  # closed to this client: no more can be seen
+            return ""  # Without permission, nothing more can be checked.
         if view.error:
-            return f"DescribeCluster answers error {view.error}"
+            return f"DescribeCluster returns error {view.error}"
         if view.active_id < 0:
             return "no controller is active"
         return "" if self.node_id in view.nodes else "it doesn't list itself"
 
 
-def _listeners(first: str, more: Mapping[str, str]) -> str:
+def _format_listeners(first: str, extra: Mapping[str, str]) -> str:
     """The value of `listeners`. Only the first port has to be known before; the node takes free ones for the others."""
-    return ",".join([first, *(f"{name}://127.0.0.1:0" for name in more)])
+    return ",".join([first, *(f"{name}://127.0.0.1:0" for name in extra)])
 
 
-def _protocols(listeners: Mapping[str, str]) -> str:
+def _format_protocol_map(listeners: Mapping[str, str]) -> str:
     return ",".join(f"{name}:{protocol}" for name, protocol in {"CONTROLLER": "PLAINTEXT", **listeners}.items())
 
 
-class RealController(NodeAskedByFrames):
+class RealController(ProbedNode):
     """A controller-only node.
 
     `quorum`: "dynamic" (kraft.version 1, voters in the log) or "static" (controller.quorum.voters).
@@ -201,9 +202,9 @@ class RealController(NodeAskedByFrames):
         return {
             "process.roles": "controller",
             "node.id": str(self.node_id),
-            "listeners": _listeners(f"CONTROLLER://{self.bootstrap}", self._listeners),
+            "listeners": _format_listeners(f"CONTROLLER://{self.bootstrap}", self._listeners),
             "controller.listener.names": ",".join(["CONTROLLER", *self._listeners]),
-            "listener.security.protocol.map": _protocols(self._listeners),
+            "listener.security.protocol.map": _format_protocol_map(self._listeners),
             name: value,
             "log.dirs": str(self.data_folder),
             # Nodes on one machine need not wait for one another as long as nodes across a network.
@@ -223,22 +224,21 @@ class RealController(NodeAskedByFrames):
             if self._voters is None:
                 options += ["--standalone"]
             else:
-                options += ["--initial-controllers", ",".join(
-                    f"{voter.node_id}@{voter.address}:{voter.directory_id}" for voter in self._voters
-                )]  # fmt: skip
+                voters = [f"{voter.node_id}@{voter.address}:{voter.directory_id}" for voter in self._voters]
+                options += ["--initial-controllers", ",".join(voters)]
         return options
 
     @property
     def registers(self) -> bool:
-        """Does the cluster start at metadata.version 15 (3.7-IV0) or above, from where on controllers register?"""
+        """Whether controllers register, which they do from metadata.version 15 (3.7-IV0)."""
         return self.metadata_version is None or not re.match(r"3\.[0-6]\b", self.metadata_version)
 
     def readiness(self) -> str:
         if self.registers:
             return super().readiness()
-        # A node of a later metadata.version gives this answer too, until it has read which one it has.
+        # A node at a later metadata.version also returns this error until it has loaded its metadata.
         if describe_cluster(self.host, self.port).error != UNSUPPORTED_VERSION:
-            return "DescribeCluster is answered"
+            return "DescribeCluster is unexpectedly supported"
         alone = self._voters is None and self._join is None
         return "it doesn't lead" if alone and not leads_quorum(self.host, self.port) else ""
 
@@ -254,7 +254,7 @@ class RealController(NodeAskedByFrames):
         return describe_cluster(self.host, self.port).active_id
 
     def lists(self, *node_ids: int) -> bool:
-        """Are these controllers among the registered ones? True as well where that can't be seen."""
+        """Return whether these controllers are registered, or True if that cannot be checked."""
         if not self.registers:
             return True
         view = describe_cluster(self.host, self.port)
@@ -278,7 +278,7 @@ def start_voters(controllers: Sequence[RealController], stack: contextlib.ExitSt
     return next(controller for controller in controllers if controller.active_id() == controller.node_id)
 
 
-class RealBroker(NodeAskedByFrames):
+class RealBroker(ProbedNode):
     """A broker-only node that registers with a running controller's quorum; ready once it is unfenced."""
 
     role = "broker"
@@ -308,13 +308,13 @@ class RealBroker(NodeAskedByFrames):
         return {
             "process.roles": "broker",
             "node.id": str(self.node_id),
-            "listeners": _listeners(f"PLAINTEXT://{self.bootstrap}", self._listeners),
+            "listeners": _format_listeners(f"PLAINTEXT://{self.bootstrap}", self._listeners),
             "controller.listener.names": "CONTROLLER",
-            "listener.security.protocol.map": _protocols({"PLAINTEXT": "PLAINTEXT", **self._listeners}),
+            "listener.security.protocol.map": _format_protocol_map({"PLAINTEXT": "PLAINTEXT", **self._listeners}),
             name: value,
             "log.dirs": str(self.data_folder),
             "offsets.topic.replication.factor": "1",
-            # There is nobody to hand leadership to: it would only make the end slower.
+            # No other broker can take over leadership, so this would only slow the shutdown.
             "controlled.shutdown.enable": "false",
             **self._properties,
         }
@@ -338,23 +338,25 @@ class RealCombined(RealController):
         super().configure()
 
     def properties(self) -> dict[str, str]:
-        own = super().properties()
+        controller_properties = super().properties()
         return {
-            **own,
+            **controller_properties,
             "process.roles": "broker,controller",
-            "listeners": f"{own['listeners']},PLAINTEXT://{self.bootstrap_server}",
-            "listener.security.protocol.map": _protocols({"PLAINTEXT": "PLAINTEXT"}),
+            "listeners": f"{controller_properties['listeners']},PLAINTEXT://{self.bootstrap_server}",
+            "listener.security.protocol.map": _format_protocol_map({"PLAINTEXT": "PLAINTEXT"}),
         }
 
     def readiness(self) -> str:
         view = describe_cluster(self.host, self.broker_port, BROKER_ENDPOINT)
-        return super().readiness() or ("" if self.node_id in view.nodes else "the broker is fenced")
+        if reason := super().readiness():
+            return reason
+        return "" if self.node_id in view.nodes else "the broker is fenced"
 
 
 class RealQuorum:
-    """Several controllers of one quorum, each a process. A context manager; ids in the order given.
+    """A context manager that runs the controllers of one quorum, in the order of `node_ids`.
 
-    `options` are those of RealController.
+    The other arguments have the same meaning as for RealController.
     """
 
     def __init__(
@@ -373,7 +375,7 @@ class RealQuorum:
         self.metadata_version = metadata_version
         self.controllers: list[RealController] = []
         self._properties = properties
-        self._own_folder = folder is None
+        self._is_temporary = folder is None
         self.folder = Path(tempfile.mkdtemp(prefix="kafka-quorum-")) if folder is None else folder
 
     def __enter__(self) -> Self:
@@ -394,11 +396,16 @@ class RealQuorum:
         voters = [Voter(node_id, free_port(), random_uuid()) for node_id in self.node_ids]
         self.controllers = [
             RealController(
-                self.version, voter.node_id, self.quorum, voters=voters, metadata_version=self.metadata_version,
-                properties=self._properties, folder=folder / str(voter.node_id),
+                self.version,
+                voter.node_id,
+                self.quorum,
+                voters=voters,
+                metadata_version=self.metadata_version,
+                properties=self._properties,
+                folder=folder / str(voter.node_id),
             )
             for voter in voters
-        ]  # fmt: skip
+        ]
         for controller in self.controllers:
             controller.format()
         for controller in self.controllers:
@@ -422,7 +429,7 @@ class RealQuorum:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self._stop()
-        if self._own_folder and kind is None:
+        if self._is_temporary and kind is None:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     @property
@@ -430,16 +437,16 @@ class RealQuorum:
         return ",".join(controller.bootstrap for controller in self.controllers)
 
     def active(self) -> RealController:
-        """The active controller, once all that run and tell name the same. NodeFailedError after READY_TIMEOUT_S."""
+        """Return the active controller once all running nodes agree. Raises NodeFailedError after READY_TIMEOUT_S."""
         deadline = time.monotonic() + READY_TIMEOUT_S
         while time.monotonic() < deadline:
             running = [controller for controller in self.controllers if controller.alive]
-            # While nodes differ, an election is going on, and what one of them says is about to change.
+            # Nodes disagree during an election.
             with contextlib.suppress(OSError, EOFError):
                 leaders = [node for node in running if leads_quorum(node.host, node.port)]
                 views = [describe_cluster(node.host, node.port) for node in running]
-                named = {view.active_id for view in views if not view.error}
-                if len(leaders) == 1 and named <= {leaders[0].node_id}:
+                reported_ids = {view.active_id for view in views if not view.error}
+                if len(leaders) == 1 and reported_ids <= {leaders[0].node_id}:
                     return leaders[0]
             time.sleep(POLL_S)
         raise NodeFailedError("\n".join(["no controller is active", *(str(node) for node in self.controllers)]))

@@ -19,11 +19,14 @@ def resident_tools(tools):
         nonlocal java
         if java is None or java.returncode is not None:
             java = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=java_environment())
-            stack.callback(stack.enter_context(java).kill)
-        fields = (tool if "." in tool else main_class(tool, tools.version), *map(str, arguments))
+            stack.enter_context(java)
+            stack.callback(java.kill)
+        class_name = tool if "." in tool else main_class(tool, tools.version)
+        fields = (class_name, *map(str, arguments))
         java.stdin.write(b"\t".join(b64encode(field.encode()) for field in fields) + b"\n")
         java.stdin.flush()
         code, out, err = java.stdout.readline().split(b"\t")
+        # The code is empty if the tool exited the JVM.
         return int(code or java.wait()), b64decode(out).decode(), b64decode(err).decode()
 
     with ExitStack() as stack:

@@ -1,4 +1,4 @@
-"""Listeners of real nodes that are secured in each way, and what clients need to know of them."""
+"""Server and client settings for the TLS and SASL listeners of real nodes."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from kafkaproto.messages import (
     RegisterControllerRecord,
 )
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from tests.certificates import Certificates
@@ -28,77 +29,88 @@ LISTENERS: Mapping[str, str] = {
     "LOGIN": "SASL_SSL",
     "OPEN_LOGIN": "SASL_PLAINTEXT",
 }
-"""Each with its security protocol. The certificate of the first two and of LOGIN is good for 127.0.0.1."""
+"""The security protocol of each listener. TLS, MUTUAL and LOGIN have a valid certificate for 127.0.0.1."""
 
-ALICE = "alice-d3c1"
-CAROL = "pässwört½-77aa"
-"""Passwords: that of alice is for PLAIN, and carol has one for SCRAM."""
+ALICE_PASSWORD = "alice-d3c1"
+CAROL_PASSWORD = "pässwört½-77aa"
+"""Alice authenticates with PLAIN, and Carol with SCRAM."""
 
-_MODULES = {"plain": "plain.Plain", "scram-sha-256": "scram.Scram", "scram-sha-512": "scram.Scram",
-            "oauthbearer": "oauthbearer.OAuthBearer"}  # fmt: skip
+_MODULES = {
+    "plain": "plain.Plain",
+    "scram-sha-256": "scram.Scram",
+    "scram-sha-512": "scram.Scram",
+    "oauthbearer": "oauthbearer.OAuthBearer",
+}
+_SCRAM_SHA_256 = 1
+_SCRAM_SHA_512 = 2
 
 
-def server_properties(certificates: Certificates) -> Mapping[str, str]:
-    """What a node with these listeners has in its ``server.properties``."""
-    expired = certificates.key("127.0.0.1", not_after=datetime.now(UTC) - timedelta(days=1))
-    found = {
-        **certificates.trust(),
-        **certificates.key("127.0.0.1"),
+def build_server_properties(certificates: Certificates) -> Mapping[str, str]:
+    """Build the ``server.properties`` entries for `LISTENERS`."""
+    expired = certificates.write_key_store("127.0.0.1", not_after=datetime.now(UTC) - timedelta(days=1))
+    properties = {
+        **certificates.write_trust_store(),
+        **certificates.write_key_store("127.0.0.1"),
         **{f"listener.name.expired.{name}": value for name, value in expired.items()},
-        **{f"listener.name.elsewhere.{name}": value for name, value in certificates.key("elsewhere.example").items()},
+        **{
+            f"listener.name.elsewhere.{name}": value
+            for name, value in certificates.write_key_store("elsewhere.example").items()
+        },
         "listener.name.mutual.ssl.client.auth": "required",
-        # So short that each test of a longer session would see it.
+        # Short enough that any longer test has to re-authenticate.
         "connections.max.reauth.ms": "3000",
         "num.network.threads": "1",
     }
-    options = {"plain": f'user_alice="{ALICE}"', "oauthbearer": 'unsecuredLoginStringClaim_sub="node"'}
+    options = {"plain": f'user_alice="{ALICE_PASSWORD}"', "oauthbearer": 'unsecuredLoginStringClaim_sub="node"'}
     for listener in ("login", "open_login"):
-        found[f"listener.name.{listener}.sasl.enabled.mechanisms"] = ",".join(_MODULES).upper()
+        properties[f"listener.name.{listener}.sasl.enabled.mechanisms"] = ",".join(_MODULES).upper()
         for mechanism, module in _MODULES.items():
-            found[f"listener.name.{listener}.{mechanism}.sasl.jaas.config"] = jaas(module, options.get(mechanism, ""))
-    return found
+            properties[f"listener.name.{listener}.{mechanism}.sasl.jaas.config"] = format_jaas_config(
+                module, options.get(mechanism, "")
+            )
+    return properties
 
 
-def jaas(module: str, options: str) -> str:
+def format_jaas_config(module: str, options: str) -> str:
     return f"org.apache.kafka.common.security.{module}LoginModule required {options};"
 
 
-def password(mechanism: str, user: str, secret: str) -> dict[str, str]:
-    """The settings of a client that logs in by a password."""
-    options = f'username="{user}" password="{secret}"'
-    return {"sasl.mechanism": mechanism, "sasl.jaas.config": jaas(_MODULES[mechanism.lower()], options)}
+def build_password_settings(mechanism: str, user: str, password: str) -> dict[str, str]:
+    """Build the settings of a client that authenticates with a password."""
+    options = f'username="{user}" password="{password}"'
+    return {"sasl.mechanism": mechanism, "sasl.jaas.config": format_jaas_config(_MODULES[mechanism.lower()], options)}
 
 
 async def add_carol(admin: AdminClient) -> None:
-    """Let the cluster know carol's password."""
+    """Create Carol's SCRAM credentials."""
     salt = b"salt of carol"
-    rounds = 4096
-    for mechanism, hash_name in ((1, "sha256"), (2, "sha512")):
-        salted = hashlib.pbkdf2_hmac(hash_name, CAROL.encode(), salt, rounds)
+    iterations = 4096
+    for mechanism, hash_name in ((_SCRAM_SHA_256, "sha256"), (_SCRAM_SHA_512, "sha512")):
+        salted = hashlib.pbkdf2_hmac(hash_name, CAROL_PASSWORD.encode(), salt, iterations)
         change = ScramCredentialUpsertion(
-            name="carol", mechanism=mechanism, iterations=rounds, salt=salt, salted_password=salted
+            name="carol", mechanism=mechanism, iterations=iterations, salt=salt, salted_password=salted
         )
         # A request may change each user only once.
         request = AlterUserScramCredentialsRequest(deletions=[], upsertions=[change])
-        answer = await admin.request(request, AlterUserScramCredentialsResponse)
-        assert answer.results[0].error_code == 0, answer.results
+        response = await admin.request(request, AlterUserScramCredentialsResponse)
+        assert response.results[0].error_code == ErrorCode.NONE, response.results
 
 
-def ports(controller: RealController) -> tuple[Mapping[str, int], Mapping[str, int]]:
-    """The port of each listener of the controller, and of its broker. Others may have registered after them."""
-    found = _read_ports(controller)
-    return found[RegisterControllerRecord], found[RegisterBrokerRecord]
+def read_ports(controller: RealController) -> tuple[Mapping[str, int], Mapping[str, int]]:
+    """Return the listener ports of the first controller and the first broker that registered."""
+    ports = _read_registered_ports(controller)
+    return ports[RegisterControllerRecord], ports[RegisterBrokerRecord]
 
 
 def read_controller_ports(controller: RealController) -> Mapping[str, int]:
     """The port of each listener of a controller, which needs no broker."""
-    return _read_ports(controller)[RegisterControllerRecord]
+    return _read_registered_ports(controller)[RegisterControllerRecord]
 
 
-def _read_ports(controller: RealController) -> Mapping[type, Mapping[str, int]]:
-    found: dict[type, Mapping[str, int]] = {}
+def _read_registered_ports(controller: RealController) -> Mapping[type, Mapping[str, int]]:
+    ports: dict[type, Mapping[str, int]] = {}
     for batch in read_log(next(controller.folder.rglob("__cluster_metadata-0")), tail=[]):
         for record in (entry.message for entry in read_entries(batch)):
             if isinstance(record, RegisterControllerRecord | RegisterBrokerRecord):
-                found.setdefault(type(record), {one.name: one.port for one in record.end_points})
-    return found
+                ports.setdefault(type(record), {endpoint.name: endpoint.port for endpoint in record.end_points})
+    return ports

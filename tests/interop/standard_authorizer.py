@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-STANDARD = {
+STANDARD_AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
 }

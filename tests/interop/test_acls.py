@@ -1,4 +1,4 @@
-"""Kafka's authorizer and `kafka-acls` beside ours: decisions, output, exit codes, and who is refused (S4, U5, D11)."""
+"""Compares the mock's authorizer with Kafka's, directly and through `kafka-acls` (S4, U5, D11)."""
 
 from __future__ import annotations
 
@@ -9,51 +9,62 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.metadata.acls import Acls
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.security import Requester, StandardAuthorizer
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.interop.java_programs import run_java
 from tests.interop.real_kafka import RealController
-from tests.interop.standard_authorizer import STANDARD
+from tests.interop.standard_authorizer import STANDARD_AUTHORIZER
 from tests.property.random_acls import random_acl, random_question
 
 
-def _line(*words: str | int) -> str:
-    return "\t".join(word if isinstance(word, str) else str(int(word)) for word in words)
+def _format_line(*fields: str | int) -> str:
+    return "\t".join(field if isinstance(field, str) else str(int(field)) for field in fields)
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
-def test_decisions_are_those_of_kafkas_own_class(version: str, kafka_tools: GetKafkaTools) -> None:
-    """Random sets of ACLs, thousands of questions; ranges of hosts count from 4.4 on."""
+def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaTools) -> None:
+    """Uses random ACLs and queries. Host ranges apply from 4.4."""
     seed = 20260
     print(f"seed {seed}")
-    source = random.Random(seed)
+    rng = random.Random(seed)
     lines = []
-    ours = []
-    asked = []
+    our_decisions = []
+    queries = []
     for _ in range(300):
-        # Each once: Kafka's own class refuses equal ones.
-        acls = sorted({random_acl(source) for _ in range(source.choice([0, 1, 3, 10, 60]))})
-        allow_everyone = source.random() < 0.3
+        # Kafka's authorizer rejects duplicates.
+        acls = sorted({random_acl(rng) for _ in range(rng.choice([0, 1, 3, 10, 60]))})
+        allow_everyone = rng.random() < 0.3
         authorizer = StandardAuthorizer(frozenset({"User:b", "Group:a"}), allow_everyone, version == "4.4.0")
-        image = Acls({uuid.UUID(int=source.getrandbits(128)): acl for acl in acls})
-        lines.append(_line("new", "User:b;Group:a", "yes" if allow_everyone else "no"))
+        image = Acls({uuid.UUID(int=rng.getrandbits(128)): acl for acl in acls})
+        lines.append(_format_line("new", "User:b;Group:a", "yes" if allow_everyone else "no"))
         for acl in acls:
             kind, name, pattern_type = acl.pattern
-            lines.append(_line("acl", kind, pattern_type, name, acl.principal, acl.host, acl.operation, acl.permission))
-        for _ in range(40):
-            one = random_question(source)
-            ours.append(authorizer(image, Requester(one.principal, one.host), one.operation, one.resource).allowed)
-            asked.append((one, acls))
             lines.append(
-                _line("ask", one.principal, one.host, one.operation, one.resource.resource_type, one.resource.name)
+                _format_line("acl", kind, pattern_type, name, acl.principal, acl.host, acl.operation, acl.permission)
             )
-    theirs = [answer == "ALLOWED" for answer in run_java(kafka_tools(version), "Authorizer.java", lines)]
-    assert len(theirs) == len(ours)
-    differing = [(*one, mine) for one, mine, other in zip(asked, ours, theirs, strict=True) if mine != other]
-    assert differing == []
-    assert 0.1 < sum(theirs) / len(theirs) < 0.9
+        for _ in range(40):
+            query = random_question(rng)
+            decision = authorizer(image, Requester(query.principal, query.host), query.operation, query.resource)
+            our_decisions.append(decision.allowed)
+            queries.append((query, acls))
+            lines.append(
+                _format_line(
+                    "ask",
+                    query.principal,
+                    query.host,
+                    query.operation,
+                    query.resource.resource_type,
+                    query.resource.name,
+                )
+            )
+    kafka_decisions = [decision == "ALLOWED" for decision in run_java(kafka_tools(version), "Authorizer.java", lines)]
+    for query_and_acls, actual, expected in zip(queries, our_decisions, kafka_decisions, strict=True):
+        assert actual == expected, query_and_acls
+    # Both outcomes must be common for the comparison to be meaningful.
+    assert 0.1 < sum(kafka_decisions) / len(kafka_decisions) < 0.9
 
 
 ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
@@ -80,82 +91,86 @@ ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
 """Arguments of `kafka-acls`, one call after the other on one cluster."""
 
 
-def _shown(done: Completed) -> tuple[int, list[str], list[str]]:
+def _normalize(result: Completed) -> tuple[int, list[str], list[str]]:
     """Exit code and lines, in any order: Kafka's is that of a hash map, and it indents the first ACL differently."""
-    return done.returncode, sorted(map(str.strip, done.stdout.splitlines())), sorted(done.stderr.splitlines())
+    return result.returncode, sorted(map(str.strip, result.stdout.splitlines())), sorted(result.stderr.splitlines())
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_kafka_acls_prints_what_it_prints_at_a_real_controller(
+def test_kafka_acls_output_matches_real_controller(
     version: str,
     make_mock_controller: MakeMockController,
     make_real_controller: Callable[..., RealController],
     kafka_tools: GetKafkaTools,
 ) -> None:
-    """The same calls at a real 4.4.0 controller and at the mock: --add, --list, --remove."""
     tools = kafka_tools(version)
-    real = make_real_controller("4.4.0", properties=STANDARD)
+    real = make_real_controller("4.4.0", properties=STANDARD_AUTHORIZER)
     mock = make_mock_controller(behaviour="vanilla", authorizer="standard", super_users="User:ANONYMOUS")
     for arguments in ACL_SEQUENCE:
 
         def call(bootstrap: str, arguments: tuple[str, ...] = arguments) -> Completed:
             return tools.acls("--bootstrap-controller", bootstrap, *arguments)
 
-        with ThreadPoolExecutor() as both:
-            theirs, ours = both.map(call, (real.bootstrap, mock.bootstrap))
-        # A real controller answers after the commit, and what it reads follows a moment later; to repeat a call changes
-        # nothing.
+        with ThreadPoolExecutor() as pool:
+            real_result, mock_result = pool.map(call, (real.bootstrap, mock.bootstrap))
+        # A real controller publishes a change shortly after it responds. The calls are idempotent, so retry.
         for _ in range(3):
-            if _shown(ours) == _shown(theirs):
+            if _normalize(mock_result) == _normalize(real_result):
                 break
-            theirs = call(real.bootstrap)
-        assert _shown(ours) == _shown(theirs), arguments
-        assert (arguments[0] != "--add") or ours.stdout
+            real_result = call(real.bootstrap)
+        assert _normalize(mock_result) == _normalize(real_result), arguments
+        if "--add" in arguments:
+            assert mock_result.stdout
 
 
-def test_kafka_acls_without_an_authorizer(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """SECURITY_DISABLED (54), as a real controller without one."""
-    done = kafka_tools("4.4.0").acls("--bootstrap-controller", make_mock_controller().bootstrap, "--list")
-    assert done.returncode == 1
-    assert "SecurityDisabledException" in done.stdout
+def test_kafka_acls_reports_security_disabled_without_authorizer(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    result = kafka_tools("4.4.0").acls("--bootstrap-controller", make_mock_controller().bootstrap, "--list")
+    assert result.returncode == 1
+    assert "SecurityDisabledException" in result.stdout
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_who_has_no_rights_is_refused_until_an_acl_gives_them(
+def test_tools_without_permission_fail_and_write_nothing(
     version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """U5, D11: 31 already at DescribeCluster, so 94 is never sent; nothing is written.  The exit code is 1."""
+    """U5, D11: DescribeCluster is already denied, so UnregisterController is never sent."""
     mock = make_mock_controller(authorizer="standard", super_users="User:admin", register=["9990=4.0"])
     before = mock.records
     tools = kafka_tools(version)
-    calls: list[tuple[Callable[..., Completed], tuple[str, ...]]] = [
-        (tools.cluster, ("unregister", "--id", "1")),
-        (tools.cluster, ("cluster-id",)),
-        (tools.acls, ("--list",)),
+    connection = ["--bootstrap-controller", mock.bootstrap]
+
+    results = [
+        tools.cluster("unregister", *connection, "--id", "1"),
+        tools.cluster("cluster-id", *connection),
+        tools.acls(*connection, "--list"),
     ]
     if version == "4.4.0":
-        calls.append((tools.cluster, ("unregister-controller", "--id", "9990")))
-    for tool, arguments in calls:
-        at = ["--bootstrap-controller", mock.bootstrap]
-        done = tool(*at, *arguments) if tool == tools.acls else tool(arguments[0], *at, *arguments[1:])
-        assert done.returncode == 1
-        assert "ClusterAuthorizationException" in done.stderr
+        results.append(tools.cluster("unregister-controller", *connection, "--id", "9990"))
+
+    for result in results:
+        assert result.returncode == 1
+        assert "ClusterAuthorizationException" in result.stderr
     assert mock.records == before
-    assert 94 not in {request.api_key for request in mock.received}
+    assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}
 
 
-def test_an_acl_opens_what_was_closed(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """`kafka-acls` closes and opens the cluster for the very client that uses it."""
+def test_acls_apply_to_the_client_that_added_them(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
     tools = kafka_tools("4.4.0")
     mock = make_mock_controller(authorizer="standard", allow_everyone_if_no_acl_found=True, register=["9990=4.0"])
-    at = ["--bootstrap-controller", mock.bootstrap]
-    unregister = ["unregister-controller", *at, "--id", "9990"]
-    acl = [*at, "--cluster", "--operation", "Alter"]
+    connection = ["--bootstrap-controller", mock.bootstrap]
+    unregister = ["unregister-controller", *connection, "--id", "9990"]
+    acl = [*connection, "--cluster", "--operation", "Alter"]
+
     assert tools.acls("--add", "--allow-principal", "User:ANONYMOUS", *acl).returncode == 0
     assert tools.acls("--add", "--deny-principal", "User:ANONYMOUS", "--deny-host", "10.9.9.9", *acl).returncode == 0
     assert tools.cluster(*unregister).returncode == 0
     assert 9990 not in mock.registrations
+
     assert tools.acls("--add", "--deny-principal", "User:*", "--deny-host", "127.0.0.0/8", *acl).returncode == 0
-    done = tools.cluster(*unregister)
-    assert done.returncode == 1
-    assert "ClusterAuthorizationException" in done.stderr
+    result = tools.cluster(*unregister)
+    assert result.returncode == 1
+    assert "ClusterAuthorizationException" in result.stderr

@@ -1,4 +1,4 @@
-"""The action for CI, action.yml: what its step does on a runner, which is all but its beginning and end."""
+"""Runs the shell step of action.yml the way a GitHub runner does."""
 
 from __future__ import annotations
 
@@ -26,13 +26,15 @@ def test_later_steps_reach_the_mock(tmp_path: Path, capsys: pytest.CaptureFixtur
     with subprocess.Popen(command, env=os.environ | runner | options, start_new_session=True) as process:
         assert process.wait() == 0
     try:
-        told = dict(line.split("=", 1) for line in output.read_text("utf-8").splitlines())
-        values = {name: one["value"] for name, one in action["outputs"].items()}
-        assert {f"${{{{ steps.start.outputs.{name} }}}}" for name in told} >= {*values.values()}
-        words = ["unregister-controller", "--bootstrap-controller", told["bootstrap_controller"], "--id", "9990"]
-        assert kafka_cluster.main(words) == 0
+        outputs = dict(line.split("=", 1) for line in output.read_text("utf-8").splitlines())
+        expressions = {"${{ steps.start.outputs." + name + " }}" for name in outputs}
+        for declared_output in action["outputs"].values():
+            assert declared_output["value"] in expressions
+
+        arguments = ["unregister-controller", "--bootstrap-controller", outputs["bootstrap_controller"], "--id", "9990"]
+        assert kafka_cluster.main(arguments) == 0
         assert capsys.readouterr().out == "Controller 9990 is no longer registered.\n"
-        assert "UnregisterController" in Path(told["log"]).read_text("utf-8")
+        assert "UnregisterController" in Path(outputs["log"]).read_text("utf-8")
     finally:
         os.killpg(process.pid, signal.SIGTERM)
 
@@ -47,6 +49,6 @@ def test_an_old_python_is_rejected_with_the_remedy(tmp_path: Path) -> None:
     (step,) = yaml.safe_load((ROOT / "action.yml").read_text("utf-8"))["runs"]["steps"]
     environment = os.environ | {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}", "RUNNER_TEMP": str(tmp_path)}
     command = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", step["run"]]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    assert done.returncode == 1
-    assert f"requires Python {lowest} or later as python3; run actions/setup-python" in done.stdout
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 1
+    assert f"requires Python {lowest} or later as python3; run actions/setup-python" in result.stdout

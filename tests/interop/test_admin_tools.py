@@ -74,7 +74,7 @@ kafka-get-offsets --topic t => t:0:0
 kafka-topics --delete --topic t =>
 """
 
-_OWN_VALUES = re.compile(
+_VARYING_TEXT = re.compile(
     r"""TopicId: \S+|['"]/[^'"]*|(total|usable)_bytes': \d+|^\s+at .*|(?<=GroupIdNotFoundException).*""", re.MULTILINE
 )
 """Topic ids, directories, volume sizes, stack traces and a broker's error message."""
@@ -83,17 +83,17 @@ _OWN_VALUES = re.compile(
 def run_line(java, server, line, directory):
     """The exit code and the sorted fragments of the output, since tools print in the order of their hash maps."""
     command, arrow, expected = map(str.strip, re.split("([=~]>)", line))
-    tool, *arguments = (str(directory / word) if word in FILES else word for word in command.split())
+    tool, *arguments = (str(directory / argument) if argument in FILES else argument for argument in command.split())
     code = output = None
 
     def run():
         nonlocal code, output
         if tool in PROGRAMS:
             program = [*PROGRAMS[tool], "-b", server, *arguments]
-            done = subprocess.run(program, capture_output=True, text=True, timeout=60, check=False)
-            code = done.returncode
-            out = done.stdout
-            err = done.stderr
+            result = subprocess.run(program, capture_output=True, text=True, timeout=60, check=False)
+            code = result.returncode
+            out = result.stdout
+            err = result.stderr
         else:
             code, out, err = java(CLASSES.get(tool, tool), "--bootstrap-server", server, *arguments)
         output = out + err
@@ -103,10 +103,11 @@ def run_line(java, server, line, directory):
         wait_until(run, line)
     else:
         assert run(), f"{line}\n{output}"
-    return code, sorted(filter(None, re.split(r"[\n{}]", _OWN_VALUES.sub("", output))))
+    fragments = re.split(r"[\n{}]", _VARYING_TEXT.sub("", output))
+    return code, sorted(filter(None, fragments))
 
 
-def test_admin_tools_print_the_same(kafka_tools, tmp_path):
+def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path):
     if shutil.which("kcat") is None:
         assert "CI" not in os.environ, "kcat is needed"
         pytest.skip("kcat is not installed")
@@ -114,4 +115,6 @@ def test_admin_tools_print_the_same(kafka_tools, tmp_path):
         (tmp_path / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
     with resident_tools(kafka_tools("4.4.0")) as java, real_brokers(tmp_path) as real, mock_brokers() as mock:
         for line in SESSION.splitlines():
-            assert run_line(java, mock[0], line, tmp_path) == run_line(java, real[0], line, tmp_path), line
+            mock_result = run_line(java, mock[0], line, tmp_path)
+            real_result = run_line(java, real[0], line, tmp_path)
+            assert mock_result == real_result, line

@@ -1,6 +1,6 @@
-"""tshark finds in the tests' captures the headers that they claim to have, and the same requests as ``explain``."""
+"""Checks the tests' synthetic captures with tshark: it must find their headers and the same requests as ``explain``."""
 
-from itertools import count, product
+from itertools import product
 
 import pytest
 
@@ -22,49 +22,55 @@ def read_fields(tshark, condition, *fields):
 
 
 def compare_requests(directory, packets, link=RAW):
-    """Returns tshark's protocols for each client port."""
+    """Check that tshark finds the same requests, and return its protocol stack for each client port."""
     capture = builders.pcap(packets, link)
     tshark = Tshark(directory, capture)
     fields = "tcp.srcport", "kafkaproto.api_key", "kafkaproto.correlation_id", "frame.protocols"
-    theirs = read_fields(tshark, "kafkaproto.client_id && !_ws.malformed", *fields)
+    tshark_rows = read_fields(tshark, "kafkaproto.client_id && !_ws.malformed", *fields)
     exchanges = read_input(BUNDLED, [capture]).exchanges
-    ours = [(connection.client.port, exchange.api_key, exchange.correlation_id) for connection, exchange in exchanges]
-    assert [tuple(map(int, row[:3])) for row in theirs] == ours
-    return {int(port): protocols for port, _, _, protocols in theirs}
+    requests = [
+        (connection.client.port, exchange.api_key, exchange.correlation_id) for connection, exchange in exchanges
+    ]
+    assert requests == [
+        (int(port), int(api_key), int(correlation_id)) for port, api_key, correlation_id, _ in tshark_rows
+    ]
+    return {int(port): protocols for port, _, _, protocols in tshark_rows}
 
 
-def test_tunnels(tmp_path):
+def test_requests_in_each_tunnel_match_tshark(tmp_path):
     packets = []
     expected = {}
     cases = product(TUNNELS.values(), [NODES, NODES_6], [(CLIENT, SERVER), (CLIENT_6, SERVER_6)])
-    for port, ((wrap, _, protocols), outer, (client, server)) in zip(count(40000), cases):
-        inner = builders.connection(FRAMES, client._replace(port=port), server, numbers=(0, 0))
+    for port, (tunnel, outer, (client, server)) in enumerate(cases, start=40000):
+        wrap, _, protocols = tunnel
+        inner = builders.build_connection(FRAMES, client._replace(port=port), server, numbers=(0, 0))
         packets += [wrap(packet, outer) for packet in inner]
         layers = "raw", IP_NAMES[outer], protocols, IP_NAMES[client], "tcp:kafkaproto"
         expected[port] = ":".join(filter(None, layers))
     assert compare_requests(tmp_path, packets) == expected
 
 
-def test_nested_tunnels_behind_pktap(tmp_path):
-    tunnelled = [builders.vxlan(builders.gre(builders.geneve(packet))) for packet in builders.connection(FRAMES)]
+def test_requests_in_nested_tunnels_under_pktap_match_tshark(tmp_path):
+    tunnelled = [builders.vxlan(builders.gre(builders.geneve(packet))) for packet in builders.build_connection(FRAMES)]
     packets = [builders.pktap(builders.ethernet(packet)) for packet in tunnelled]
     tunnels = "ip:udp:vxlan:eth:ethertype:ip:gre:ip:udp:geneve:eth:ethertype"
     protocols = f"pktap:pcap_pktdata:eth:ethertype:{tunnels}:ip:tcp:kafkaproto"
     assert compare_requests(tmp_path, packets, PKTAP) == {CLIENT.port: protocols}
 
 
-def test_data_in_a_syn(tmp_path):
-    packets = builders.connection([b"", *FRAMES[1:]], syn_data=FRAMES[0])
+def test_request_in_syn_packet_matches_tshark(tmp_path):
+    packets = builders.build_connection([b"", *FRAMES[1:]], syn_data=FRAMES[0])
     assert compare_requests(tmp_path, packets) == {CLIENT.port: "raw:ip:tcp:kafkaproto"}
 
 
 @pytest.mark.parametrize("name", PROXY_HEADERS)
-def test_proxy_headers(tmp_path, name):
+def test_tshark_reads_client_address_from_proxy_header(tmp_path, name):
     header, client = PROXY_HEADERS[name]
     # tshark looks for the header only on a port that no other dissector has.
-    packets = builders.connection([header + FRAMES[0]], server=SERVER._replace(port=40001))
+    packets = builders.build_connection([header + FRAMES[0]], server=SERVER._replace(port=40001))
     fields = "proxy.src.ipv4", "proxy.src.ipv6", "proxy.srcport", "_ws.malformed"
-    ((ipv4, ipv6, port, malformed),) = read_fields(Tshark(tmp_path, builders.pcap(packets)), "proxy", *fields)
+    (row,) = read_fields(Tshark(tmp_path, builders.pcap(packets)), "proxy", *fields)
+    ipv4, ipv6, port, malformed = row
     # The specification lets the line end after UNKNOWN, but Wireshark 4.0 expects a space there.
     assert not malformed or name == "v1 UNKNOWN"
     if client is not None:

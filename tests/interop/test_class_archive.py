@@ -62,10 +62,10 @@ def log_class_loading(command, log):
     return [*command[:position], f"-Xlog:class+load:file={log}", *command[position:]]
 
 
-def assert_prints_only_a_uuid(done):
-    assert done.returncode == 0, done
-    assert done.stderr == "", done
-    assert len(done.stdout) == len("zbYBjy6jQsecZuWVTQWD4g\n"), done
+def assert_prints_only_a_uuid(result):
+    assert result.returncode == 0, result
+    assert result.stderr == "", result
+    assert len(result.stdout) == len("zbYBjy6jQsecZuWVTQWD4g\n"), result
 
 
 @pytest.mark.parametrize("version", ["3.7.2", *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
@@ -109,7 +109,7 @@ def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
 
 
 @pytest.mark.parametrize("damage", ["empty", "truncated", "overwritten"])
-def test_a_damaged_archive_only_costs_time(tools, damage):
+def test_tool_runs_with_damaged_archive(tools, damage):
     path = tools.class_archive.find()
     content = path.read_bytes()
     # The header stays valid, so a JVM would accept the file.
@@ -121,7 +121,7 @@ def test_a_damaged_archive_only_costs_time(tools, damage):
     assert tools.class_archive.is_due()
 
 
-def test_an_archive_that_the_jvm_rejects_only_costs_time(tools):
+def test_tool_runs_when_jvm_rejects_the_archive(tools):
     """A jar changes, or the archive is removed, after the command line was built."""
     env = java_environment()
     command = tools.command(main_class("kafka-storage", NEWEST), "random-uuid", env=env)
@@ -139,15 +139,15 @@ def test_an_archive_that_the_jvm_rejects_only_costs_time(tools):
     assert_prints_only_a_uuid(subprocess.run(command, env=env, capture_output=True, text=True, check=False))
 
 
-def test_conflicting_java_tool_options_only_cost_time(tools, tmp_path):
+def test_tool_runs_with_conflicting_java_tool_options(tools, tmp_path):
     env = {
         **java_environment(),
         "KAFKAPROTO_CACHE": str(tools.distribution.folder.parent),
         "JAVA_TOOL_OPTIONS": f"-XX:ArchiveClassesAtExit={tmp_path / 'own.jsa'} -Xlog:disable",
     }
     command = [sys.executable, "-m", "mockcontroller.command.real_kafka", NEWEST, "kafka-storage", "random-uuid"]
-    done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done
+    result = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result
     assert (tmp_path / "own.jsa").exists()
 
 

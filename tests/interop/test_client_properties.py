@@ -50,7 +50,9 @@ JVM_OPTIONS = [
 ]
 
 
-def test_the_result_is_javas_or_has_a_warning(make_real_controller, kafka_tools, tmp_path, capsys, monkeypatch):
+def test_client_matches_java_or_warns_about_the_difference(
+    make_real_controller, kafka_tools, tmp_path, capsys, monkeypatch
+):
     listeners = dict.fromkeys(["REQUIRED", "REQUESTED", "MODERN"], "SSL")
     ports = secured.read_controller_ports(make_real_controller(listeners=listeners, properties=SERVER))
     tools = kafka_tools(NEWEST)
@@ -64,12 +66,15 @@ def test_the_result_is_javas_or_has_a_warning(make_real_controller, kafka_tools,
     with resident_tools(tools) as run_java:
         for listener, settings, exit_code in SAME_EXIT_CODE:
             arguments = prepare(listener, use_trust_store() | settings)
-            assert run_java(java_tool, *arguments)[0] == exit_code, settings
+            java_exit_code, _, _ = run_java(java_tool, *arguments)
+            assert java_exit_code == exit_code, settings
             assert kafka_cluster.main(arguments) == exit_code, settings
             assert f"warning: {file}" not in capsys.readouterr().err
+
         for name, settings in ONLY_JAVA_FAILS:
             arguments = prepare("MODERN", use_trust_store() | settings)
-            assert run_java(java_tool, *arguments)[0] == 1, name
+            java_exit_code, _, _ = run_java(java_tool, *arguments)
+            assert java_exit_code == 1, name
             assert kafka_cluster.main(arguments) == 0, name
             assert capsys.readouterr().err.count(f"warning: {file}: {name}: ") == 1
 

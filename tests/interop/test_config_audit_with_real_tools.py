@@ -1,4 +1,4 @@
-"""C5 with processes: brokers that tell their static configs, and real Kafka's tools for the rest (C1, C2, C7)."""
+"""Tests the config audit with mock broker processes that report static configs, and Kafka's tools (C1, C2, C5, C7)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.unit.mock_broker.process import Process, started
+from tests.unit.mock_broker.process import Process, running_broker_process
 
 from .conftest import NEWEST
 
@@ -61,10 +61,10 @@ at_most = 40
 source = "illustrative"
 """
 
-Start = Callable[..., Process]
+StartBroker = Callable[..., Process]
 
 
-def options(rules: Path) -> MockOptions:
+def build_options(rules: Path) -> MockOptions:
     return {
         "static_configs": True,
         "config_constraints": rules,
@@ -74,58 +74,66 @@ def options(rules: Path) -> MockOptions:
 
 
 class Cluster:
-    """A mock controller with static configs, and real Kafka's tools at it."""
+    """Runs Kafka's tools against a mock controller that audits static configs."""
 
     def __init__(self, mock: MockController, tools: KafkaTools) -> None:
         self.mock = mock
         self.tools = tools
-        self.where = ("--bootstrap-controller", mock.bootstrap)
+        self.connection = ("--bootstrap-controller", mock.bootstrap)
 
     @property
     def records(self) -> list[Message]:
-        """What was written, without what the ends of brokers' sessions write at any time."""
-        return [one for one in self.mock.records if one.NAME != "BrokerRegistrationChangeRecord"]
+        """The log, without the fencing records that an expiring broker session can write at any time."""
+        return [record for record in self.mock.records if record.NAME != "BrokerRegistrationChangeRecord"]
 
-    def configs(self, *words: str) -> None:
-        done = self.tools.configs(*self.where, "--alter", *words)
-        assert done.returncode == 0, done.stderr
+    def alter_configs(self, *arguments: str) -> None:
+        result = self.tools.configs(*self.connection, "--alter", *arguments)
+        assert result.returncode == 0, result.stderr
 
-    def change(self, command: str, level: int, *more: str) -> Completed:
-        return self.tools.features(*self.where, command, "--feature", f"metadata.version={level}", *more)
+    def change_level(self, command: str, level: int, *options: str) -> Completed:
+        return self.tools.features(*self.connection, command, "--feature", f"metadata.version={level}", *options)
 
-    def refuses(self, command: str, level: int, *violations: str) -> None:
-        """With all of these and no more, a dry run too; and nothing has changed."""
+    def assert_rejected(self, command: str, level: int, *violations: str) -> None:
+        """Check that the change and its dry run report exactly these violations, and write nothing."""
         before = self.records
-        for more in (("--dry-run",), ()):
-            done = self.change(command, level, *more)
-            said = done.stdout + done.stderr
-            assert done.returncode == 1, said
-            missing = [one for one in violations if one not in said]
-            assert missing == [], said
-            assert said.count(": must ") == len(violations), said
-            assert CANARY not in said
+        for options in (("--dry-run",), ()):
+            result = self.change_level(command, level, *options)
+            output = result.stdout + result.stderr
+            assert result.returncode == 1, output
+            missing = [violation for violation in violations if violation not in output]
+            assert missing == [], output
+            assert output.count(": must ") == len(violations), output
+            assert CANARY not in output
         assert self.records == before
 
-    def accepts(self, command: str, level: int) -> None:
-        done = self.change(command, level, "--dry-run")
-        assert done.returncode == 0, done.stdout + done.stderr
+    def assert_accepted(self, command: str, level: int) -> None:
+        result = self.change_level(command, level, "--dry-run")
+        assert result.returncode == 0, result.stdout + result.stderr
         before = len(self.records)
-        done = self.change(command, level)
-        assert done.returncode == 0, done.stdout + done.stderr
-        written = self.records[before:]
-        assert [(one.name, one.feature_level) for one in written if isinstance(one, FeatureLevelRecord)] == [
-            ("metadata.version", level)
-        ]
+        result = self.change_level(command, level)
+        assert result.returncode == 0, result.stdout + result.stderr
+        (record,) = [record for record in self.records[before:] if isinstance(record, FeatureLevelRecord)]
+        assert record.name == "metadata.version"
+        assert record.feature_level == level
+
+
+def stop_broker(process: Process) -> None:
+    exit_code, _ = process.end()
+    assert exit_code == 0
 
 
 @pytest.fixture
-def start() -> Iterator[Start]:
+def start_broker() -> Iterator[StartBroker]:
     """Starts mock brokers, and waits until they are ready; they are gone at the end."""
     with contextlib.ExitStack() as processes:
 
         def make(mock: MockController, broker_id: int, *overrides: str) -> Process:
-            words = [word for one in overrides for word in ("--override", one)]
-            process = processes.enter_context(started("-C", mock.bootstrap, "--id", str(broker_id), *words))
+            arguments = []
+            for override in overrides:
+                arguments += ["--override", override]
+            process = processes.enter_context(
+                running_broker_process("-C", mock.bootstrap, "--id", str(broker_id), *arguments)
+            )
             ready = process.ready()
             assert ready["state"] == "unfenced"
             assert ready["registration_version"] == 6
@@ -134,127 +142,120 @@ def start() -> Iterator[Start]:
         yield make
 
 
-def test_static_and_dynamic_configs_at_upgrade_and_downgrade(
-    kafka_tools: GetKafkaTools, start: Start, tmp_path: Path
+def test_upgrade_and_downgrade_are_blocked_until_every_violation_is_fixed(
+    kafka_tools: GetKafkaTools, start_broker: StartBroker, tmp_path: Path
 ) -> None:
-    """All violations are named: of a broker that runs, of one that was stopped and is fenced, of one config twice where
-    it is both static and dynamic, of the default, of a topic. Mended one after the other, the change is made.
-    """
     rules = tmp_path / "rules.toml"
     rules.write_text(RULES)
-    with running(**options(rules)) as mock:
+    with running(**build_options(rules)) as mock:
         cluster = Cluster(mock, kafka_tools(NEWEST))
-        first = start(mock, 1, "num.io.threads=5", f"ssl.keystore.password={CANARY}")
-        second = start(mock, 2, "num.network.threads=2")
-        assert second.end()[0] == 0
-        cluster.configs("--broker", "1", "--add-config", "num.io.threads=6")
-        cluster.configs("--broker-defaults", "--add-config", "num.network.threads=1")
-        cluster.configs("--topic", "t1", "--add-config", "retention.ms=5")
-        static = (
-            "broker 1, static num.io.threads=5: must be at least 8",
-            "broker 2, static num.network.threads=2: must be at least 3",
-        )
-        dynamic = (
-            "broker 1, dynamic num.io.threads=6: must be at least 8",
-            "the default of all brokers, dynamic num.network.threads=1: must be at least 3",
-            "topic t1, dynamic retention.ms=5: must be at least 1000",
-        )
-        cluster.refuses("upgrade", 31, *static, *dynamic)
 
-        cluster.configs("--broker", "1", "--add-config", "num.io.threads=8")
-        cluster.configs("--topic", "t1", "--delete-config", "retention.ms")
-        cluster.refuses("upgrade", 31, *static, dynamic[1])
-        cluster.configs("--broker-defaults", "--delete-config", "num.network.threads")
-        cluster.refuses("upgrade", 31, *static)
-        # A broker's file is mended, and the broker started anew; the other will not come back.
-        assert first.end()[0] == 0
-        first = start(mock, 1, "num.io.threads=8", "background.threads=30")
-        cluster.refuses("upgrade", 31, static[1])
-        done = cluster.tools.cluster("unregister", *cluster.where, "--id", "2")
-        assert done.returncode == 0, done.stderr
-        cluster.accepts("upgrade", 31)
+        # Violations of a running broker, a fenced broker, the cluster default and a topic are all reported.
+        first = start_broker(mock, 1, "num.io.threads=5", f"ssl.keystore.password={CANARY}")
+        second = start_broker(mock, 2, "num.network.threads=2")
+        stop_broker(second)
+        cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=6")
+        cluster.alter_configs("--broker-defaults", "--add-config", "num.network.threads=1")
+        cluster.alter_configs("--topic", "t1", "--add-config", "retention.ms=5")
+        static_1 = "broker 1, static num.io.threads=5: must be at least 8"
+        static_2 = "broker 2, static num.network.threads=2: must be at least 3"
+        dynamic_1 = "broker 1, dynamic num.io.threads=6: must be at least 8"
+        default = "the default of all brokers, dynamic num.network.threads=1: must be at least 3"
+        topic = "topic t1, dynamic retention.ms=5: must be at least 1000"
+        cluster.assert_rejected("upgrade", 31, static_1, static_2, dynamic_1, default, topic)
 
-        cluster.configs("--broker-defaults", "--add-config", "background.threads=25")
-        downgrade = (
-            "broker 1, static background.threads=30: must be at most 20",
-            "the default of all brokers, dynamic background.threads=25: must be at most 20",
-        )
-        cluster.refuses("downgrade", 30, *downgrade)
-        cluster.configs("--broker-defaults", "--delete-config", "background.threads")
-        cluster.refuses("downgrade", 30, downgrade[0])
-        assert first.end()[0] == 0
-        cluster.refuses("downgrade", 30, downgrade[0])
-        start(mock, 1, "background.threads=20")
-        cluster.accepts("downgrade", 30)
+        # Fix the dynamic configs.
+        cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=8")
+        cluster.alter_configs("--topic", "t1", "--delete-config", "retention.ms")
+        cluster.assert_rejected("upgrade", 31, static_1, static_2, default)
+        cluster.alter_configs("--broker-defaults", "--delete-config", "num.network.threads")
+        cluster.assert_rejected("upgrade", 31, static_1, static_2)
+
+        # Restart broker 1 with a valid config, and unregister broker 2.
+        stop_broker(first)
+        first = start_broker(mock, 1, "num.io.threads=8", "background.threads=30")
+        cluster.assert_rejected("upgrade", 31, static_2)
+        result = cluster.tools.cluster("unregister", *cluster.connection, "--id", "2")
+        assert result.returncode == 0, result.stderr
+        cluster.assert_accepted("upgrade", 31)
+
+        # A downgrade is audited against the constraints of the lower level.
+        cluster.alter_configs("--broker-defaults", "--add-config", "background.threads=25")
+        static_1 = "broker 1, static background.threads=30: must be at most 20"
+        default = "the default of all brokers, dynamic background.threads=25: must be at most 20"
+        cluster.assert_rejected("downgrade", 30, static_1, default)
+        cluster.alter_configs("--broker-defaults", "--delete-config", "background.threads")
+        cluster.assert_rejected("downgrade", 30, static_1)
+        stop_broker(first)
+        cluster.assert_rejected("downgrade", 30, static_1)
+        start_broker(mock, 1, "background.threads=20")
+        cluster.assert_accepted("downgrade", 30)
 
 
-def test_a_broker_of_today_is_not_audited(kafka_tools: GetKafkaTools, start: Start, tmp_path: Path) -> None:
-    """C5: who tells nothing stands in nobody's way; the others are audited all the same."""
+def test_broker_that_reports_no_static_configs_is_not_audited(
+    kafka_tools: GetKafkaTools, start_broker: StartBroker, tmp_path: Path
+) -> None:
+    """C5: the other brokers are still audited."""
     rules = tmp_path / "rules.toml"
     rules.write_text(RULES)
-    with running(**options(rules)) as mock:
+    with running(**build_options(rules)) as mock:
         cluster = Cluster(mock, kafka_tools(NEWEST))
-        silent = ("-C", mock.bootstrap, "--id", "4", "--max-version", "4", "--override", "num.io.threads=1")
-        with started(*silent) as process:
+        old_broker_options = ("-C", mock.bootstrap, "--id", "4", "--max-version", "4", "--override", "num.io.threads=1")
+        with running_broker_process(*old_broker_options) as process:
             assert process.ready()["static_configs"] is None
-            start(mock, 5, "num.io.threads=7")
-            cluster.refuses("upgrade", 31, "broker 5, static num.io.threads=7: must be at least 8")
-            done = cluster.tools.cluster("unregister", *cluster.where, "--id", "5")
-            assert done.returncode == 0, done.stderr
-            cluster.accepts("upgrade", 31)
+            start_broker(mock, 5, "num.io.threads=7")
+            cluster.assert_rejected("upgrade", 31, "broker 5, static num.io.threads=7: must be at least 8")
+            result = cluster.tools.cluster("unregister", *cluster.connection, "--id", "5")
+            assert result.returncode == 0, result.stderr
+            cluster.assert_accepted("upgrade", 31)
 
 
-# -- what is told, as our dump shows it
-
-
-def dumped(folder: Path) -> list[dict[str, Any]]:
-    """The records of a log as ``kafka-dump-log`` of ours shows them."""
-    logs = sorted(str(one) for one in folder.rglob("__cluster_metadata-0/*.log"))
+def dump_records(directory: Path) -> list[dict[str, Any]]:
+    """Return the records of a log as our ``kafka-dump-log`` prints them."""
+    logs = sorted(str(path) for path in directory.rglob("__cluster_metadata-0/*.log"))
     with contextlib.redirect_stdout(io.StringIO()) as out:
         assert dump_log.main(["--cluster-metadata-decoder", "--files", ",".join(logs)]) == 0
-    found: list[dict[str, Any]] = []
+    records: list[dict[str, Any]] = []
     for line in out.getvalue().splitlines():
         _, separator, payload = line.partition("payload: ")
         if separator:
-            found.append(json.loads(payload))
-    return found
+            records.append(json.loads(payload))
+    return records
 
 
-def told(tmp_path: Path, name: str, more: str) -> dict[str, str | None]:
-    """What the log holds of a broker's static configs: the file has the required keys, and ``more``."""
-    folder = tmp_path / name
-    folder.mkdir()
-    file = folder / "server.properties"
-    with running(static_configs=True, data_dir=folder / "data") as mock:
+def read_reported_configs(tmp_path: Path, name: str, extra_lines: str) -> dict[str, str | None]:
+    """Start a broker with the required settings and ``extra_lines``, and return its static configs from the log."""
+    directory = tmp_path / name
+    directory.mkdir()
+    file = directory / "server.properties"
+    with running(static_configs=True, data_dir=directory / "data") as mock:
         file.write_text(
             "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
-            f"controller.quorum.bootstrap.servers=127.0.0.1:9093\n{more}"
+            f"controller.quorum.bootstrap.servers=127.0.0.1:9093\n{extra_lines}"
         )
-        with started("--config", str(file), "-C", mock.bootstrap) as process:
+        with running_broker_process("--config", str(file), "-C", mock.bootstrap) as process:
             ready = process.ready()
             assert process.end() == (0, "")
-    (record,) = (one for one in dumped(folder) if one["type"] == "REGISTER_BROKER_RECORD")
+    (record,) = (record for record in dump_records(directory) if record["type"] == "REGISTER_BROKER_RECORD")
     assert record["version"] == 5
-    found = {one["name"]: one["value"] for one in record["data"]["staticConfigs"]}
-    assert len(found) == len(record["data"]["staticConfigs"]) == ready["static_configs"]
-    return found
+    configs = {config["name"]: config["value"] for config in record["data"]["staticConfigs"]}
+    assert len(configs) == len(record["data"]["staticConfigs"]) == ready["static_configs"]
+    return configs
 
 
-def test_an_empty_file_and_one_override(tmp_path: Path) -> None:
-    """C7: defaults are told; one override is one difference; a secret is told by name; no value, no entry."""
-    plain = told(tmp_path, "plain", "")
-    changed = told(tmp_path, "changed", "log.segment.bytes=20000000\n")
-    secret = told(tmp_path, "secret", f"ssl.key.password={CANARY}\nacme={CANARY}\n")
-    assert {
-        name: (plain.get(name), changed.get(name))
-        for name in {*plain, *changed}
-        if plain.get(name) != changed.get(name)
-    } == {"log.segment.bytes": ("1073741824", "20000000")}
-    assert dict(secret.items() ^ plain.items()) == {"ssl.key.password": None}
-    # Null on the wire is a secret's, and a file without secrets has none.
+def test_broker_reports_defaults_and_overrides_but_no_secret_values(tmp_path: Path) -> None:
+    """C7: configs that are internal or have no value are omitted."""
+    plain = read_reported_configs(tmp_path, "plain", "")
+    changed = read_reported_configs(tmp_path, "changed", "log.segment.bytes=20000000\n")
+    secret = read_reported_configs(tmp_path, "secret", f"ssl.key.password={CANARY}\nacme={CANARY}\n")
+
+    assert plain["log.segment.bytes"] == "1073741824"
+    assert changed == plain | {"log.segment.bytes": "20000000"}
+    assert secret == plain | {"ssl.key.password": None}
+    # Null is reserved for secrets.
     assert None not in plain.values()
     assert not {"broker.rack", "ssl.key.password", "log.retention.ms"} & plain.keys()
     facts = json.loads((Path(__file__).parents[2] / "schemas/releases/configs-4.4.0.json").read_text())["broker"]
-    internal = {one["name"] for one in facts if one["internal"]}
+    internal = {config["name"] for config in facts if config["internal"]}
     assert len(internal) > 10
     assert not internal & plain.keys()

@@ -1,4 +1,4 @@
-"""C3, C7: our definitions beside Kafka's own: what each config takes, and the text that is written for it."""
+"""Compares our config definitions with Kafka's: the values that each config accepts, and their text form (C3, C7)."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from scripts.import_release.config_sweep import PROGRAM
 from tests.interop.java_programs import run_java
 
 SEED = 20266
-SIGNS = "0123456789+-.eEdDxpNaInfty \t\u00a0\u0663_,"
-WORDS = (
+ALPHABET = "0123456789+-.eEdDxpNaInfty \t\u00a0\u0663_,"
+FIXED_VALUES = (
     "", " ", ",", "*", "a", "a,b", "a, a", "true", "FALSE", "NaN", "0", "1", "-1", "-2", "-3", "0.5", "1.5", "0:1,1:2",
     "1:", "*,", "compact", "compact,delete", "delete,", "gzip", "lz4 ", "CreateTime", "bidirectional", "UPGRADE",
     "rs256", "requested", "PLAINTEXT", "classic,consumer", "broker,controller", "broker,broker", "PLAINTEXT://:9092",
@@ -33,33 +33,35 @@ NOT_COMPARED = {
 
 
 @pytest.mark.parametrize("release", REGISTERING_RELEASES)
-def test_each_config_takes_what_kafkas_takes(kafka_tools: GetKafkaTools, release: str) -> None:
+def test_each_config_accepts_the_same_values_as_kafka(kafka_tools: GetKafkaTools, release: str) -> None:
     print(f"seed {SEED}")
-    asked = list(_questions(random.Random(SEED), release))
-    lines = [f"{part}\t{key.name}\t{base64.b64encode(text.encode()).decode()}" for part, _, key, text in asked]
-    differing = []
-    answers = run_java(kafka_tools(get_measured_version(release)), PROGRAM, lines)
-    for (part, configs, key, text), theirs in zip(asked, answers, strict=True):
-        ours = _answer(configs, key, text)
-        if ours != theirs and not _only_digits(key, ours, theirs):
-            differing.append(f"{part} {key.name} {text!r}: {ours}, Kafka {theirs}")
-    assert differing == []
+    cases = list(_generate_cases(random.Random(SEED), release))
+    lines = [f"{resource}\t{key.name}\t{base64.b64encode(text.encode()).decode()}" for resource, _, key, text in cases]
+    differences = []
+    kafka_results = run_java(kafka_tools(get_measured_version(release)), PROGRAM, lines)
+    for (resource, configs, key, text), expected in zip(cases, kafka_results, strict=True):
+        actual = _parse(configs, key, text)
+        if actual != expected and not _differs_only_in_digits(key, actual, expected):
+            differences.append(f"{resource} {key.name} {text!r}: {actual}, Kafka {expected}")
+    assert differences == []
 
 
-def _questions(source: random.Random, release: str) -> Iterator[tuple[str, ConfigDef, ConfigKey, str]]:
-    for part in ("broker", "topic"):
-        configs = definitions(part, release)
+def _generate_cases(rng: random.Random, release: str) -> Iterator[tuple[str, ConfigDef, ConfigKey, str]]:
+    for resource in ("broker", "topic"):
+        configs = definitions(resource, release)
         for key in configs.keys.values():
-            # Kafka loads classes, and most are not there.
+            # Kafka would try to load the class.
             if key.type is ConfigType.CLASS or key.name in NOT_COMPARED:
                 continue
-            texts = [*WORDS, *("".join(source.choices(SIGNS, k=source.randint(1, 7))) for _ in range(20))]
-            texts += [str(source.randint(-(2**bits), 2**bits)) for bits in (4, 8, 15, 16, 24, 31, 32, 63, 64)]
-            texts += [repr(source.uniform(-2, 2) * 10 ** source.randint(-9, 12)) for _ in range(5)]
-            yield from ((part, configs, key, text) for text in texts)
+            texts = list(FIXED_VALUES)
+            texts += ["".join(rng.choices(ALPHABET, k=rng.randint(1, 7))) for _ in range(20)]
+            texts += [str(rng.randint(-(2**bits), 2**bits)) for bits in (4, 8, 15, 16, 24, 31, 32, 63, 64)]
+            texts += [repr(rng.uniform(-2, 2) * 10 ** rng.randint(-9, 12)) for _ in range(5)]
+            yield from ((resource, configs, key, text) for text in texts)
 
 
-def _answer(configs: ConfigDef, key: ConfigKey, text: str) -> str:
+def _parse(configs: ConfigDef, key: ConfigKey, text: str) -> str:
+    """Parse and validate a value, and return the result in the Java program's output format."""
     try:
         value = configs.parse(key.name, text)
     except ConfigError:
@@ -69,9 +71,10 @@ def _answer(configs: ConfigDef, key: ConfigKey, text: str) -> str:
     return f"OK {base64.b64encode((text_of(value) or '').encode()).decode()}"
 
 
-def _only_digits(key: ConfigKey, ours: str, theirs: str) -> bool:
+def _differs_only_in_digits(key: ConfigKey, actual: str, expected: str) -> bool:
     """Before Java 19 a number may be written with more digits than it needs."""
-    if key.type is not ConfigType.DOUBLE or not (ours.startswith("OK ") and theirs.startswith("OK ")):
+    if key.type is not ConfigType.DOUBLE or not (actual.startswith("OK ") and expected.startswith("OK ")):
         return False
-    shorter, longer = (base64.b64decode(one[3:]).decode() for one in (ours, theirs))
+    shorter = base64.b64decode(actual.removeprefix("OK ")).decode()
+    longer = base64.b64decode(expected.removeprefix("OK ")).decode()
     return len(shorter) < len(longer) and float(shorter) == float(longer)

@@ -1,4 +1,4 @@
-"""Kafka's own `kafka-configs` 4.4.0 at the mock, for other entities than brokers: as at a real controller (S1)."""
+"""Runs Kafka's `kafka-configs` for groups, client metrics and loggers against the mock and a real controller (S1)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SELF = "3000"
 METRICS = 16
 GROUP = 32
 
-COMMANDS: Sequence[tuple[str, ...]] = (
+ACCEPTED: Sequence[tuple[str, ...]] = (
     ("--alter", "--group", "g", "--add-config", "consumer.heartbeat.interval.ms=6000"),
     ("--describe", "--group", "g", "--all"),
     ("--alter", "--group", "g", "--delete-config", "consumer.heartbeat.interval.ms"),
@@ -24,38 +24,49 @@ COMMANDS: Sequence[tuple[str, ...]] = (
     ("--alter", "--broker-logger", SELF, "--add-config", "root=FATAL"),
     ("--describe", "--broker-logger", "77"),
 )
-REFUSED: Sequence[tuple[str, ...]] = (
+REJECTED: Sequence[tuple[str, ...]] = (
     ("--alter", "--group", "g", "--add-config", "consumer.heartbeat.interval.ms=1"),
     ("--alter", "--client-metrics", "s", "--add-config", "no.such=1"),
     ("--alter", "--broker-logger", SELF, "--add-config", "root=loud"),
     ("--alter", "--broker-logger", SELF, "--delete-config", "root"),
-    # What the tool needs for these no controller has.
+    # Controllers lack the APIs that list these entities.
     ("--describe", "--entity-type", "groups"),
     ("--describe", "--entity-type", "client-metrics"),
 )
 
 
-def test_the_same_at_a_real_controller(
+def parse_exception_classes(stderr: str) -> list[str]:
+    """Return the exception and its cause, which the tool prints after its command line."""
+    if not stderr:
+        return []
+    return stderr.splitlines()[1].split(": ")[:2]
+
+
+def test_output_and_errors_match_real_controller(
     real_controller: RealController, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """S1: the same lines and codes; what is refused is refused with the same kind of error."""
     tools = kafka_tools("4.4.0")
     mock = make_mock_controller(behaviour="vanilla")
-    for command in (*COMMANDS, *REFUSED):
-        real, found = (
-            tools.configs("--bootstrap-controller", one.bootstrap, *command) for one in (real_controller, mock)
-        )
-        assert found.returncode == real.returncode, found.stderr
-        assert found.stdout == real.stdout, found.stderr
-        assert found.returncode == (command in REFUSED)
-        kinds = [one.stderr.splitlines()[1].split(": ")[:2] if one.stderr else [] for one in (found, real)]
-        assert kinds[0] == kinds[1]
-    written = [one for one in mock.records if isinstance(one, ConfigRecord) and one.resource_type in (METRICS, GROUP)]
-    # The tool sends what is set in one request in the order of a hash table.
-    assert sorted((one.resource_type, one.resource_name, one.name, one.value or "") for one in written) == sorted([
-        (GROUP, "g", "consumer.heartbeat.interval.ms", "6000"),
-        (GROUP, "g", "consumer.heartbeat.interval.ms", ""),
-        (METRICS, "s", "metrics", "a,b"),
-        (METRICS, "s", "interval.ms", "1000"),
-        (METRICS, "s", "metrics", ""),
-    ])  # fmt: skip
+    for command in (*ACCEPTED, *REJECTED):
+        expected = tools.configs("--bootstrap-controller", real_controller.bootstrap, *command)
+        actual = tools.configs("--bootstrap-controller", mock.bootstrap, *command)
+        assert actual.returncode == expected.returncode, actual.stderr
+        assert actual.stdout == expected.stdout, actual.stderr
+        assert actual.returncode == (1 if command in REJECTED else 0)
+        assert parse_exception_classes(actual.stderr) == parse_exception_classes(expected.stderr)
+
+    changes = [
+        (record.resource_type, record.resource_name, record.name, record.value or "")
+        for record in mock.records
+        if isinstance(record, ConfigRecord) and record.resource_type in (METRICS, GROUP)
+    ]
+    # The tool sends the configs of one request in hash order.
+    assert sorted(changes) == sorted(
+        [
+            (GROUP, "g", "consumer.heartbeat.interval.ms", "6000"),
+            (GROUP, "g", "consumer.heartbeat.interval.ms", ""),
+            (METRICS, "s", "metrics", "a,b"),
+            (METRICS, "s", "interval.ms", "1000"),
+            (METRICS, "s", "metrics", ""),
+        ]
+    )

@@ -1,15 +1,13 @@
-"""Every config that a real 4.4.0 controller tells, beside the mock's: name, value, source, type, synonyms (F1, C8)."""
+"""Compares the configs that the mock and a real 4.4.0 controller describe: value, source, type, synonyms (F1, C8)."""
 
 from __future__ import annotations
 
 import re
-import struct
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import pytest
 
-import kafkaproto
 from kafkaproto.messages import DescribeConfigsRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
@@ -18,15 +16,15 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
 
-from .kafka_frames import exchange
+from .feature_requests import open_client
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-TOPIC = 2
+SET = 0
 BROKER = 4
 METRICS = 16
 GROUP = 32
 SELF = "3000"
-OF_THE_HARNESS = {
+IGNORED_CONFIGS = {
     "log.dirs": "where the data are; the mock has them in memory",
     "controller.quorum.election.timeout.ms": "given to the real node, so that it starts at once",
 }
@@ -56,77 +54,58 @@ CHANGES: Mapping[tuple[int, str], Mapping[str, str]] = {
     (GROUP, "g"): {"share.isolation.level": "read_committed", "streams.num.warmup.replicas": "3"},
 }
 
-Ask = Callable[[Message, int], dict[str, Any]]
+
+def send_request(node: RealController | MockController, request: Message, version: int) -> dict[str, Any]:
+    with open_client(node.host, node.port) as client:
+        return client.ask(request, version)
 
 
-def asking(node: RealController | MockController) -> Ask:
-    def ask(message: Message, version: int) -> dict[str, Any]:
-        frame = kafkaproto.encode_request(message, version, correlation_id=7, client_id="test")
-        answer = exchange(node.host, node.port, frame, timeout=20)
-        key = message.schema().api_key
-        assert key is not None
-        body = kafkaproto.decode_response(struct.pack(">i", len(answer)) + answer, key, version).body
-        found = kafkaproto.to_json(body, version)
-        assert isinstance(found, dict)
-        return found
-
-    return ask
-
-
-def entries(node: RealController | MockController, kind: int, name: str, *, synonyms: bool) -> dict[str, Any]:
-    """By name, without what can't be the same: the port, and the entries of `OF_THE_HARNESS`."""
-    asked = DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=None)
-    answer = asking(node)(DescribeConfigsRequest(resources=[asked], include_synonyms=synonyms), 4)
-    (result,) = answer["results"]
+def describe_configs(
+    node: RealController | MockController, resource_type: int, name: str, *, synonyms: bool
+) -> dict[str, Any]:
+    """Return the entries by name, with the port masked and without `IGNORED_CONFIGS`."""
+    resource = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=None)
+    response = send_request(node, DescribeConfigsRequest(resources=[resource], include_synonyms=synonyms), version=4)
+    (result,) = response["results"]
     assert result["errorCode"] == ErrorCode.NONE
-    own = re.compile(rf":{node.port}\b")
-    shown = {one["name"]: _without(one, own) for one in result["configs"]}
-    return {name: one for name, one in shown.items() if name not in OF_THE_HARNESS}
+    port = re.compile(rf":{node.port}\b")
+    configs = _mask_port(result["configs"], port)
+    return {config["name"]: config for config in configs if config["name"] not in IGNORED_CONFIGS}
 
 
-def _without(value: Any, port: re.Pattern[str]) -> Any:
+def _mask_port(value: Any, port: re.Pattern[str]) -> Any:
     if isinstance(value, dict):
-        return {key: _without(one, port) for key, one in value.items()}
+        return {key: _mask_port(item, port) for key, item in value.items()}
     if isinstance(value, list):
-        return [_without(one, port) for one in value]
+        return [_mask_port(item, port) for item in value]
     return port.sub(":PORT", value) if isinstance(value, str) else value
 
 
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_each_config(
+def test_described_configs_match_real_controller(
     make_real_controller: Callable[..., RealController], make_mock_controller: MakeMockController, quorum: str
 ) -> None:
-    """As it was started, and after the same changes, some of which no running node takes."""
+    """Compares them at startup and after the same changes, some of which a running node cannot apply."""
     real = make_real_controller("4.4.0", 3000, quorum)
     mock = make_mock_controller(behaviour="vanilla", cluster_id=CLUSTER_ID, quorum=quorum)
-    _check(real, mock, [(BROKER, SELF), (BROKER, ""), (METRICS, "s"), (GROUP, "g")])
-    request = IncrementalAlterConfigsRequest(
-        resources=[
-            AlterConfigsResource(
-                resource_type=kind,
-                resource_name=name,
-                configs=[AlterableConfig(name=key, value=value, config_operation=0) for key, value in configs.items()],
-            )
-            for (kind, name), configs in CHANGES.items()
-        ]
-    )
+    _assert_same_configs(real, mock, [(BROKER, SELF), (BROKER, ""), (METRICS, "s"), (GROUP, "g")])
+
+    resources = []
+    for (resource_type, name), values in CHANGES.items():
+        configs = [AlterableConfig(name=key, value=value, config_operation=SET) for key, value in values.items()]
+        resources.append(AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs))
     for node in (real, mock):
-        assert [one["errorCode"] for one in asking(node)(request, 1)["responses"]] == [
-            ErrorCode.NONE,
-            ErrorCode.NONE,
-            ErrorCode.NONE,
-            ErrorCode.NONE,
-        ]
-    # A real node tells what it has published, a moment after the answer.
-    wait_until(lambda: "bar" in entries(real, BROKER, SELF, synonyms=False), "the changes are published")
-    _check(real, mock, list(CHANGES))
+        response = send_request(node, IncrementalAlterConfigsRequest(resources=resources), version=1)
+        assert [result["errorCode"] for result in response["responses"]] == [ErrorCode.NONE] * len(CHANGES)
+
+    # A real node publishes a change shortly after it responds.
+    wait_until(lambda: "bar" in describe_configs(real, BROKER, SELF, synonyms=False), "the changes are published")
+    _assert_same_configs(real, mock, list(CHANGES))
 
 
-def _check(real: RealController, mock: MockController, resources: list[tuple[int, str]]) -> None:
-    for kind, name in resources:
+def _assert_same_configs(real: RealController, mock: MockController, resources: list[tuple[int, str]]) -> None:
+    for resource_type, name in resources:
         for synonyms in (True, False):
-            theirs, mine = (entries(node, kind, name, synonyms=synonyms) for node in (real, mock))
-            assert mine.keys() == theirs.keys()
-            assert {key: mine[key] for key in theirs if mine[key] != theirs[key]} == {
-                key: theirs[key] for key in theirs if mine[key] != theirs[key]
-            }
+            expected = describe_configs(real, resource_type, name, synonyms=synonyms)
+            actual = describe_configs(mock, resource_type, name, synonyms=synonyms)
+            assert actual == expected

@@ -1,4 +1,4 @@
-"""Configs with real Kafka: its `kafka-configs` and `kafka-features` at the mock (C4, C5, § 10)."""
+"""Tests the mock's config validation with Kafka's `kafka-configs` and `kafka-features` (C4, C5)."""
 
 from __future__ import annotations
 
@@ -54,8 +54,8 @@ source = "illustrative"
 """
 
 Alter = Callable[..., Completed]
-OF_THE_DEFAULT = ("--entity-default",)
-OF_A_NODE = ("--entity-name", SELF)
+DEFAULT_ENTITY = ("--entity-default",)
+NODE_ENTITY = ("--entity-name", SELF)
 
 
 @pytest.fixture
@@ -65,97 +65,111 @@ def rules(tmp_path: Path) -> Path:
     return file
 
 
-@pytest.fixture(params=[("4.4.0", OF_A_NODE), ("4.4.0", OF_THE_DEFAULT), ("4.2.1", OF_THE_DEFAULT)], ids=str)
+@pytest.fixture(params=[("4.4.0", NODE_ENTITY), ("4.4.0", DEFAULT_ENTITY), ("4.2.1", DEFAULT_ENTITY)], ids=str)
 def target(request: pytest.FixtureRequest) -> tuple[str, tuple[str, ...]]:
-    """Release of the tool, and what its configs are altered of: 4.2.1 asks a node that is named itself (§ 10)."""
-    found: tuple[str, tuple[str, ...]] = request.param
-    return found
+    """The tool's release and the entity to alter. 4.2.1 gets only the default, as it contacts a named node directly."""
+    return request.param
 
 
 @pytest.fixture
 def alter(kafka_tools: GetKafkaTools, target: tuple[str, tuple[str, ...]]) -> Alter:
-    tools = kafka_tools(target[0])
+    version, entity = target
+    tools = kafka_tools(version)
 
     def run(mock: MockController, *arguments: str) -> Completed:
-        whose = ("--entity-type", "brokers", *target[1])
-        return tools.configs("--bootstrap-controller", mock.bootstrap, "--alter", *whose, *arguments)
+        return tools.configs(
+            "--bootstrap-controller", mock.bootstrap, "--alter", "--entity-type", "brokers", *entity, *arguments
+        )
 
     return run
 
 
-def values(mock: MockController, target: tuple[str, tuple[str, ...]]) -> dict[str, str]:
-    """What the log comes to."""
+def replay_configs(mock: MockController, target: tuple[str, tuple[str, ...]]) -> dict[str, str]:
+    """Return the target's configs according to the mock's log."""
     configs = Configs()
     for record in mock.records:
         if isinstance(record, ConfigRecord):
             configs.set_value(record)
-    return dict(configs.get(Resource(BROKER, SELF if target[1] == OF_A_NODE else ""), {}))
+    _, entity = target
+    resource_name = SELF if entity == NODE_ENTITY else ""
+    return dict(configs.get(Resource(BROKER, resource_name), {}))
 
 
-def test_accepted_and_refused(
+def test_only_values_valid_at_the_finalized_level_are_written(
     make_mock_controller: MakeMockController, rules: Path, alter: Alter, target: tuple[str, tuple[str, ...]]
 ) -> None:
-    """C4, C8: what the finalized level allows is written; what it doesn't is INVALID_CONFIG, without the secret."""
+    """C4, C8: the INVALID_CONFIG error does not reveal a secret from the same request."""
     mock = make_mock_controller(config_constraints=rules)
-    done = alter(mock, "--add-config", "num.io.threads=8")
-    assert done.returncode == 0, done.stderr
-    assert values(mock, target)["num.io.threads"] == "8"
+    result = alter(mock, "--add-config", "num.io.threads=8")
+    assert result.returncode == 0, result.stderr
+    assert replay_configs(mock, target)["num.io.threads"] == "8"
+
     before = len(mock.records)
-    done = alter(mock, "--add-config", f"num.io.threads=5,ssl.key.password={CANARY}")
-    assert done.returncode == 1
-    assert "InvalidConfigurationException" in done.stderr
-    assert "num.io.threads=5" in done.stderr
-    # The tool's first line is its own command line, with whatever is in it.
-    assert CANARY not in next(line for line in done.stderr.splitlines() if "InvalidConfigurationException" in line)
+    result = alter(mock, "--add-config", f"num.io.threads=5,ssl.key.password={CANARY}")
+    assert result.returncode == 1
+    assert "InvalidConfigurationException" in result.stderr
+    assert "num.io.threads=5" in result.stderr
+    # Only the exception is checked, because the tool also echoes its command line.
+    exception = next(line for line in result.stderr.splitlines() if "InvalidConfigurationException" in line)
+    assert CANARY not in exception
     assert len(mock.records) == before
-    done = alter(mock, "--delete-config", "num.io.threads")
-    assert done.returncode == 0, done.stderr
-    assert "num.io.threads" not in values(mock, target)
+
+    result = alter(mock, "--delete-config", "num.io.threads")
+    assert result.returncode == 0, result.stderr
+    assert "num.io.threads" not in replay_configs(mock, target)
 
 
 @pytest.mark.parametrize("options", [{"behaviour": "vanilla"}, {"config_validation": "off"}], ids=str)
-def test_with_validation_off(
+def test_invalid_value_is_written_when_validation_is_off(
     make_mock_controller: MakeMockController,
     alter: Alter,
     target: tuple[str, tuple[str, ...]],
     options: dict[str, str],
 ) -> None:
-    """C4, § 10: as vanilla, which does not look at values of brokers."""
+    """C4: a vanilla controller does not validate broker configs."""
     mock = make_mock_controller(**options)  # type: ignore[arg-type]
-    done = alter(mock, "--add-config", "log.cleaner.threads=abc")
-    assert done.returncode == 0, done.stderr
-    assert values(mock, target)["log.cleaner.threads"] == "abc"
+    result = alter(mock, "--add-config", "log.cleaner.threads=abc")
+    assert result.returncode == 0, result.stderr
+    assert replay_configs(mock, target)["log.cleaner.threads"] == "abc"
 
 
-def test_a_node_that_is_not_registered(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """§ 10: 102."""
-    done = kafka_tools("4.4.0").configs(
-        "--bootstrap-controller", make_mock_controller().bootstrap, "--alter", "--entity-type", "brokers",
-        "--entity-name", "7", "--add-config", "log.cleaner.threads=2",
-    )  # fmt: skip
-    assert done.returncode == 1
-    assert "BrokerIdNotRegisteredException" in done.stderr
+def test_altering_an_unregistered_node_is_rejected(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    result = kafka_tools("4.4.0").configs(
+        "--bootstrap-controller",
+        make_mock_controller().bootstrap,
+        "--alter",
+        "--entity-type",
+        "brokers",
+        "--entity-name",
+        "7",
+        "--add-config",
+        "log.cleaner.threads=2",
+    )
+    assert result.returncode == 1
+    assert "BrokerIdNotRegisteredException" in result.stderr
 
 
-def test_describe(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """C8: what was set, as the tool prints it; a secret is not told.  Keys and their passwords are a listener's:
-    without one in the name no running node takes them.
-    """
+def test_describe_prints_values_but_hides_secrets(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    """C8: the key password has a listener prefix, because a running node ignores it otherwise."""
     secret = "listener.name.controller.ssl.key.password"
     mock = make_mock_controller()
     tools = kafka_tools("4.4.0")
-    where = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *OF_A_NODE)
-    done = tools.configs(*where, "--alter", "--add-config", f"num.io.threads=9,{secret}={CANARY}")
-    assert done.returncode == 0, done.stderr
-    done = tools.configs(*where, "--describe")
-    assert done.returncode == 0, done.stderr
-    assert "num.io.threads=9 sensitive=false" in done.stdout
-    assert f"{secret}=null sensitive=true" in done.stdout
-    assert CANARY not in done.stdout + done.stderr
+    target_options = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *NODE_ENTITY)
+    result = tools.configs(*target_options, "--alter", "--add-config", f"num.io.threads=9,{secret}={CANARY}")
+    assert result.returncode == 0, result.stderr
+    result = tools.configs(*target_options, "--describe")
+    assert result.returncode == 0, result.stderr
+    assert "num.io.threads=9 sensitive=false" in result.stdout
+    assert f"{secret}=null sensitive=true" in result.stdout
+    assert CANARY not in result.stdout + result.stderr
 
 
 @pytest.mark.parametrize(
-    ("tool", "level", "command", "target_level", "bad", "good"),
+    ("tool", "level", "command", "target_level", "initial_configs", "fixed_configs"),
     [
         ("4.4.0", 30, "upgrade", 31, ("num.io.threads=5", "log.cleaner.threads=1"),
          ("num.io.threads=8", "log.cleaner.threads=2")),
@@ -164,37 +178,44 @@ def test_describe(make_mock_controller: MakeMockController, kafka_tools: GetKafk
     ],
 )  # fmt: skip
 def test_metadata_version_is_audited(
-    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools, rules: Path, tool: str, level: int,
-    command: str, target_level: int, bad: tuple[str, ...], good: tuple[str, ...],
-) -> None:  # fmt: skip
-    """C5: refused with every violation, nothing changes; mended, it is made."""
+    make_mock_controller: MakeMockController,
+    kafka_tools: GetKafkaTools,
+    rules: Path,
+    tool: str,
+    level: int,
+    command: str,
+    target_level: int,
+    initial_configs: tuple[str, ...],
+    fixed_configs: tuple[str, ...],
+) -> None:
+    """C5: the change is rejected with every violation, and succeeds once they are fixed."""
     mock = make_mock_controller(config_constraints=rules, metadata_version=level)
     tools = kafka_tools(tool)
 
     def configure(*changes: str) -> None:
-        if changes:
-            done = tools.configs(
-                "--bootstrap-controller", mock.bootstrap, "--alter", "--entity-type", "brokers", "--entity-default",
-                "--add-config", ",".join(changes),
-            )  # fmt: skip
-            assert done.returncode == 0, done.stderr
+        options = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *DEFAULT_ENTITY)
+        result = tools.configs(*options, "--alter", "--add-config", ",".join(changes))
+        assert result.returncode == 0, result.stderr
 
-    def change(*more: str) -> Completed:
+    def change_level(*options: str) -> Completed:
         feature = f"metadata.version={target_level}"
-        return tools.features("--bootstrap-controller", mock.bootstrap, command, "--feature", feature, *more)
+        return tools.features("--bootstrap-controller", mock.bootstrap, command, "--feature", feature, *options)
 
-    configure(*bad)
-    if bad:
-        before = len(mock.records)
-        for more in (("--dry-run",), ()):
-            done = change(*more)
-            assert done.returncode == 1
-            wrong = bad if command == "upgrade" else bad[:1]
-            assert all(one in done.stdout + done.stderr for one in wrong)
-        assert len(mock.records) == before
-        configure(*good)
-    done = change()
-    assert done.returncode == 0, done.stdout + done.stderr
-    (finalized,) = [one for one in mock.records[-1:] if isinstance(one, FeatureLevelRecord)]
+    configure(*initial_configs)
+    # The second config of the downgrade case is valid at both levels.
+    violations = initial_configs if command == "upgrade" else initial_configs[:1]
+    before = len(mock.records)
+    for options in (("--dry-run",), ()):
+        result = change_level(*options)
+        assert result.returncode == 1
+        for violation in violations:
+            assert violation in result.stdout + result.stderr
+    assert len(mock.records) == before
+
+    configure(*fixed_configs)
+    result = change_level()
+    assert result.returncode == 0, result.stdout + result.stderr
+    finalized = mock.records[-1]
+    assert isinstance(finalized, FeatureLevelRecord)
     assert finalized.name == "metadata.version"
     assert finalized.feature_level == target_level

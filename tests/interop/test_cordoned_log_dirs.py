@@ -1,4 +1,4 @@
-"""Cordoned log directories (KIP-1066; C1): what a real 4.4.0 controller makes of heartbeats, and the mock."""
+"""Compares how the mock and a real 4.4.0 controller record cordoned log directories (KIP-1066, C1)."""
 
 from __future__ import annotations
 
@@ -28,34 +28,49 @@ from .kafka_frames import exchange
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
 BROKER = 7
-ONE, TWO, STRANGE = (uuid.UUID(int=4711 + number) for number in range(3))
-FAR = 2**40
+FIRST_DIR = uuid.UUID(int=4711)
+SECOND_DIR = uuid.UUID(int=4712)
+UNKNOWN_DIR = uuid.UUID(int=4713)
+CORDON_RECORD_VERSION = 3
+CAUGHT_UP_OFFSET = 2**40
 
 
-class Beat(NamedTuple):
-    """What a heartbeat says; ``offset`` 0 is one that has not caught up."""
+class Heartbeat(NamedTuple):
+    """The fields of a heartbeat. At ``offset`` 0 the broker has not caught up."""
 
     cordoned: Sequence[uuid.UUID] | None
     offline: Sequence[uuid.UUID] = ()
-    offset: int = FAR
+    offset: int = CAUGHT_UP_OFFSET
     want_fence: bool = False
 
 
-BEATS = (
-    Beat(None, offset=0), Beat([], offset=0), Beat([ONE], want_fence=True), Beat([ONE]), Beat([ONE]), Beat([TWO, ONE]),
-    Beat([ONE, TWO]), Beat([ONE, ONE]), Beat([STRANGE]), Beat([STRANGE, ONE]), Beat([TWO], [TWO]), Beat([TWO], [TWO]),
-    Beat(None), Beat([]), Beat([]),
-)  # fmt: skip
+HEARTBEATS = (
+    Heartbeat(None, offset=0),
+    Heartbeat([], offset=0),
+    Heartbeat([FIRST_DIR], want_fence=True),
+    Heartbeat([FIRST_DIR]),
+    Heartbeat([FIRST_DIR]),
+    Heartbeat([SECOND_DIR, FIRST_DIR]),
+    Heartbeat([FIRST_DIR, SECOND_DIR]),
+    Heartbeat([FIRST_DIR, FIRST_DIR]),
+    Heartbeat([UNKNOWN_DIR]),
+    Heartbeat([UNKNOWN_DIR, FIRST_DIR]),
+    Heartbeat([SECOND_DIR], [SECOND_DIR]),
+    Heartbeat([SECOND_DIR], [SECOND_DIR]),
+    Heartbeat(None),
+    Heartbeat([]),
+    Heartbeat([]),
+)
 
 
-def ask(where: tuple[str, int], request: Message, version: int) -> Message:
+def send_request(address: tuple[str, int], request: Message, version: int) -> Message:
     frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id="7")
-    answer = exchange(*where, frame)
-    return kafkaproto.decode_response(len(answer).to_bytes(4) + answer, request.schema().api_key or 0, version).body
+    response = exchange(*address, frame)
+    return kafkaproto.decode_response(len(response).to_bytes(4) + response, request.schema().api_key or 0, version).body
 
 
-def told(where: tuple[str, int]) -> list[tuple[int, bool, bool]]:
-    """Register, and send the heartbeats: code, caught up and fenced of each."""
+def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bool, bool]]:
+    """Return the error code, ``is_caught_up`` and ``is_fenced`` of each heartbeat response."""
     features = release_facts("4.4").feature_ranges()
     registration = BrokerRegistrationRequest(
         broker_id=BROKER,
@@ -66,31 +81,31 @@ def told(where: tuple[str, int]) -> list[tuple[int, bool, bool]]:
             Feature(name=name, min_supported_version=low, max_supported_version=high)
             for name, (low, high) in features.items()
         ],
-        log_dirs=[ONE, TWO],
+        log_dirs=[FIRST_DIR, SECOND_DIR],
     )
-    registered = ask(where, registration, 4)
+    registered = send_request(address, registration, version=4)
     assert isinstance(registered, BrokerRegistrationResponse)
     assert registered.error_code == ErrorCode.NONE
-    found = []
-    for one in BEATS:
+    results = []
+    for heartbeat in HEARTBEATS:
         request = BrokerHeartbeatRequest(
             broker_id=BROKER,
             broker_epoch=registered.broker_epoch,
-            current_metadata_offset=one.offset,
-            want_fence=one.want_fence,
-            offline_log_dirs=list(one.offline),
-            cordoned_log_dirs=None if one.cordoned is None else list(one.cordoned),
+            current_metadata_offset=heartbeat.offset,
+            want_fence=heartbeat.want_fence,
+            offline_log_dirs=list(heartbeat.offline),
+            cordoned_log_dirs=None if heartbeat.cordoned is None else list(heartbeat.cordoned),
         )
-        answer = ask(where, request, 2)
-        assert isinstance(answer, BrokerHeartbeatResponse)
-        found.append((answer.error_code, answer.is_caught_up, answer.is_fenced))
-    return found
+        response = send_request(address, request, version=2)
+        assert isinstance(response, BrokerHeartbeatResponse)
+        results.append((response.error_code, response.is_caught_up, response.is_fenced))
+    return results
 
 
-def of_the_broker(folder: Path) -> list[tuple[int, object]]:
-    """Version and content of the records about it."""
-    found: list[tuple[int, object]] = []
-    for batch in read_log(folder, tail=[]):
+def read_broker_records(directory: Path) -> list[tuple[int, object]]:
+    """Return the version and content of each record about the broker, without its epoch."""
+    records: list[tuple[int, object]] = []
+    for batch in read_log(directory, tail=[]):
         for entry in read_entries(batch):
             if getattr(entry.message, "broker_id", None) == BROKER:
                 assert entry.message is not None
@@ -100,21 +115,26 @@ def of_the_broker(folder: Path) -> list[tuple[int, object]]:
                 features = content.get("features", [])
                 assert isinstance(features, list)
                 content["features"] = sorted(features, key=str)
-                found.append((entry.version or 0, content))
-    return found
+                records.append((entry.version or 0, content))
+    return records
 
 
-@pytest.mark.parametrize(("name", "level", "cordoned"), [("4.4", 33, 8), ("4.3", 30, 8), ("4.2", 29, 0)])
-def test_the_same_records_as_at_a_real_controller(
-    make_real_controller: Callable[..., RealController], tmp_path: Path, name: str, level: int, cordoned: int
+@pytest.mark.parametrize(("release", "level", "cordon_record_count"), [("4.4", 33, 8), ("4.3", 30, 8), ("4.2", 29, 0)])
+def test_heartbeats_write_the_same_records_as_a_real_controller(
+    make_real_controller: Callable[..., RealController],
+    tmp_path: Path,
+    release: str,
+    level: int,
+    cordon_record_count: int,
 ) -> None:
     """Nothing is recorded below metadata.version 30 (4.3-IV0)."""
-    real = make_real_controller(metadata_version=name)
-    answers = told((real.host, real.port))
+    real = make_real_controller(metadata_version=release)
+    real_results = register_and_send_heartbeats((real.host, real.port))
     with running(data_dir=tmp_path, metadata_version=level, cluster_id=CLUSTER_ID) as mock:
-        assert told((mock.host, mock.port)) == answers
-    folder = next(real.folder.rglob("__cluster_metadata-0"))
-    ours = of_the_broker(next(tmp_path.rglob("__cluster_metadata-0")))
-    wait_until(lambda: len(of_the_broker(folder)) >= len(ours), "its records are on the disk")
-    assert ours == of_the_broker(folder)
-    assert sum("cordonedLogDirs" in str(one) for version, one in ours if version == 3) == cordoned
+        assert register_and_send_heartbeats((mock.host, mock.port)) == real_results
+    directory = next(real.folder.rglob("__cluster_metadata-0"))
+    mock_records = read_broker_records(next(tmp_path.rglob("__cluster_metadata-0")))
+    wait_until(lambda: len(read_broker_records(directory)) >= len(mock_records), "its records are on the disk")
+    assert mock_records == read_broker_records(directory)
+    changes = [record for version, record in mock_records if version == CORDON_RECORD_VERSION]
+    assert sum("cordonedLogDirs" in str(record) for record in changes) == cordon_record_count

@@ -1,4 +1,4 @@
-"""P3: the faults of Kafka 4.4.0's own tools, each found by one command."""
+"""Tests that `every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools (P3)."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from kafkaproto.tools.inspect.proxy import Tap
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
 
-from .feature_requests import OF_4_4, register
+from .feature_requests import RANGES_4_4, register
 from .real_kafka import RealQuorum, wait_until
 
 pytestmark = pytest.mark.interop
 
 PROGRAM = Path(sys.executable).with_name("mock-controller")
 REAL_KAFKA = str(PROGRAM.with_name("real-kafka"))
-AT = ("--bootstrap-controller", "{bootstrap_controller}")
+CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
 
 
 @pytest.mark.parametrize(
@@ -35,65 +35,63 @@ AT = ("--bootstrap-controller", "{bootstrap_controller}")
     [
         (
             ["--register", "9990=4.4"],
-            ["kafka-cluster", "unregister-controller", *AT, "--id", "9990"],
+            ["kafka-cluster", "unregister-controller", *CONNECTION, "--id", "9990"],
             {"elect@UnregisterController#1": "clean-failure", "drop=after@UnregisterController#1": "false-failure"},
         ),
         (
-            ["--killed", "3002", "--nodes", ",".join(f"{one}=4.4/vanilla" for one in range(3000, 3004))],
-            ["kafka-metadata-quorum", *AT, "remove-controller", "--controller-id", "3002",
+            ["--killed", "3002", "--nodes", ",".join(f"{node_id}=4.4/vanilla" for node_id in range(3000, 3004))],
+            ["kafka-metadata-quorum", *CONNECTION, "remove-controller", "--controller-id", "3002",
              "--controller-directory-id", "{directory:3002}", "--unregister"],
             {"elect@UnregisterController#1": "half-done"},
         ),
     ],
     ids=["unregister-controller", "remove-controller --unregister"],
 )  # fmt: skip
-def test_they_are_found(
+def test_every_fault_reports_the_known_outcomes(
     kafka_tools: GetKafkaTools, options: list[str], tool: list[str], faults: dict[str, str]
 ) -> None:
     kafka_tools("4.4.0")
     behaviour = [] if "--nodes" in options else ["--behaviour", "vanilla"]
-    done = subprocess.run(
-        [PROGRAM, "every-fault", "--format", "json", "--faults", ",".join(faults), *behaviour, *options, "--",
-         REAL_KAFKA, "4.4.0", *tool],
-        capture_output=True, text=True, check=False,
-    )  # fmt: skip
-    assert done.returncode == 1, done.stderr
-    found = json.loads(done.stdout)["cases"]
-    assert {f"{one['fault']}@{one['api']}#{one['nth']}": one["outcome"] for one in found} == faults
+    command = [PROGRAM, "every-fault", "--format", "json", "--faults", ",".join(faults), *behaviour, *options]
+
+    result = subprocess.run([*command, "--", REAL_KAFKA, "4.4.0", *tool], capture_output=True, text=True, check=False)
+
+    assert result.returncode == 1, result.stderr
+    cases = json.loads(result.stdout)["cases"]
+    assert {f"{case['fault']}@{case['api']}#{case['nth']}": case["outcome"] for case in cases} == faults
 
 
-def test_a_real_quorum_shows_it_too(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """Three real controllers, whose leader is stopped until another leads when the tool asks for its change."""
+def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
+    """A proxy holds the tool's request, and pauses the leader until another controller is elected."""
     tools = kafka_tools("4.4.0")
     with RealQuorum("4.4.0", folder=tmp_path) as quorum:
         leader = quorum.active()
-        register(leader, 9990, OF_4_4)
+        register(leader, 9990, RANGES_4_4)
 
         def change_leader() -> None:
             os.kill(leader.pid, signal.SIGSTOP)
             try:
-                others = [one for one in quorum.controllers if one is not leader]
-                wait_until(
-                    lambda: {one.active_id() for one in others} <= {one.node_id for one in others}, "another leads"
-                )
+                followers = [node for node in quorum.controllers if node is not leader]
+                follower_ids = {node.node_id for node in followers}
+                wait_until(lambda: all(node.active_id() in follower_ids for node in followers), "a follower is elected")
             finally:
                 os.kill(leader.pid, signal.SIGCONT)
             quorum.active()
 
-        async def asked(exchange: Exchange) -> None:
+        async def on_request(exchange: Exchange) -> None:
             if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
                 await trio.to_thread.run_sync(change_leader)
 
         async def main() -> Completed:
             async with trio.open_nursery() as nursery:
-                tap = Tap(SchemaSet.bundled(), nursery, lambda *_: None, print, asked=asked)
-                door = await tap.listen(Address("127.0.0.1", 0), Address.parse(leader.bootstrap))
-                words = ("unregister-controller", "--bootstrap-controller", str(door), "--id", "9990")
-                done = await trio.to_thread.run_sync(lambda: tools.cluster(*words))
+                tap = Tap(SchemaSet.bundled(), nursery, lambda *_: None, print, asked=on_request)
+                proxy_address = await tap.listen(Address("127.0.0.1", 0), Address.parse(leader.bootstrap))
+                arguments = ("unregister-controller", "--bootstrap-controller", str(proxy_address), "--id", "9990")
+                result = await trio.to_thread.run_sync(lambda: tools.cluster(*arguments))
                 nursery.cancel_scope.cancel()
-            return done
+            return result
 
-        done = trio.run(main)
-        assert done.returncode == 1
-        assert "NotControllerException" in done.stderr
+        result = trio.run(main)
+        assert result.returncode == 1
+        assert "NotControllerException" in result.stderr
         assert 9990 in quorum.active().registered()

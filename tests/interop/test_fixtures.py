@@ -25,27 +25,27 @@ def documents(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def ask_kafka(kafka_tools):
+def run_serializers(kafka_tools):
     """Return a function that sends each vector's lines to Serializers.java, and groups the results by vector."""
 
-    def ask(lines_by_vector):
+    def run(lines_by_vector):
         all_lines = [line for lines in lines_by_vector for line in lines]
         results = iter(run_java(kafka_tools("4.4.0"), "Serializers.java", all_lines))
         return [[next(results) for _ in lines] for lines in lines_by_vector]
 
-    return ask
+    return run
 
 
 def is_record(document):
     return document["type"] in RECORD_COMMANDS
 
 
-def read_body(document, vector):
+def build_body_command(document, vector):
     java_class = document["name"] if is_record(document) else f"{document['name']}Data"
     return f"read {java_class} {vector['version']} {vector['body']}"
 
 
-def read_frame(document, vector):
+def build_frame_command(document, vector):
     if is_record(document):
         return f"{RECORD_COMMANDS[document['type']]} {vector['frame']}"
     payload = vector["frame"][LENGTH_DIGITS:]
@@ -55,7 +55,7 @@ def read_frame(document, vector):
     return f"response {document['apiKey']} {vector['version']} {payload}"
 
 
-def read_header(document, vector):
+def build_header_command(document, vector):
     java_class = f"{document['type'].title()}HeaderData"
     return f"read {java_class} {vector['headerVersion']} {vector['frame'][LENGTH_DIGITS:]}"
 
@@ -75,26 +75,26 @@ def parse_read_result(result):
     return int(remaining), written, value
 
 
-def is_same_value(exported, kafkas, key=""):
+def is_same_value(exported, kafka_value, key=""):
     """Compare with Kafka's JSON form, which has an int64 as a number, and all records as empty."""
     if isinstance(exported, dict):
-        same_keys = exported.keys() == kafkas.keys()
-        return same_keys and all(is_same_value(exported[name], kafkas[name], name) for name in exported)
+        same_keys = exported.keys() == kafka_value.keys()
+        return same_keys and all(is_same_value(exported[name], kafka_value[name], name) for name in exported)
     if isinstance(exported, list):
-        return len(exported) == len(kafkas) and all(map(is_same_value, exported, kafkas))
+        return len(exported) == len(kafka_value) and all(map(is_same_value, exported, kafka_value))
     if key in RECORDS_FIELDS and exported is not None:
-        return kafkas == ""
-    if isinstance(exported, str) and type(kafkas) is int:
-        return exported == str(kafkas)
+        return kafka_value == ""
+    if isinstance(exported, str) and type(kafka_value) is int:
+        return exported == str(kafka_value)
     if isinstance(exported, float):
-        return exported == kafkas and math.copysign(1, exported) == math.copysign(1, kafkas)
-    return type(exported) is type(kafkas) and exported == kafkas
+        return exported == kafka_value and math.copysign(1, exported) == math.copysign(1, kafka_value)
+    return type(exported) is type(kafka_value) and exported == kafka_value
 
 
-def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(documents, ask_kafka):
+def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(documents, run_serializers):
     vectors = list_vectors(documents, "valid")
     assert len(vectors) > 6000
-    results = ask_kafka([[read_body(document, vector)] for document, vector in vectors])
+    results = run_serializers([[build_body_command(document, vector)] for document, vector in vectors])
     for (document, vector), (result,) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
         assert not result.startswith("error"), name
@@ -104,9 +104,9 @@ def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(docu
         assert is_same_value(vector["value"], value), name
 
 
-def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(documents, ask_kafka):
+def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(documents, run_serializers):
     vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if not is_record(document)]
-    results = ask_kafka([[read_frame(*pair), read_header(*pair)] for pair in vectors])
+    results = run_serializers([[build_frame_command(*pair), build_header_command(*pair)] for pair in vectors])
     for (document, vector), (frame_result, header_result) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
         header_version, _, remaining, body = frame_result.split(" ", 3)
@@ -119,26 +119,29 @@ def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(doc
         assert is_same_value(vector["header"], header_value), name
 
 
-def test_kafka_reads_and_writes_the_frame_of_each_valid_record(documents, ask_kafka):
+def test_kafka_reads_and_writes_the_frame_of_each_valid_record(documents, run_serializers):
     vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if is_record(document)]
     assert {document["type"] for document, _ in vectors} == RECORD_COMMANDS.keys()
-    results = ask_kafka([[read_frame(*pair)] for pair in vectors])
+    results = run_serializers([[build_frame_command(*pair)] for pair in vectors])
     for (document, vector), (result,) in zip(vectors, results, strict=True):
         expected = [document["name"], str(vector["version"]), vector["frame"]]
         assert result.split(" ")[:3] == expected, name_vector(document, vector)
         assert vector["frame"].endswith(vector["body"])
 
 
-def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, ask_kafka):
+def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, run_serializers):
     vectors = list_vectors(documents, "invalid")
     assert len(vectors) > 5000
-    lines_by_vector = [
-        [read_frame(document, vector), *([read_body(document, vector)] if "body" in vector else [])]
-        for document, vector in vectors
-    ]
+    lines_by_vector = []
+    for document, vector in vectors:
+        lines = [build_frame_command(document, vector)]
+        if "body" in vector:
+            lines.append(build_body_command(document, vector))
+        lines_by_vector.append(lines)
+
     accepted = [
         name_vector(document, vector)
-        for (document, vector), results in zip(vectors, ask_kafka(lines_by_vector), strict=True)
+        for (document, vector), results in zip(vectors, run_serializers(lines_by_vector), strict=True)
         if not all(result.startswith("error ") for result in results)
     ]
     assert accepted == []

@@ -1,4 +1,4 @@
-"""Importing real releases gives what is bundled (K1, K2)."""
+"""Tests that importing real Kafka releases reproduces the bundled schemas and facts (K1, K2)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
 
 
 @cache
-def distribution(release: str) -> KafkaDistribution:
+def fetch_or_skip(release: str) -> KafkaDistribution:
     try:
         return KafkaDistribution.fetch(release)
     except KafkaUnavailable as error:
@@ -31,68 +31,71 @@ def distribution(release: str) -> KafkaDistribution:
         pytest.skip(str(error))
 
 
-def files(folder: Path) -> dict[str, str]:
+def read_files(directory: Path) -> dict[str, str]:
     return {
-        path.relative_to(folder).as_posix(): path.read_text(encoding="utf-8")
-        for path in sorted(folder.rglob("*"))
+        path.relative_to(directory).as_posix(): path.read_text(encoding="utf-8")
+        for path in sorted(directory.rglob("*"))
         if path.is_file()
     }
 
 
-def test_importing_the_bundled_release_into_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    distribution("4.4.0")
+def collect_descriptions(source: str, file: str) -> set[str]:
+    """Return a definition's ``about`` texts, in lower case and without the final period."""
+    abouts = definitions.collect_abouts(load_object(source, file))
+    return {text.strip(" .").lower() for text in abouts.values()}
+
+
+def test_import_into_empty_directory_writes_the_bundled_definitions(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    fetch_or_skip("4.4.0")
     assert main(["4.4.0", "--schemas", str(tmp_path)]) == 0
     assert capsys.readouterr().out.startswith("Kafka 4.4.0: 286 definitions, 95 API keys\nWritten to ")
     bundled = definitions.read_directory(SCHEMAS / "kafka-4.4.0")
-    expected = {file: definitions.render(definitions.strip_abouts(one)) for file, one in bundled.items()}
-    assert files(tmp_path / "kafka-4.4.0") == expected
+    expected = {file: definitions.render(definitions.strip_abouts(definition)) for file, definition in bundled.items()}
+    assert read_files(tmp_path / "kafka-4.4.0") == expected
 
 
-def test_importing_the_bundled_release_again(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    distribution("4.4.0")
+def test_reimporting_the_bundled_release_changes_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    fetch_or_skip("4.4.0")
     shutil.copytree(SCHEMAS, tmp_path, dirs_exist_ok=True)
     assert main(["4.4.0", "--schemas", str(tmp_path)]) == 0
     assert capsys.readouterr().out.splitlines()[1:3] == [
         "Definitions, against those of 4.4.0 in schemas: no changes",
         "Facts, against those of 4.4.0 in schemas: no changes",
     ]
-    assert files(tmp_path) == files(SCHEMAS)
+    assert read_files(tmp_path) == read_files(SCHEMAS)
 
 
-def test_a_dry_run_of_another_release(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    distribution("4.2.1")
+def test_dry_run_reports_differences_and_writes_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    fetch_or_skip("4.2.1")
     shutil.copytree(SCHEMAS, tmp_path, dirs_exist_ok=True)
     assert main(["4.2.1", "--dry-run", "--schemas", str(tmp_path)]) == 0
-    told = capsys.readouterr().out.splitlines()
-    assert told[:2] == [
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[:2] == [
         "Kafka 4.2.1: 279 definitions, 93 API keys",
         "Definitions, against those of 4.4.0 in schemas: as below",
     ]
-    assert "  - message/UnregisterControllerRequest" in told
-    assert "Facts, against those of 4.2.1 in schemas: no changes" in told
-    assert "  - api 94 UnregisterController" in told
-    assert told[-1] == "Nothing was written."
-    assert files(tmp_path) == files(SCHEMAS)
+    assert "  - message/UnregisterControllerRequest" in lines
+    assert "Facts, against those of 4.2.1 in schemas: no changes" in lines
+    assert "  - api 94 UnregisterController" in lines
+    assert lines[-1] == "Nothing was written."
+    assert read_files(tmp_path) == read_files(SCHEMAS)
 
 
 @pytest.mark.parametrize("release", ["4.0.2", "4.2.1", "4.4.0"])
-def test_facts_of_a_release(release: str) -> None:
-    answer = facts.query(distribution(release))
-    assert facts.render(answer) == (SCHEMAS / "releases" / f"kafka-{release}.json").read_text(encoding="utf-8")
+def test_queried_facts_match_the_bundled_facts(release: str) -> None:
+    release_facts = facts.query(fetch_or_skip(release))
+    assert facts.render(release_facts) == (SCHEMAS / "releases" / f"kafka-{release}.json").read_text(encoding="utf-8")
 
 
-def test_no_text_of_kafka_is_bundled() -> None:
-    """The texts in ``schemas/`` are this project's own, to the word."""
-    theirs = {
-        text.strip(" .").lower()
-        for _, file, source in iter_definition_texts(distribution("4.4.0").jars, "4.4.0")
-        for text in definitions.collect_abouts(load_object(source, file)).values()
-    }
-    assert len(theirs) > 500
-    ours = {
-        text
-        for folder in ("kafka-4.4.0", "overlays/decommission", "overlays/static-configs")
-        for path in (SCHEMAS / folder).rglob("*.json")
-        for text in definitions.collect_abouts(load_object(path.read_text(encoding="utf-8"), path.name)).values()
-    }
-    assert {text for text in ours if text.strip(" .").lower() in theirs} == set()
+def test_bundled_descriptions_are_not_copied_from_kafka() -> None:
+    kafka_descriptions = set()
+    for _, file, source in iter_definition_texts(fetch_or_skip("4.4.0").jars, "4.4.0"):
+        kafka_descriptions |= collect_descriptions(source, file)
+    assert len(kafka_descriptions) > 500
+
+    for directory in ("kafka-4.4.0", "overlays/decommission", "overlays/static-configs"):
+        for path in (SCHEMAS / directory).rglob("*.json"):
+            descriptions = collect_descriptions(path.read_text(encoding="utf-8"), path.name)
+            assert descriptions & kafka_descriptions == set(), path

@@ -16,7 +16,7 @@ from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import running
-from tests.unit.controller.large_messages import Plausible, large_message
+from tests.unit.controller.large_messages import FieldFactories, build_large_message
 
 from .java_programs import run_java
 from .kafka_frames import receive_exactly
@@ -28,8 +28,8 @@ REQUEST_ERROR = "UNKNOWN_SERVER_ERROR"
 ERRORS = (REQUEST_ERROR, "TOPIC_AUTHORIZATION_FAILED")
 """One error for each level at which a response can carry it."""
 
-APIS = 77
-VERSIONS = 282
+API_COUNT = 77
+VERSION_COUNT = 282
 """How many a broker of Kafka 4.4.0 advertises in its default configuration, without the exceptions."""
 
 EXCEPTIONS = {
@@ -55,29 +55,27 @@ DIFFERENCES = {
 }
 """The fields in which the response differs from that of ``AbstractRequest.getErrorResponse``, apart from messages."""
 
-PLAUSIBLE: Plausible = {
-    name: lambda *_, value=value: value
-    for name, value in {
-        "acks": 1,
-        "records": b"",
-        "isolation_level": 0,
-        "session_id": 0,
-        # The codes of TOPIC, LITERAL, READ and ALLOW
-        "resource_type": 2,
-        "resource_type_filter": 2,
-        "pattern_type_filter": 3,
-        "resource_pattern_type": 3,
-        "operation": 3,
-        "permission_type": 3,
-        # The broker itself sees these requests. They open a share session, and acknowledge nothing.
-        "ShareFetchRequest.member_id": "AAAAAAAAAAAAAAAAAAAAAQ",
-        "ShareFetchRequest.share_session_epoch": 0,
-        "FetchPartition.acknowledgement_batches": [],
-        "ShareFetchRequest.forgotten_topics_data": [],
-        "ShareAcknowledgeRequest.member_id": "AAAAAAAAAAAAAAAAAAAAAQ",
-        "acknowledge_types": [1],
-    }.items()
+FIELD_VALUES = {
+    "acks": 1,
+    "records": b"",
+    "isolation_level": 0,
+    "session_id": 0,
+    # The codes of TOPIC, LITERAL, READ and ALLOW
+    "resource_type": 2,
+    "resource_type_filter": 2,
+    "pattern_type_filter": 3,
+    "resource_pattern_type": 3,
+    "operation": 3,
+    "permission_type": 3,
+    # The broker itself sees these requests. They open a share session, and acknowledge nothing.
+    "ShareFetchRequest.member_id": "AAAAAAAAAAAAAAAAAAAAAQ",
+    "ShareFetchRequest.share_session_epoch": 0,
+    "FetchPartition.acknowledgement_batches": [],
+    "ShareFetchRequest.forgotten_topics_data": [],
+    "ShareAcknowledgeRequest.member_id": "AAAAAAAAAAAAAAAAAAAAAQ",
+    "acknowledge_types": [1],
 }
+PLAUSIBLE: FieldFactories = {name: lambda *_, value=value: value for name, value in FIELD_VALUES.items()}
 
 
 class Exchange(NamedTuple):
@@ -104,14 +102,14 @@ def send(connection: socket.socket, body: Message, version: int) -> tuple[bytes,
 
 def list_advertised_versions(connection: socket.socket) -> list[tuple[ApiKey, int]]:
     request = ApiVersionsRequest(client_software_name="test", client_software_version="1")
-    _, frame = send(connection, request, 3)
+    _, frame = send(connection, request, version=3)
     apis = CODEC.decode_response(with_length(frame), ApiKey.API_VERSIONS, 3).body.api_keys
     return [(ApiKey(api.api_key), version) for api in apis for version in range(api.min_version, api.max_version + 1)]
 
 
 def build_request(key: ApiKey, version: int) -> Message:
-    """It has two items in its arrays, so a result with the wrong name or index shows."""
-    return large_message(CODEC, CODEC.request(key), version, 2, PLAUSIBLE, nested=True)
+    """Build a request with two items in each array, which exposes a result with an incorrect name or index."""
+    return build_large_message(CODEC, CODEC.request(key), version, 2, PLAUSIBLE, nested=True)
 
 
 def inject(mock, connection: socket.socket, key: ApiKey, version: int, error: str) -> Exchange:
@@ -150,7 +148,7 @@ def summarize(findings: Iterable[tuple[ApiKey, int, str]]) -> set[str]:
     versions = defaultdict(set)
     for key, version, finding in findings:
         versions[key, finding].add(version)
-    return {f"{key.name} {format_versions(found)} {finding}".strip() for (key, finding), found in versions.items()}
+    return {f"{key.name} {format_versions(numbers)} {finding}".strip() for (key, finding), numbers in versions.items()}
 
 
 def format_versions(versions: set[int]) -> str:
@@ -183,18 +181,22 @@ def test_only_the_listed_versions_are_unsupported(survey):
 
 
 def test_kafka_finds_the_injected_error_in_every_version(survey, tools):
-    commands = [f"count {sent.request.hex()} {sent.response.hex()}" for sent in survey.exchanges]
+    commands = [f"count {exchange.request.hex()} {exchange.response.hex()}" for exchange in survey.exchanges]
     results = zip(survey.exchanges, run_java(tools, PROGRAM, commands), strict=True)
-    mismatches = [(sent.key, sent.version, f"{sent.error}: {found}") for sent, found in results if found != sent.error]
+    mismatches = [
+        (exchange.key, exchange.version, f"{exchange.error}: {error}")
+        for exchange, error in results
+        if error != exchange.error
+    ]
     assert summarize(mismatches) == set()
-    tested = {(sent.key, sent.version) for sent in survey.exchanges}
-    assert len({key for key, _ in tested}) == APIS
-    assert len(tested) == VERSIONS
+    tested = {(exchange.key, exchange.version) for exchange in survey.exchanges}
+    assert len({key for key, _ in tested}) == API_COUNT
+    assert len(tested) == VERSION_COUNT
 
 
-def test_the_response_is_like_kafkas_own(survey, tools):
-    exchanges = [sent for sent in survey.exchanges if sent.error == REQUEST_ERROR]
-    bodies = run_java(tools, PROGRAM, [f"reject {sent.request.hex()} {sent.error}" for sent in exchanges])
+def test_injected_response_matches_kafkas_except_for_listed_differences(survey, tools):
+    exchanges = [exchange for exchange in survey.exchanges if exchange.error == REQUEST_ERROR]
+    bodies = run_java(tools, PROGRAM, [f"reject {exchange.request.hex()} {exchange.error}" for exchange in exchanges])
     differences = []
     for (key, version, _, _, frame), body in zip(exchanges, bodies, strict=True):
         assert not body.startswith("failed"), f"{key.name} v{version}: {body}"

@@ -1,4 +1,4 @@
-"""Whatever is installed is complete: in an environment with nothing else, the examples of two pages run."""
+"""Installs the project into an empty environment, and runs the examples of two documentation pages there."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ import pytest
 
 from tests.unit.docs.console import ROOT
 
-(_ON_THE_PAGE,) = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/installing.md").read_text("utf-8"), re.DOTALL)
+(DOCUMENTED_INSTALL,) = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/installing.md").read_text("utf-8"), re.DOTALL)
 
-_SOURCES = f"""
+PURE_SDIST_INSTALL = f"""
 rm -rf build/sources
 {sys.executable} -m hatchling build --target sdist --directory build/sources
 KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
@@ -26,21 +26,21 @@ KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 def environment(tmp_path: Path) -> dict[str, str]:
     """The variables of a shell in which an empty virtual environment is active."""
     venv.create(tmp_path / "environment", with_pip=True)
-    # What make tells the programs that it runs is not for the make that the page calls.
+    # The outer make's variables must not reach the make that the page calls.
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("MAKE")}
     return inherited | {"PATH": f"{tmp_path}/environment/bin{os.pathsep}{inherited['PATH']}"}
 
 
-@pytest.mark.parametrize("command", [_ON_THE_PAGE, _SOURCES], ids=["as the page says", "sources, without C"])
-def test_the_examples_run(command: str, environment: dict[str, str], tmp_path: Path) -> None:
+@pytest.mark.parametrize("command", [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL], ids=["documented", "sdist without C"])
+def test_examples_run_in_a_fresh_installation(command: str, environment: dict[str, str], tmp_path: Path) -> None:
     pages = "tests/unit/docs/test_pages.py tests/interop/test_other_languages.py -k 'README.md or control-curl'"
     examples = f"python -m pytest -p no:cacheprovider {pages}"
-    # There the checkout's packages are out of sight.
+    # The examples run in tmp_path, so they cannot import the checkout's packages.
     for name in ("tests", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
     steps = {command: ROOT, "pip install hypothesis pytest pytest-timeout pytest-trio": ROOT, examples: tmp_path}
-    for words, folder in steps.items():
-        done = subprocess.run(
-            ["sh", "-euc", words], cwd=folder, env=environment, capture_output=True, text=True, check=False
+    for script, directory in steps.items():
+        result = subprocess.run(
+            ["sh", "-euc", script], cwd=directory, env=environment, capture_output=True, text=True, check=False
         )
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert result.returncode == 0, result.stdout + result.stderr

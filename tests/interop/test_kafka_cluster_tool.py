@@ -17,7 +17,7 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 
-from .real_kafka import CLUSTER_ID, RealBroker, RealController, RealQuorum, stale_registration
+from .real_kafka import CLUSTER_ID, RealBroker, RealController, RealQuorum, add_stale_registration
 
 if TYPE_CHECKING:
     from .conftest import RealCluster
@@ -25,16 +25,19 @@ if TYPE_CHECKING:
 TIMEOUT_S = 60.0
 
 
-def ours(*arguments: str) -> subprocess.CompletedProcess[str]:
+def run_our_tool(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [sys.executable, "-m", "kafkaproto.tools.kafka.kafka_cluster", *arguments],
-        capture_output=True, text=True, timeout=TIMEOUT_S, check=False,
-    )  # fmt: skip
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_S,
+        check=False,
+    )
 
 
 @contextmanager
-def mock(*options: str) -> Iterator[str]:
-    """``mock-controller`` as a process; its address.  Ends by SIGTERM with exit 0."""
+def running_mock(*options: str) -> Iterator[str]:
+    """Run ``mock-controller`` as a process and yield its address. It must exit with 0 on SIGTERM."""
     command = [sys.executable, "-m", "mockcontroller", "--listen", "127.0.0.1:0", "--cluster-id", CLUSTER_ID, *options]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     assert process.stdout is not None
@@ -48,60 +51,58 @@ def mock(*options: str) -> Iterator[str]:
         process.stdout.close()
 
 
-def retire(bootstrap: str, controller_id: int) -> tuple[int, str]:
-    """Exit code of ``decommission-controller``, and its stdout or, if it failed, the one line on stderr."""
-    done = ours("decommission-controller", "-C", bootstrap, "--controller-id", str(controller_id))
-    if done.returncode == 0:
-        assert done.stderr == ""
-        assert done.stdout.startswith(
-            f"Controller {controller_id} no longer counts for upgrades; it may still be listed"
-        )
-        return 0, done.stdout
-    assert done.stdout == ""
-    assert done.stderr.count("\n") == 1, done.stderr
-    assert done.stderr.startswith(f"kafka-cluster: controller {controller_id} is not decommissioned: ")
-    return done.returncode, done.stderr
+def assert_decommissions(bootstrap: str, controller_id: int) -> None:
+    result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", str(controller_id))
+    assert result.returncode == 0, result.stderr
+    assert result.stderr == ""
+    assert result.stdout.startswith(f"Controller {controller_id} no longer counts for upgrades; it may still be listed")
+
+
+def get_decommission_error(bootstrap: str, controller_id: int) -> str:
+    """Check that ``decommission-controller`` fails with one line on stderr, and return that line."""
+    result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", str(controller_id))
+    assert result.returncode == 1
+    assert result.stdout == ""
+    assert result.stderr.count("\n") == 1, result.stderr
+    assert result.stderr.startswith(f"kafka-cluster: controller {controller_id} is not decommissioned: ")
+    return result.stderr
 
 
 def unregister(bootstrap: str, controller_id: int, option: str = "-C") -> tuple[int, str, str]:
-    done = ours("unregister-controller", option, bootstrap, "--id", str(controller_id))
-    return done.returncode, done.stdout, done.stderr
+    result = run_our_tool("unregister-controller", option, bootstrap, "--id", str(controller_id))
+    return result.returncode, result.stdout, result.stderr
 
 
-def listed(bootstrap: str) -> list[int]:
+def list_controller_ids(bootstrap: str) -> list[int]:
     """Ids of the controllers that ``list-endpoints`` shows."""
-    done = ours("list-endpoints", "--bootstrap-controller", bootstrap)
-    assert done.returncode == 0
-    assert done.stderr == ""
-    return [int(line.split()[0]) for line in done.stdout.splitlines()[1:]]
+    result = run_our_tool("list-endpoints", "--bootstrap-controller", bootstrap)
+    assert result.returncode == 0
+    assert result.stderr == ""
+    return [int(line.split()[0]) for line in result.stdout.splitlines()[1:]]
 
 
-def same_as_kafkas(tools: GetKafkaTools, *arguments: str, rows_in_order: bool = True) -> None:
-    """Ours and 4.4.0's own print the same and end alike."""
-    here = ours(*arguments)
-    there = tools("4.4.0").cluster(*arguments)
-    assert here.returncode == there.returncode
+def assert_tools_agree(tools: GetKafkaTools, *arguments: str, rows_in_order: bool = True) -> None:
+    """Check that our tool and Kafka 4.4.0's have the same output and exit code."""
+    actual = run_our_tool(*arguments)
+    expected = tools("4.4.0").cluster(*arguments)
+    assert actual.returncode == expected.returncode
     if rows_in_order:
-        assert here.stdout == there.stdout
+        assert actual.stdout == expected.stdout
     else:
         # Java lists nodes as a hash map happens to hold them.
-        assert sorted(here.stdout.splitlines()) == sorted(there.stdout.splitlines())
-    assert bool(here.stderr) == bool(there.stderr)
+        assert sorted(actual.stdout.splitlines()) == sorted(expected.stdout.splitlines())
+    assert bool(actual.stderr) == bool(expected.stderr)
 
 
-# -- the mock
-
-
-def test_upstreams_commands_against_a_vanilla_mock() -> None:
-    """The life of one stale registration, with the exit codes of 4.4.0's tool."""
-    with mock("--behaviour", "vanilla", "--register", "9990=4.0") as bootstrap:
-        done = ours("cluster-id", "--bootstrap-controller", bootstrap)
-        assert done.returncode == 0
-        assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
-        assert done.stderr == ""
-        assert listed(bootstrap) == [3000, 9990]
+def test_vanilla_mock_unregisters_a_stale_controller_and_rejects_other_ids() -> None:
+    with running_mock("--behaviour", "vanilla", "--register", "9990=4.0") as bootstrap:
+        result = run_our_tool("cluster-id", "--bootstrap-controller", bootstrap)
+        assert result.returncode == 0
+        assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+        assert result.stderr == ""
+        assert list_controller_ids(bootstrap) == [3000, 9990]
         assert unregister(bootstrap, 9990) == (0, "Controller 9990 is no longer registered.\n", "")
-        assert listed(bootstrap) == [3000]
+        assert list_controller_ids(bootstrap) == [3000]
         for controller_id in (9990, 1, -1):
             code, out, err = unregister(bootstrap, controller_id)
             assert code == 1
@@ -113,120 +114,112 @@ def test_upstreams_commands_against_a_vanilla_mock() -> None:
         assert "INVALID_REQUEST (42)" in err
 
 
-def test_what_a_mock_does_not_support() -> None:
-    """35 and a missing key 94: exit 0 and stdout for upstream's command, a refusal for ours."""
+def test_unsupported_cluster_fails_decommission_but_not_unregister() -> None:
+    """Like Kafka's tool, ``unregister-controller`` reports missing support on stdout and exits with 0."""
     for options, reason in (
         (("--metadata-version", "4.3"), "UNSUPPORTED_VERSION"),
         (("--release", "4.2"), "does not list API key 94"),
     ):
-        with mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
+        with running_mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
             code, out, err = unregister(bootstrap, 9990)
             assert code == 0
             assert err == ""
             assert out.startswith("The target cluster does not support unregistering controllers: ")
             assert reason in out
-            code, line = retire(bootstrap, 9990)
-            assert code == 1
+            line = get_decommission_error(bootstrap, 9990)
             assert "UNSUPPORTED_VERSION (35)" in line
-            assert listed(bootstrap) == [3000, 9990]
+            assert list_controller_ids(bootstrap) == [3000, 9990]
 
 
 @pytest.mark.parametrize("release", ["4.0", "4.1", "4.2", "4.3", "4.4"])
-def test_decommissioning_on_a_patched_mock(release: str) -> None:
-    """D1 at the lowest metadata.version, D4, D5, D6: still listed, and again a success."""
+def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(release: str) -> None:
+    """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
     options = ("--release", release, "--metadata-version", "3.7-IV0", "--register", "9990=4.0")
-    with mock("--behaviour", "patched", *options) as bootstrap:
-        assert retire(bootstrap, 9990)[0] == 0
-        assert listed(bootstrap) == [3000, 9990]
-        assert retire(bootstrap, 9990)[0] == 0
-        code, line = retire(bootstrap, 3000)
-        assert code == 1
+    with running_mock("--behaviour", "patched", *options) as bootstrap:
+        assert_decommissions(bootstrap, 9990)
+        assert list_controller_ids(bootstrap) == [3000, 9990]
+        assert_decommissions(bootstrap, 9990)
+        line = get_decommission_error(bootstrap, 3000)
         assert "INVALID_REQUEST (42)" in line
-        code, line = retire(bootstrap, 77)
-        assert code == 1
+        line = get_decommission_error(bootstrap, 77)
         assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
 
 
-def test_voters_are_refused_by_a_patched_mock() -> None:
+def test_patched_mock_rejects_voters() -> None:
     """D9, D10: the line names the setting, and the command that removes a voter."""
     common = ("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0", "--register", "9991=4.0")
-    with mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
-        code, line = retire(bootstrap, 9990)
-        assert code == 1
+    with running_mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
+        line = get_decommission_error(bootstrap, 9990)
         assert "INVALID_REQUEST (42)" in line
         assert "controller.quorum.voters" in line
-        done = ours("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
-        warning, line = done.stderr.splitlines()
+        result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
+        warning, line = result.stderr.splitlines()
         assert "warning: node 9991 is a voter" in warning
-        assert done.returncode == 1
+        assert result.returncode == 1
         assert "INVALID_REQUEST (42)" in line
         assert "kafka-metadata-quorum" in line
 
 
-def test_below_metadata_version_15() -> None:
-    """D8: DescribeCluster is refused already there, as by real controllers."""
-    with mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
-        code, line = retire(bootstrap, 9990)
-        assert code == 1
+def test_decommission_is_unsupported_below_metadata_version_15() -> None:
+    """D8: like a real controller, the mock already rejects DescribeCluster."""
+    with running_mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
+        line = get_decommission_error(bootstrap, 9990)
         assert "UNSUPPORTED_VERSION (35)" in line
 
 
 @pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
-def test_the_same_as_kafkas_tool_prints_of_the_mock(kafka_tools: GetKafkaTools, behaviour: str) -> None:
-    with mock("--behaviour", behaviour) as bootstrap:
-        same_as_kafkas(kafka_tools, "cluster-id", "-C", bootstrap)
-        same_as_kafkas(kafka_tools, "list-endpoints", "-C", bootstrap)
-        same_as_kafkas(kafka_tools, "api-versions", "-C", bootstrap)
-        same_as_kafkas(kafka_tools, "unregister-controller", "-C", bootstrap, "--id", "77")
+def test_output_for_the_mock_matches_kafkas_tool(kafka_tools: GetKafkaTools, behaviour: str) -> None:
+    with running_mock("--behaviour", behaviour) as bootstrap:
+        assert_tools_agree(kafka_tools, "cluster-id", "-C", bootstrap)
+        assert_tools_agree(kafka_tools, "list-endpoints", "-C", bootstrap)
+        assert_tools_agree(kafka_tools, "api-versions", "-C", bootstrap)
+        assert_tools_agree(kafka_tools, "unregister-controller", "-C", bootstrap, "--id", "77")
 
 
-# -- real Kafka
-
-
-def test_the_same_as_kafkas_tool_prints_of_a_controller(
+def test_output_for_a_real_controller_matches_kafkas_tool(
     make_real_controller: Callable[..., RealController], kafka_tools: GetKafkaTools
 ) -> None:
-    """One of its own: a registration that another test leaves behind would cost Kafka's tool a minute."""
+    """The controller is not shared, since another test's stale registration would delay Kafka's tool by a minute."""
     controller = make_real_controller()
     for command in ("cluster-id", "list-endpoints", "api-versions"):
-        same_as_kafkas(kafka_tools, command, "--bootstrap-controller", controller.bootstrap)
+        assert_tools_agree(kafka_tools, command, "--bootstrap-controller", controller.bootstrap)
     for controller_id in (9987, 9988, 9989):
-        stale_registration(controller, controller_id, host=f"host-{controller_id}.invalid", port=19093)
-    same_as_kafkas(kafka_tools, "list-endpoints", "-C", controller.bootstrap, rows_in_order=False)
-    same_as_kafkas(kafka_tools, "list-endpoints", "-C", controller.bootstrap, "--include-fenced-brokers")
+        add_stale_registration(controller, controller_id, host=f"host-{controller_id}.invalid", port=19093)
+    assert_tools_agree(kafka_tools, "list-endpoints", "-C", controller.bootstrap, rows_in_order=False)
+    assert_tools_agree(kafka_tools, "list-endpoints", "-C", controller.bootstrap, "--include-fenced-brokers")
 
 
-def test_the_same_as_kafkas_tool_prints_of_a_broker(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
+def test_output_for_a_real_broker_matches_kafkas_tool(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
     bootstrap = real_cluster.broker.bootstrap
     for command in ("cluster-id", "list-endpoints", "api-versions"):
-        same_as_kafkas(kafka_tools, command, "--bootstrap-server", bootstrap)
-    same_as_kafkas(kafka_tools, "list-endpoints", "-b", bootstrap, "--include-fenced-brokers")
+        assert_tools_agree(kafka_tools, command, "--bootstrap-server", bootstrap)
+    assert_tools_agree(kafka_tools, "list-endpoints", "-b", bootstrap, "--include-fenced-brokers")
 
 
-def test_a_real_controller_deletes_what_is_decommissioned(real_controller: RealController, controller_id: int) -> None:
-    """D7: at metadata.version 33 the call is upstream's, and so is the answer."""
-    stale_registration(real_controller, controller_id)
-    assert controller_id in listed(real_controller.bootstrap)
-    assert retire(real_controller.bootstrap, controller_id)[0] == 0
+def test_real_controller_deletes_the_decommissioned_registration(
+    real_controller: RealController, controller_id: int
+) -> None:
+    """D7: at metadata.version 33, decommissioning is the same as unregistering."""
+    add_stale_registration(real_controller, controller_id)
+    assert controller_id in list_controller_ids(real_controller.bootstrap)
+    assert_decommissions(real_controller.bootstrap, controller_id)
     assert controller_id not in real_controller.registered()
-    code, line = retire(real_controller.bootstrap, controller_id)
-    assert code == 1
+    line = get_decommission_error(real_controller.bootstrap, controller_id)
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
-    code, line = retire(real_controller.bootstrap, real_controller.node_id)
-    assert code == 1
+    line = get_decommission_error(real_controller.bootstrap, real_controller.node_id)
     assert "INVALID_REQUEST (42)" in line
 
 
 @pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
-def test_a_real_broker_passes_it_on(real_cluster: RealCluster, controller_id: int, command: str) -> None:
+def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_id: int, command: str) -> None:
     controller, broker = real_cluster
-    stale_registration(controller, controller_id)
+    add_stale_registration(controller, controller_id)
     arguments = (command, "--bootstrap-server", broker.bootstrap, "--id", str(controller_id))
-    done = ours(*arguments)
-    assert done.returncode == 0
-    assert done.stderr == ""
+    result = run_our_tool(*arguments)
+    assert result.returncode == 0
+    assert result.stderr == ""
     assert controller_id not in controller.registered()
-    again = ours(*arguments)
+    again = run_our_tool(*arguments)
     assert again.returncode == 1
     assert again.stdout == ""
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in again.stderr
@@ -236,36 +229,35 @@ def test_brokers_are_unregistered(make_real_controller: Callable[..., RealContro
     controller = make_real_controller()
     with RealBroker(controller, 7) as broker:
         broker.stop()
-    done = ours("unregister", "-C", controller.bootstrap, "--id", "7")
-    assert done.returncode == 0
-    assert done.stdout == "Broker 7 is no longer registered.\n"
-    assert done.stderr == ""
-    again = ours("unregister", "-C", controller.bootstrap, "--id", "7")
+    result = run_our_tool("unregister", "-C", controller.bootstrap, "--id", "7")
+    assert result.returncode == 0
+    assert result.stdout == "Broker 7 is no longer registered.\n"
+    assert result.stderr == ""
+    again = run_our_tool("unregister", "-C", controller.bootstrap, "--id", "7")
     assert again.returncode == 1
     assert again.stdout == ""
     assert "BROKER_ID_NOT_REGISTERED (102)" in again.stderr
 
 
 def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQuorum, controller_id: int) -> None:
-    stale_registration(static_quorum.active(), controller_id)
+    add_stale_registration(static_quorum.active(), controller_id)
     follower = static_quorum.followers()[0]
-    assert retire(follower.bootstrap, controller_id)[0] == 0
+    assert_decommissions(follower.bootstrap, controller_id)
     assert controller_id not in static_quorum.active().registered()
 
 
-def test_a_bootstrap_address_that_is_down_is_passed_over(static_quorum: RealQuorum) -> None:
-    done = ours("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
-    assert done.returncode == 0
-    assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
-    assert done.stderr == ""
+def test_unreachable_bootstrap_address_is_skipped(static_quorum: RealQuorum) -> None:
+    result = run_our_tool("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
+    assert result.returncode == 0
+    assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+    assert result.stderr == ""
 
 
-def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
+def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
     controller, broker = real_cluster
-    same_as_kafkas(kafka_tools, "cluster-id", "-C", broker.bootstrap)
-    same_as_kafkas(kafka_tools, "cluster-id", "-b", controller.bootstrap)
-    code, line = retire(broker.bootstrap, 77)
-    assert code == 1
+    assert_tools_agree(kafka_tools, "cluster-id", "-C", broker.bootstrap)
+    assert_tools_agree(kafka_tools, "cluster-id", "-b", controller.bootstrap)
+    line = get_decommission_error(broker.bootstrap, 77)
     assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
 
 
@@ -277,21 +269,21 @@ def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: Get
         ("4.0.2", "3.6", "3.7-IV0"),
     ],
 )
-def test_real_controllers_that_can_not(
+def test_real_controller_without_support_reports_the_reason(
     make_real_controller: Callable[..., RealController],
     kafka_tools: GetKafkaTools,
     version: str,
     metadata_version: str | None,
     reason: str,
 ) -> None:
-    """Below its metadata.version, without key 94, and below what lets a tool in at all."""
     controller = make_real_controller(version, metadata_version=metadata_version)
     code, out, err = unregister(controller.bootstrap, 9990)
-    theirs = kafka_tools("4.4.0").cluster("unregister-controller", "-C", controller.bootstrap, "--id", "9990")
-    assert (code, err) == (theirs.returncode, "") == (0, "")
+    kafka_result = kafka_tools("4.4.0").cluster("unregister-controller", "-C", controller.bootstrap, "--id", "9990")
+    assert code == 0
+    assert kafka_result.returncode == 0
+    assert err == ""
     assert out.count("\n") == 1
-    assert theirs.stdout.count("\n") == 1
-    code, line = retire(controller.bootstrap, 9990)
-    assert code == 1
+    assert kafka_result.stdout.count("\n") == 1
+    line = get_decommission_error(controller.bootstrap, 9990)
     assert "UNSUPPORTED_VERSION (35)" in line
     assert reason in line

@@ -34,7 +34,7 @@ def home(kafka_tools):
 
 
 @pytest.fixture
-def ask(home, monkeypatch):
+def plan(home, monkeypatch):
     own_rules = {
         configs.static_configs_are_accepted,
         configs.topic_configs_are_accepted,
@@ -42,12 +42,14 @@ def ask(home, monkeypatch):
         startup.log_has_no_legacy_level,
     }
     apply_rules = check.apply_rules
-    monkeypatch.setattr(
-        check, "apply_rules", lambda rules, *rest: apply_rules([rule for rule in rules if rule not in own_rules], *rest)
-    )
 
-    def ask_binaries(source, options=""):
-        """The rejections, and the whole report."""
+    def apply_other_rules(rules, *arguments):
+        return apply_rules([rule for rule in rules if rule not in own_rules], *arguments)
+
+    monkeypatch.setattr(check, "apply_rules", apply_other_rules)
+
+    def run_plan(source, options=""):
+        """Return the blockers that come from Kafka's jars, and the whole report."""
         line = f"kafka-upgrade plan --from {source} {options} --release-version 4.4 --kafka-home {home} --format json"
         _, out, err = run_line(line)
         assert CANARY not in out + err
@@ -55,21 +57,21 @@ def ask(home, monkeypatch):
         assert {rule.name for rule in own_rules}.isdisjoint(rule["name"] for rule in report["rules"])
         return [text for text in report["blockers"] if text.startswith("Kafka 4.4 rejects")], report
 
-    return ask_binaries
+    return run_plan
 
 
 @pytest.fixture
-def ask_about_file(ask, clusters, tmp_path):
-    def ask_with_lines(lines):
+def plan_with_properties(plan, clusters, tmp_path):
+    def run_with_lines(lines):
         file = tmp_path / "server.properties"
         file.write_text(f"{NODE}{lines}\n")
-        return ask(clusters / "cluster-3.9", f"--server-properties {file}")
+        return plan(clusters / "cluster-3.9", f"--server-properties {file}")
 
-    return ask_with_lines
+    return run_with_lines
 
 
 @pytest.mark.parametrize(
-    ("lines", "named"),
+    ("lines", "subject"),
     [
         ("listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121,", "the listeners of node 1"),
         ("log.dirs=data,", "the log.dirs of node 1"),
@@ -83,36 +85,36 @@ def ask_about_file(ask, clusters, tmp_path):
         ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "the authorizer.class.name of node 1"),
     ],
 )
-def test_a_rejected_file_blocks(ask_about_file, lines, named):
-    (rejection,), _ = ask_about_file(lines)
-    assert named in rejection
+def test_a_rejected_file_blocks(plan_with_properties, lines, subject):
+    (rejection,), _ = plan_with_properties(lines)
+    assert subject in rejection
 
 
-def test_a_record_with_another_broker_epoch_blocks(ask, clusters):
-    (rejection,), _ = ask(clusters / "wrong-epoch")
+def test_a_record_with_another_broker_epoch_blocks(plan, clusters):
+    (rejection,), _ = plan(clusters / "wrong-epoch")
     assert "the record at offset 282: " in rejection
 
 
-def test_a_level_below_the_minimum_blocks(ask, tmp_path):
+def test_a_level_below_the_minimum_blocks(plan, tmp_path):
     write_log(
         tmp_path, [messages.FeatureLevelRecord(name="metadata.version", feature_level=level) for level in (6, 21)]
     )
-    (rejection,), _ = ask(tmp_path)
+    (rejection,), _ = plan(tmp_path)
     assert "the record at offset 1: " in rejection
 
 
-def test_a_rejected_topic_config_blocks(ask, tmp_path):
+def test_a_rejected_topic_config_blocks(plan, tmp_path):
     records = [messages.FeatureLevelRecord(name="metadata.version", feature_level=21)]
     for topic, size in {"small": "100000", "tiny": "100000", "large": "2000000"}.items():
         owner = {"resource_type": int(ConfigResourceType.TOPIC), "resource_name": topic}
         records.append(messages.ConfigRecord(**owner, name="segment.bytes", value=size))
         records.append(messages.ConfigRecord(**owner, name="acme.secret", value=CANARY))
     write_log(tmp_path, records)
-    (rejection,), _ = ask(tmp_path)
+    (rejection,), _ = plan(tmp_path)
     assert "the segment.bytes of topics small, tiny: " in rejection
 
 
-def test_secrets_providers_and_plugins_cause_no_rejection(ask_about_file, tmp_path):
+def test_secrets_providers_and_plugins_cause_no_rejection(plan_with_properties, tmp_path):
     plugins = ("principal.builder.class", "authorizer.class.name", "group.consumer.assignors")
     lines = [
         f"ssl.key.password={CANARY}",
@@ -124,21 +126,21 @@ def test_secrets_providers_and_plugins_cause_no_rejection(ask_about_file, tmp_pa
         "num.io.threads=${own:a:c}",
         *(f"{name}=com.example.Plugin" for name in plugins),
     ]
-    rejections, report = ask_about_file("\n".join(lines))
+    rejections, report = plan_with_properties("\n".join(lines))
     unchecked = " ".join(report["notChecked"])
     assert rejections == []
     assert [name for name in (*plugins, "num.io.threads") if name not in unchecked] == []
     assert "password" not in unchecked
 
 
-def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(ask_about_file):
+def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(plan_with_properties):
     lines = "listeners=CONTROLLER://:22120,PLAINTEXT://0.0.0.0:22121\nadvertised.listeners=${env:ADDRESS}"
-    rejections, report = ask_about_file(lines)
+    rejections, report = plan_with_properties(lines)
     assert rejections == []
     assert any("without the unknown config advertised.listeners" in text for text in report["notChecked"])
 
 
-def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(ask_about_file):
+def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(plan_with_properties):
     override = "listener.name.a.b.sasl.enabled.mechanisms"
     lines = (
         "listeners=CONTROLLER://127.0.0.1:22120,A.B://127.0.0.1:22121",
@@ -147,16 +149,16 @@ def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(ask_about_fi
         "sasl.mechanism.inter.broker.protocol=PLAIN",
         f"{override}=${{env:MECHANISMS}}",
     )
-    rejections, report = ask_about_file("\n".join(lines))
+    rejections, report = plan_with_properties("\n".join(lines))
     assert rejections == []
     assert any(f"without the unknown config {override}" in text for text in report["notChecked"])
 
 
-def test_an_excerpt_is_not_checked(ask, clusters, tmp_path):
+def test_an_excerpt_is_not_checked(plan, clusters, tmp_path):
     (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
-    rejections, report = ask(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
+    rejections, report = plan(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
     assert rejections == []
-    assert any("without the rest of the file" in text for text in report["notChecked"]) is True
+    assert any("without the rest of the file" in text for text in report["notChecked"])
 
 
 def test_only_the_records_of_an_ended_transaction_count(kafka_tools):

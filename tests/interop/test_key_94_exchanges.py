@@ -9,13 +9,14 @@ import pytest
 import kafkaproto
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from tests.golden.exchanges import list_expected_records, send_request
 from tests.golden.fixture_files import KEY_94_EXCHANGES
 
-from .real_kafka import RealController, Voter, free_port, random_uuid, stale_registration, start_voters
+from .real_kafka import RealController, Voter, add_stale_registration, free_port, random_uuid, start_voters
 
 VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
@@ -76,7 +77,8 @@ def start_cluster(options, receiver_id, directory, stack):
         if node_id not in voter_ids
     }
     # The mock's first voter leads. In real Kafka, any voter may win the election.
-    return active, active if receiver_id == FIRST_NODE_ID else observers[receiver_id]
+    receiver = active if receiver_id == FIRST_NODE_ID else observers[receiver_id]
+    return active, receiver
 
 
 def read_registration_records(controller):
@@ -94,7 +96,7 @@ def check_response(frame, expected):
     if expected is None or frame is None:
         assert frame == expected
         return
-    response = kafkaproto.decode_response(bytes.fromhex(frame), 94, 0)
+    response = kafkaproto.decode_response(bytes.fromhex(frame), ApiKey.UNREGISTER_CONTROLLER, 0)
     if response.body.error_code:
         response.body.error_message = expected["value"]["errorMessage"]
         frame = kafkaproto.encode_response(response.body, 0, correlation_id=response.correlation_id).hex()
@@ -110,8 +112,10 @@ def test_real_kafka_gives_the_responses_and_records_of_the_exchanges(kafka_tools
         active, receiver = start_cluster(options, receiver_id, tmp_path, stack)
         for registration in options.register:
             controller_id, release = registration.split("=")
-            stale_registration(active, int(controller_id), features=release_facts(release).feature_ranges())
-        for step in (step for exchange in exchanges for step in exchange["steps"]):
+            add_stale_registration(active, int(controller_id), features=release_facts(release).feature_ranges())
+
+        steps = [step for exchange in exchanges for step in exchange["steps"]]
+        for step in steps:
             log_length = len(read_registration_records(active))
             check_response(send_request(receiver.bootstrap, step), step["response"])
             assert read_registration_records(active)[log_length:] == list_expected_records(step)

@@ -16,9 +16,8 @@ import pytest
 from tests.unit.docs.console import ROOT
 from tests.unit.testing.sample_tests import SYNC_TESTS, TRIO_TESTS
 
-((PYTEST, PLUGGY),) = re.findall(
-    r"need pytest (\S+) and pluggy (\S+),", (ROOT / "docs/compatibility.md").read_text("utf-8")
-)
+PAGE = (ROOT / "docs/compatibility.md").read_text("utf-8")
+[(PYTEST, PLUGGY)] = re.findall(r"need pytest (\S+) and pluggy (\S+),", PAGE)
 
 RunTests = Callable[[str], str]
 
@@ -42,7 +41,7 @@ def run_tests(python: Path, tmp_path: Path) -> RunTests:
     def run(source: str) -> str:
         (tmp_path / "test_module.py").write_text(dedent(source), "utf-8")
         plugins = ["-p", "mockcontroller", "-p", "mockcontroller-every-fault", "-p", "trio"]
-        done = subprocess.run(
+        result = subprocess.run(
             [python, "-m", "pytest", "-W", "error", *plugins],
             cwd=tmp_path,
             env=os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
@@ -50,8 +49,8 @@ def run_tests(python: Path, tmp_path: Path) -> RunTests:
             text=True,
             check=False,
         )
-        assert f"pytest-{PYTEST}, pluggy-{PLUGGY}" in done.stdout, done.stdout + done.stderr
-        return done.stdout
+        assert f"pytest-{PYTEST}, pluggy-{PLUGGY}" in result.stdout, result.stdout + result.stderr
+        return result.stdout
 
     return run
 

@@ -10,14 +10,14 @@ from pathlib import Path
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.testing.plugin import MakeMockController, StartRealNode
 
-from .broker_clients import BrokerClients, kinds_of_complaints
+from .broker_clients import BrokerClients, collect_log_warnings
 from .real_kafka import wait_until
 
 PROGRAM = Path(__file__).with_name("open_clients.py")
-WAITING = {ApiKey.PRODUCE, ApiKey.FIND_COORDINATOR, ApiKey.INIT_PRODUCER_ID}
-"""What clients ask again and again until a real broker serves."""
-TAKES_OVER = "to exist, but it was missing. Creating..."
-"""What a broker logs as an error of each partition that it gets from another broker."""
+RETRIED_APIS = {ApiKey.PRODUCE, ApiKey.FIND_COORDINATOR, ApiKey.INIT_PRODUCER_ID}
+"""The requests that clients retry until a real broker is available."""
+TAKEOVER_ERROR = "to exist, but it was missing. Creating..."
+"""The error that a broker logs for each partition that it takes over from another broker."""
 DELIVERY_TIMEOUT_S = 30
 """How long the open clients may take once the real broker serves. Its start does not count."""
 
@@ -31,19 +31,22 @@ def run_open_clients(bootstrap):
             program.kill()
 
 
-def test_l1_open_clients_go_on_at_a_real_broker(
+def test_l1_open_clients_switch_to_a_real_broker(
     make_mock_controller: MakeMockController, real_broker: StartRealNode
 ) -> None:
-    """Those of Kafka and of confluent-kafka. A message that had waited since before arrives."""
+    """Covers Java and confluent-kafka clients. A record that was queued before the broker joined is delivered."""
     mock = make_mock_controller(broker_listen="127.0.0.1:0")
     with BrokerClients("4.4.0", mock.bootstrap_server) as java:
         java.ask("create", "java", mock.node_id)
         with run_open_clients(mock.bootstrap_server) as program:
-            wait_until(lambda: {one.api_key for one in mock.received} >= WAITING, "the clients wait for a real broker")
+            wait_until(
+                lambda: {request.api_key for request in mock.received} >= RETRIED_APIS,
+                "the clients wait for a real broker",
+            )
             broker = real_broker(mock)
             java.ask("produce", "java", "late")
             assert java.ask("consume", "java", 1) == ["late"]
             output, _ = program.communicate(timeout=DELIVERY_TIMEOUT_S)
             assert output.split() == ["early", "late"]
     broker.stop()
-    assert [one for one in kinds_of_complaints(broker) if TAKES_OVER not in one] == []
+    assert [warning for warning in collect_log_warnings(broker) if TAKEOVER_ERROR not in warning] == []

@@ -1,4 +1,4 @@
-"""Real Kafka's `kafka-cluster` as a process against the mock: exit codes, error names, what it changed (S1, D, U)."""
+"""Runs Kafka's `kafka-cluster` against the mock, and checks exit codes, exceptions and written records (S1)."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import socket
 import pytest
 
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
+from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
@@ -17,7 +18,7 @@ MARKER = "__decommissioned_controller"
 
 NOT_REGISTERED = "ControllerIdNotRegisteredException"
 INVALID_REQUEST = "InvalidRequestException"
-KEY_94 = bytes.fromhex("00000014005e000000000001000474657374000000270600")
+UNREGISTER_CONTROLLER_FRAME = bytes.fromhex("00000014005e000000000001000474657374000000270600")
 
 
 class Tool:
@@ -33,70 +34,70 @@ class Tool:
     def unregister(self, controller_id: int) -> Completed:
         return self("unregister-controller", "--id", str(controller_id))
 
-    def listed(self) -> list[int]:
-        """The ids that list-endpoints prints (in the order of a hash map)."""
-        done = self("list-endpoints")
-        assert done.returncode == 0, done.stderr
-        return sorted(int(line.split()[0]) for line in done.stdout.splitlines()[1:] if line.strip())
+    def list_ids(self) -> list[int]:
+        """Return the sorted ids that list-endpoints prints."""
+        result = self("list-endpoints")
+        assert result.returncode == 0, result.stderr
+        return sorted(int(line.split()[0]) for line in result.stdout.splitlines()[1:] if line.strip())
 
 
-def test_vanilla_44_as_real_4_4(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """U1, U2, U5: every row of the table of exit codes that one node can show."""
+def test_vanilla_4_4_unregisters_a_stale_controller_and_rejects_other_ids(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    """U1, U2, U5."""
     mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
     tool = Tool(kafka_tools("4.4.0"), mock)
 
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
-    assert tool.listed() == [SELF, STALE]
+    assert tool.list_ids() == [SELF, STALE]
 
-    done = tool.unregister(STALE)
-    assert done.returncode == 0
-    assert done.stdout.strip() == f"Controller {STALE} is no longer registered."
-    assert tool.listed() == [SELF]
+    result = tool.unregister(STALE)
+    assert result.returncode == 0
+    assert result.stdout.strip() == f"Controller {STALE} is no longer registered."
+    assert tool.list_ids() == [SELF]
     assert isinstance(mock.records[-1], UnregisterControllerRecord)
 
     for controller_id in (STALE, 4711, -1):
-        done = tool.unregister(controller_id)
-        assert done.returncode == 1
-        assert NOT_REGISTERED in done.stderr
-    done = tool.unregister(SELF)
-    assert done.returncode == 1
-    assert INVALID_REQUEST in done.stderr
+        result = tool.unregister(controller_id)
+        assert result.returncode == 1
+        assert NOT_REGISTERED in result.stderr
+    result = tool.unregister(SELF)
+    assert result.returncode == 1
+    assert INVALID_REQUEST in result.stderr
 
 
-def test_api_versions_prints_what_a_real_controller_has(
-    mock_controller: MockController, kafka_tools: GetKafkaTools
-) -> None:
-    """S1: a line for each api, the node's own registration under the real address (else the tool waits 60 s)."""
-    done = Tool(kafka_tools("4.4.0"), mock_controller)("api-versions")
-    assert done.returncode == 0
-    assert f"{mock_controller.bootstrap} (id: {SELF} rack: null isFenced: false) -> (" in done.stdout
-    assert "UnregisterController(94): 0 [usable: 0]" in done.stdout
-    assert "DescribeCluster(60): 0 to 2 [usable: 2]" in done.stdout
+def test_api_versions_lists_the_controller_apis(mock_controller: MockController, kafka_tools: GetKafkaTools) -> None:
+    """S1: the node must register its real address, or the tool waits for 60 s."""
+    result = Tool(kafka_tools("4.4.0"), mock_controller)("api-versions")
+    assert result.returncode == 0
+    assert f"{mock_controller.bootstrap} (id: {SELF} rack: null isFenced: false) -> (" in result.stdout
+    assert "UnregisterController(94): 0 [usable: 0]" in result.stdout
+    assert "DescribeCluster(60): 0 to 2 [usable: 2]" in result.stdout
 
 
-def test_vanilla_44_below_its_metadata_version(
+def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """U5: 35 is a line on stdout and exit 0, and nothing is written."""
+    """U5: the tool prints UNSUPPORTED_VERSION on stdout and exits with 0."""
     mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=["9990=4.0"])
     before = len(mock.records)
-    done = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
-    assert done.returncode == 0
-    assert "not support" in done.stdout
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
+    assert result.returncode == 0
+    assert "not support" in result.stdout
     assert len(mock.records) == before
     assert STALE in mock.registrations
 
 
 @pytest.mark.parametrize("release", ["4.0", "4.1", "4.2", "4.3"])
-def test_patched_releases_mark(
+def test_patched_release_marks_the_registration_once(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """D1, D4, D5, D6: the lowest metadata.version that has registrations; marked, still listed, once."""
+    """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
     tool = Tool(kafka_tools("4.4.0"), mock)
-    done = tool.unregister(STALE)
-    assert done.returncode == 0, done.stderr
-    assert tool.listed() == [SELF, STALE]
+    result = tool.unregister(STALE)
+    assert result.returncode == 0, result.stderr
+    assert tool.list_ids() == [SELF, STALE]
     record = mock.records[-1]
     assert isinstance(record, RegisterControllerRecord)
     assert record.features[-1].name == MARKER
@@ -109,47 +110,49 @@ def test_patched_releases_mark(
     assert mock.records == before
 
 
-def test_guards(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """D9, D10: the static list at kraft.version 1, a static quorum, a live voter, and neither."""
+def test_guards_reject_static_and_dynamic_voters(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    """D9, D10: the static list also counts at kraft.version 1."""
     tools = kafka_tools("4.4.0")
-    old = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
+    options = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
 
-    def refused(mock: MockController) -> str:
-        done = Tool(tools, mock).unregister(STALE)
-        assert done.returncode == 1
-        assert INVALID_REQUEST in done.stderr
+    def get_rejection(mock: MockController) -> str:
+        result = Tool(tools, mock).unregister(STALE)
+        assert result.returncode == 1
+        assert INVALID_REQUEST in result.stderr
         assert MARKER not in str(mock.registrations[STALE])
-        return done.stderr
+        return result.stderr
 
-    static_list = refused(make_mock_controller(**old, static_voters=[SELF, STALE]))  # type: ignore[arg-type]
+    static_list = get_rejection(make_mock_controller(**options, static_voters=[SELF, STALE]))  # type: ignore[arg-type]
     assert "controller.quorum.voters" in static_list
-    static_quorum = refused(make_mock_controller(**old, quorum="static", voters=[SELF, STALE]))  # type: ignore[arg-type]
+    static_quorum = get_rejection(make_mock_controller(**options, quorum="static", voters=[SELF, STALE]))  # type: ignore[arg-type]
     assert "controller.quorum.voters" in static_quorum
-    live_voter = refused(make_mock_controller(**old, voters=[SELF, STALE]))  # type: ignore[arg-type]
+    live_voter = get_rejection(make_mock_controller(**options, voters=[SELF, STALE]))  # type: ignore[arg-type]
     assert "remove-controller" in live_voter
     assert "controller.quorum.voters" not in live_voter
-    neither = make_mock_controller(**old)  # type: ignore[arg-type]
-    assert Tool(tools, neither).unregister(STALE).returncode == 0
+    non_voter = make_mock_controller(**options)  # type: ignore[arg-type]
+    assert Tool(tools, non_voter).unregister(STALE).returncode == 0
 
 
 def test_patched_44_marks_below_33_and_deletes_at_33(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """D7, D6: the form follows the metadata.version; a repeat after a deletion is 136."""
+    """D6, D7."""
     tools = kafka_tools("4.4.0")
-    below = make_mock_controller(metadata_version=32, register=["9990=4.0"])
-    assert Tool(tools, below).unregister(STALE).returncode == 0
-    assert MARKER in str(below.registrations[STALE])
-    at = make_mock_controller(metadata_version=33, register=["9990=4.0"])
-    assert Tool(tools, at).unregister(STALE).returncode == 0
-    assert STALE not in at.registrations
-    assert NOT_REGISTERED in Tool(tools, at).unregister(STALE).stderr
+    at_32 = make_mock_controller(metadata_version=32, register=["9990=4.0"])
+    assert Tool(tools, at_32).unregister(STALE).returncode == 0
+    assert MARKER in str(at_32.registrations[STALE])
+    at_33 = make_mock_controller(metadata_version=33, register=["9990=4.0"])
+    assert Tool(tools, at_33).unregister(STALE).returncode == 0
+    assert STALE not in at_33.registrations
+    assert NOT_REGISTERED in Tool(tools, at_33).unregister(STALE).stderr
 
 
 def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """U2 with `--guards none`; the same id is refused with them."""
+    """U2."""
     tools = kafka_tools("4.4.0")
     options = {"voters": [SELF, STALE], "register": ["9990=4.4"]}
     guarded = make_mock_controller(**options)  # type: ignore[arg-type]
@@ -160,28 +163,30 @@ def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
 
 
 def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """D16: the tool says that the cluster lacks it and never sends it; sent by hand it closes the connection."""
+    """D16: the tool never sends the request, and the mock closes a connection that does."""
     mock = make_mock_controller(release="4.2", behaviour="vanilla", register=["9990=4.0"])
-    done = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
-    assert done.returncode == 0
-    assert "not support" in done.stdout
-    assert 94 not in {request.api_key for request in mock.received}
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
+    assert result.returncode == 0
+    assert "not support" in result.stdout
+    assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}
     with socket.create_connection((mock.host, mock.port), timeout=10) as connection:
-        connection.sendall(KEY_94)
+        connection.sendall(UNREGISTER_CONTROLLER_FRAME)
         assert connection.recv(1) == b""
 
 
 @pytest.mark.parametrize("version", ["4.0.2", "4.1.2", "4.2.1", "4.3.1"])
 @pytest.mark.extended
-def test_older_tools(version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """S1: what tools of that release have works, against a node of the same and of the newest release."""
-    # Up to 4.0 the client takes `unregister` to brokers only.
-    refusal = "UnsupportedEndpointTypeException" if version == "4.0.2" else "BrokerIdNotRegisteredException"
+def test_older_tools_work_with_their_own_and_the_newest_release(
+    version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    """S1."""
+    # Up to 4.0 the client sends `unregister` to brokers only.
+    exception = "UnsupportedEndpointTypeException" if version == "4.0.2" else "BrokerIdNotRegisteredException"
     for release in (".".join(version.split(".")[:2]), "4.4"):
         mock = make_mock_controller(release=release, metadata_version="3.9", register=["9990=4.0"])
         tool = Tool(kafka_tools(version), mock)
         assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
-        assert tool.listed() == [SELF, STALE]
-        done = tool("unregister", "--id", "77")
-        assert done.returncode == 1
-        assert refusal in done.stderr
+        assert tool.list_ids() == [SELF, STALE]
+        result = tool("unregister", "--id", "77")
+        assert result.returncode == 1
+        assert exception in result.stderr

@@ -13,61 +13,70 @@ from kafkaproto.removed_versions import DIRECTORY
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.tools.inspect import dump_log
 from scripts.import_release.removed_versions import iter_removed_definitions
-from tests.golden.corpora import structs
+from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED, random_message
 from tests.seeding import SEED
 
 from .java_programs import run_java
 
+UNKNOWN_RECORD_KEY = b"\x7f\0"
+ESCAPED_CHARACTER = re.compile(r"\\(u....|.)|\x7f")
+
 
 def dump_with_both(tools, tmp_path, capsys, data, option):
+    """Return the lines that our tool and Kafka's print for a segment."""
     segment = tmp_path / f"{0:020}.log"
     segment.write_bytes(data)
     assert dump_log.main([option, "--show-secrets", str(segment)]) == 0
-    return capsys.readouterr().out.splitlines(), tools.dump_log(option, "--files", str(segment)).stdout.splitlines()
+    kafka_result = tools.dump_log(option, "--files", str(segment))
+    return capsys.readouterr().out.splitlines(), kafka_result.stdout.splitlines()
 
 
-def test_legacy_messages(kafka_tools, tmp_path, capsys):
+def test_dump_of_legacy_messages_matches_kafka(kafka_tools, tmp_path, capsys):
     tools = kafka_tools("4.4.0")
     data = bytes.fromhex("".join(run_java(tools, "LegacyMessages.java", [])))
-    ours, theirs = dump_with_both(tools, tmp_path, capsys, data, "--print-data-log")
-    assert len(theirs) > 100
-    assert ours == theirs
+    our_lines, kafka_lines = dump_with_both(tools, tmp_path, capsys, data, "--print-data-log")
+    assert len(kafka_lines) > 100
+    assert our_lines == kafka_lines
 
 
-def printable_message(source, name, version):
-    """Kafka prints control characters unescaped, and we do not."""
-    form = BUNDLED.to_json(random_message(source, name, version), version)
-    message = BUNDLED.from_json(name, version, json.loads(re.sub(r"\\(u....|.)|\x7f", "x", json.dumps(form))))
-    for _, struct in structs(message):
+def draw_printable_message(rng, name, version):
+    """Draw a message without control characters, which we escape and Kafka does not."""
+    form = BUNDLED.to_json(random_message(rng, name, version), version)
+    printable_json = ESCAPED_CHARACTER.sub("x", json.dumps(form))
+    message = BUNDLED.from_json(name, version, json.loads(printable_json))
+    for _, struct in walk_structs(message):
         if type(struct).__name__ == "MemberMetadata":
             message.protocol_type = "consumer"
             struct.assignment = b""
             struct.subscription = encode_versioned(
-                BUNDLED, printable_message(source, "ConsumerProtocolSubscription", 3), 3
+                BUNDLED, draw_printable_message(rng, "ConsumerProtocolSubscription", 3), 3
             )
     return message
 
 
 @pytest.mark.parametrize(("option", "topic"), dump_log._TOPIC_DECODERS.items())
-def test_every_coordinator_record(kafka_tools, tmp_path, capsys, option, topic):
-    source = random.Random(SEED)
-    records = [Record(key=b"\x7f\0")]
-    for schema in (schema for number in range(100) for schema in coordinator_keys(BUNDLED, topic, number)):
-        key = encode_coordinator_key(BUNDLED, printable_message(source, schema.name, 0))
-        name = f"{schema.name[:-3]}Value"
+def test_dump_of_every_coordinator_record_matches_kafka(kafka_tools, tmp_path, capsys, option, topic):
+    rng = random.Random(SEED)
+    records = [Record(key=UNKNOWN_RECORD_KEY)]
+    key_schemas = [schema for record_type in range(100) for schema in coordinator_keys(BUNDLED, topic, record_type)]
+    for schema in key_schemas:
+        key = encode_coordinator_key(BUNDLED, draw_printable_message(rng, schema.name, 0))
+        name = schema.name.removesuffix("Key") + "Value"
         records.append(Record(key=key))
         for version in [*BUNDLED.schema(name).valid_versions] * 3:
-            value = printable_message(source, name, version)
+            value = draw_printable_message(rng, name, version)
             if name == "TransactionLogValue":
                 value.transaction_status = len(records)
             records.append(Record(encode_versioned(BUNDLED, value, version), key=key))
     for offset, record in enumerate(records):
         record.offset = offset
-    ours, theirs = dump_with_both(kafka_tools("4.4.0"), tmp_path, capsys, encode_batch(records), option)
-    assert len(theirs) > len(records) > 3
-    for our_line, their_line in zip(ours, theirs, strict=True):
-        assert our_line == their_line, SEED
+
+    our_lines, kafka_lines = dump_with_both(kafka_tools("4.4.0"), tmp_path, capsys, encode_batch(records), option)
+
+    assert len(kafka_lines) > len(records) > 3
+    for our_line, kafka_line in zip(our_lines, kafka_lines, strict=True):
+        assert our_line == kafka_line, SEED
 
 
 def test_removed_versions_are_those_of_3_9(kafka_tools):

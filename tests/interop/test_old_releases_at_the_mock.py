@@ -16,11 +16,9 @@ def test_a_broker_and_a_controller_join(version, kafka_tools):
         release="3.9", behaviour="vanilla", quorum="static", voters="3000,3001,3002", metadata_version="3.7"
     ) as mock:
         with join_mock(mock, "broker", version, 1, {}) as broker:
-            assert (
-                "FinalizedVersionLevel: 3.7-IV4"
-                in tools.features("--bootstrap-server", broker.bootstrap, "describe").stdout
-            )
+            result = tools.features("--bootstrap-server", broker.bootstrap, "describe")
+            assert "FinalizedVersionLevel: 3.7-IV4" in result.stdout
+
         with join_mock(mock, "controller", version, 3001, {}):
-            assert range_map(ControllerRegistration.of(mock.registrations[3001]).features) == registered_features(
-                release_of(version)
-            )
+            registration = ControllerRegistration.of(mock.registrations[3001])
+            assert range_map(registration.features) == registered_features(release_of(version))

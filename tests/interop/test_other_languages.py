@@ -1,4 +1,4 @@
-"""P2, P3: pages that need more than Python are right: what is on them does as they say."""
+"""Runs the examples of the documentation pages that need curl, Java, Go or Node.js (P2, P3)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.interop
         ("client-fault-results", "mvn"),
     ],
 )
-def test_it_is_as_the_page_says(page: str, program: str, tmp_path: Path) -> None:
+def test_examples_print_the_documented_output(page: str, program: str, tmp_path: Path) -> None:
     if shutil.which(program) is None:
         assert "CI" not in os.environ, f"{program} is needed"
         pytest.skip(f"{program} is not installed")

@@ -23,12 +23,16 @@ STALE_ID = 4
 
 
 class NamedController(RealController):
+    """A controller that resolves host names from the deployment's own hosts file."""
+
     def _spawn(self, command, **options):
         java, *arguments = command
         return super()._spawn([java, f"-Djdk.net.hosts.file={self.folder.parent / 'hosts'}", *arguments], **options)
 
 
 class Deployment:
+    """The host names, ports and certificates of four controllers and their operator."""
+
     def __init__(self, directory):
         self.directory = directory
         self.certificates = Certificates(directory, trustme.CA())
@@ -36,7 +40,11 @@ class Deployment:
         self.ports = {node_id: free_port() for node_id in self.hosts}
         self.advertised = {node_id: f"{host}:{self.ports[node_id]}" for node_id, host in self.hosts.items()}
         (directory / "hosts").write_text(f"127.0.0.1 localhost {' '.join(self.hosts.values())}\n")
-        settings = {"security.protocol": "SSL", **self.certificates.trust(), **self.certificates.key("operator")}
+        settings = {
+            "security.protocol": "SSL",
+            **self.certificates.write_trust_store(),
+            **self.certificates.write_key_store("operator"),
+        }
         self.client_properties = directory / "client.properties"
         self.client_properties.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
 
@@ -49,8 +57,8 @@ class Deployment:
             "controller.quorum.fetch.timeout.ms": "8000",
             "controller.quorum.election.timeout.ms": "2000",
             "ssl.client.auth": "required",
-            **self.certificates.trust(),
-            **self.certificates.key(self.hosts[node_id]),
+            **self.certificates.write_trust_store(),
+            **self.certificates.write_key_store(self.hosts[node_id]),
         }
         version = "3.7.2" if node_id == STALE_ID else "3.9.1"
         return NamedController(
@@ -122,12 +130,16 @@ def test_three_commands_upgrade_the_cluster_through_forwards(deployment, forward
         leader_id = admin.describe_metadata_quorum().leader_id
         follower_ids = [node_id for node_id in VOTER_IDS if node_id != leader_id]
         forwarded_ids = [*follower_ids, leader_id] if forwards == "each controller" else [leader_id]
-        local = {
+        local_addresses = {
             node_id: stack.enter_context(forwarding(nodes[node_id].bootstrap)).address for node_id in forwarded_ids
         }
-        unmapped = f"--bootstrap-controller {local[forwarded_ids[0]]} --command-config {deployment.client_properties}"
+
+        bootstrap = local_addresses[forwarded_ids[0]]
+        unmapped = f"--bootstrap-controller {bootstrap} --command-config {deployment.client_properties}"
         assert "invalid certificate" in run_command(f"kafka-cluster cluster-id {unmapped}").stderr
-        mappings = " ".join(f"--connect-to {deployment.advertised[node_id]}={local[node_id]}" for node_id in local)
+        mappings = " ".join(
+            f"--connect-to {deployment.advertised[node_id]}={local_addresses[node_id]}" for node_id in local_addresses
+        )
 
         report = run_command(f"mock-controller explain-upgrade {unmapped} {mappings} --release-version 3.9 --plan")
         assert report.returncode == 1, report.stderr
@@ -138,6 +150,6 @@ def test_three_commands_upgrade_the_cluster_through_forwards(deployment, forward
 
         decommissioned = run_command(decommission)
         assert decommissioned.returncode == 0, decommissioned.stderr
-        assert decommissioned.stdout.count("not checked") == len(VOTER_IDS) - len(local)
+        assert decommissioned.stdout.count("not checked") == len(VOTER_IDS) - len(local_addresses)
         assert run_command(finalize).stdout == "metadata.version was upgraded to 21.\n"
         wait_until(lambda: admin.describe_features().finalized_features["metadata.version"] == 21, "the new level")

@@ -2,12 +2,14 @@
 
 import subprocess
 import sys
+from http import HTTPStatus
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.embedded.retained_records import MAX_RETAINED_BYTES
 from mockcontroller.real_kafka.process import free_port
 from tests.unit.control.harness import control_port
@@ -35,7 +37,7 @@ def mock(proxied_mock):
     assert not proxied_mock.cluster.faults, "a test must remove its faults"
 
 
-def connect(mock, **settings):
+def build_settings(mock, **settings):
     return {"bootstrap.servers": mock.bootstrap_server, "log_level": 0, **settings}
 
 
@@ -71,7 +73,7 @@ def list_requests(mock, api):
 )
 def test_a_forwarded_request_triggers_and_is_recorded_once(mock, name, selector):
     fault = mock.fault(f"CreateTopics times=always {selector}")
-    create_topic(connect(mock), name)
+    create_topic(build_settings(mock), name)
     fault.remove()
     assert fault.hits == 1
     assert [request.node_id for request in list_requests(mock, "CreateTopics")] == [1]
@@ -80,7 +82,7 @@ def test_a_forwarded_request_triggers_and_is_recorded_once(mock, name, selector)
 
 def test_commit_applies_to_the_forwarded_request(mock):
     fault = mock.fault("CreateTopics commit=fail")
-    create_topic(connect(mock), "retried")
+    create_topic(build_settings(mock), "retried")
     fault.remove()
     assert fault.hits == 1
     assert len(list_requests(mock, "CreateTopics")) == 1
@@ -89,10 +91,10 @@ def test_commit_applies_to_the_forwarded_request(mock):
 
 def test_a_fetch_fault_holds_consumers_but_not_the_metadata_replication(mock):
     fault = mock.fault("Fetch hold times=always")
-    create_topic(connect(mock), "replicated")
-    assert produce(connect(mock), "replicated", [b"a"]) == [None]
+    create_topic(build_settings(mock), "replicated")
+    assert produce(build_settings(mock), "replicated", [b"a"]) == [None]
     assert fault.hits == 0
-    consumer = Consumer(connect(mock, **{"group.id": "reader"}))
+    consumer = Consumer(build_settings(mock, **{"group.id": "reader"}))
     consumer.assign([TopicPartition("replicated", 0, 0)])
     fault.wait()
     assert consumer.poll(0) is None
@@ -105,71 +107,77 @@ def test_a_fetch_fault_holds_consumers_but_not_the_metadata_replication(mock):
 def test_holding_the_replication_makes_the_broker_lag(mock):
     fault = mock.fault(f"Fetch node={CONTROLLER_ID} hold times=always")
     fault.wait()
-    create_topic(connect(mock), "late")
-    admin = AdminClient(connect(mock))
+    create_topic(build_settings(mock), "late")
+    admin = AdminClient(build_settings(mock))
     assert "late" not in admin.list_topics(timeout=TIMEOUT_S).topics
     fault.remove()
-    assert produce(connect(mock), "late", [b"a"]) == [None]
+    assert produce(build_settings(mock), "late", [b"a"]) == [None]
 
 
 def test_acks_0_records_arrive_in_order(mock):
-    create_topic(connect(mock), "unacknowledged")
+    create_topic(build_settings(mock), "unacknowledged")
     # The first acknowledged record shows that the broker leads the partition.
     values = [b"%d" % number for number in range(200)]
-    assert produce(connect(mock), "unacknowledged", values[:1]) == [None]
-    produce(connect(mock, acks=0, **{"batch.num.messages": 1}), "unacknowledged", values[1:])
-    assert consume(connect(mock), "unacknowledged", len(values)) == values
+    assert produce(build_settings(mock), "unacknowledged", values[:1]) == [None]
+    produce(build_settings(mock, acks=0, **{"batch.num.messages": 1}), "unacknowledged", values[1:])
+    assert consume(build_settings(mock), "unacknowledged", len(values)) == values
 
 
 def test_a_rejected_produce_request_stores_nothing(mock):
-    create_topic(connect(mock), "rejected")
+    create_topic(build_settings(mock), "rejected")
     fault = mock.fault("Produce error=TOPIC_AUTHORIZATION_FAILED")
-    assert produce(connect(mock), "rejected", [b"lost"]) == ["TOPIC_AUTHORIZATION_FAILED"]
+    assert produce(build_settings(mock), "rejected", [b"lost"]) == ["TOPIC_AUTHORIZATION_FAILED"]
     fault.remove()
-    assert produce(connect(mock), "rejected", [b"kept"]) == [None]
-    assert consume(connect(mock), "rejected", 1) == [b"kept"]
+    assert produce(build_settings(mock), "rejected", [b"kept"]) == [None]
+    assert consume(build_settings(mock), "rejected", 1) == [b"kept"]
 
 
 def test_the_broker_supplies_its_range_for_an_injected_unsupported_version(mock):
     fault = mock.fault("ApiVersions error=UNSUPPORTED_VERSION", client_id="versions")
-    admin = AdminClient(connect(mock, **{"client.id": "versions"}))
+    admin = AdminClient(build_settings(mock, **{"client.id": "versions"}))
     assert list(admin.list_topics(timeout=TIMEOUT_S).brokers) == [1]
     fault.remove()
-    assert [request.api for request in mock.received if request.client_id == "versions"][:2] == ["ApiVersions"] * 2
+    apis = [request.api for request in mock.received if request.client_id == "versions"]
+    assert apis[:2] == ["ApiVersions", "ApiVersions"]
 
 
 def test_retained_record_data_is_bounded(mock):
-    create_topic(connect(mock), "large")
+    create_topic(build_settings(mock), "large")
     values = [bytes([number]) * 900_000 for number in range(30)]
-    assert produce(connect(mock, **{"enable.idempotence": True}), "large", values) == [None] * len(values)
+    assert produce(build_settings(mock, **{"enable.idempotence": True}), "large", values) == [None] * len(values)
     partitions = [request.body.topic_data[0].partition_data[0] for request in list_requests(mock, "Produce")]
     assert partitions[0].records is None
-    assert MAX_RETAINED_BYTES / 2 < sum(len(partition.records or b"") for partition in partitions) <= MAX_RETAINED_BYTES
-    assert consume(connect(mock), "large", len(values)) == values
+    retained_bytes = sum(len(partition.records or b"") for partition in partitions)
+    assert MAX_RETAINED_BYTES / 2 < retained_bytes <= MAX_RETAINED_BYTES
+    assert consume(build_settings(mock), "large", len(values)) == values
 
 
 def test_sasl_clients_keep_their_principal_and_permissions(make_mock_controller, kafka_tools):
     kafka_tools("4.4.0")
     mock = make_mock_controller(
-        real_brokers=1, proxy_brokers=True, topic="orders", sasl_user=["alice=wonderland", "bob=builder"],
-        authorizer="standard", super_users="User:alice",
-    )  # fmt: skip
+        real_brokers=1,
+        proxy_brokers=True,
+        topic="orders",
+        sasl_user=["alice=wonderland", "bob=builder"],
+        authorizer="standard",
+        super_users="User:alice",
+    )
 
-    def log_in(user, password, mechanism):
+    def build_sasl_settings(user, password, mechanism):
         sasl = {"sasl.username": user, "sasl.password": password, "sasl.mechanism": mechanism}
-        return connect(mock, **{"security.protocol": "SASL_PLAINTEXT", **sasl})
+        return build_settings(mock, **{"security.protocol": "SASL_PLAINTEXT", **sasl})
 
     fault = mock.fault("Produce principal=User:alice delay=0.01 times=always")
     for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
-        assert produce(log_in("alice", "wonderland", mechanism), "orders", [b"a"]) == [None]
+        assert produce(build_sasl_settings("alice", "wonderland", mechanism), "orders", [b"a"]) == [None]
     assert fault.hits == 3
     with pytest.raises(KafkaException) as caught:
-        create_topic(log_in("bob", "builder", "PLAIN"), "denied")
+        create_topic(build_sasl_settings("bob", "builder", "PLAIN"), "denied")
     assert caught.value.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
     assert [request.principal for request in list_requests(mock, "CreateTopics")] == ["User:bob"]
 
     errors = []
-    intruder = Producer({**log_in("alice", "wrong", "PLAIN"), "error_cb": errors.append})
+    intruder = Producer({**build_sasl_settings("alice", "wrong", "PLAIN"), "error_cb": errors.append})
     while not errors:
         intruder.poll(TIMEOUT_S)
     assert errors[0].code() == KafkaError._AUTHENTICATION
@@ -179,11 +187,15 @@ def test_each_broker_has_its_own_proxy_and_replicates_without_it(make_mock_clust
     kafka_tools("4.4.0")
     port = free_port()
     cluster = make_mock_cluster(
-        nodes="3000=4.4,3001=4.4,3002=4.4", real_brokers=2, proxy_brokers=True, broker_listen=f"127.0.0.1:{port}",
-        topic="orders:2:2", override="min.insync.replicas=2",
-    )  # fmt: skip
+        nodes="3000=4.4,3001=4.4,3002=4.4",
+        real_brokers=2,
+        proxy_brokers=True,
+        broker_listen=f"127.0.0.1:{port}",
+        topic="orders:2:2",
+        override="min.insync.replicas=2",
+    )
     addresses = parse_addresses(cluster.bootstrap_server)
-    admin = AdminClient(connect(cluster))
+    admin = AdminClient(build_settings(cluster))
     metadata = admin.list_topics(timeout=TIMEOUT_S)
     assert addresses[0].port == port
     assert [(metadata.brokers[node].host, metadata.brokers[node].port) for node in (1, 2)] == list(addresses)
@@ -192,7 +204,7 @@ def test_each_broker_has_its_own_proxy_and_replicates_without_it(make_mock_clust
     assert admin.describe_configs([resource])[resource].result()["min.insync.replicas"].value == "2"
     fetches = cluster.fault("Fetch drop=before times=always optional")
     second_broker = cluster.fault("Produce node=2 elect=3001")
-    producer = Producer(connect(cluster, acks="all", **{"enable.idempotence": True}))
+    producer = Producer(build_settings(cluster, acks="all", **{"enable.idempotence": True}))
     errors = []
     for partition in (0, 1):
         producer.produce("orders", b"a", partition=partition, on_delivery=lambda error, _: errors.append(error))
@@ -217,17 +229,21 @@ def test_an_old_client_with_raw_sasl_tokens_reaches_the_oldest_release(make_mock
 def test_the_control_port_shows_proxied_requests_without_passwords(kafka_tools):
     kafka_tools("4.4.0")
     with control_port() as port:
-        cluster = port.make(real_brokers=1, proxy_brokers=True, topic="orders", sasl_user="alice=wonderland")
+        cluster = port.start_cluster(real_brokers=1, proxy_brokers=True, topic="orders", sasl_user="alice=wonderland")
         path = f"/clusters/{cluster['id']}"
-        assert port.ask("POST", f"{path}/faults", {"api": "Produce", "error": "INVALID_RECORD"}).status == 201
+        response = port.request("POST", f"{path}/faults", {"api": "Produce", "error": "INVALID_RECORD"})
+        assert response.status == HTTPStatus.CREATED
         settings = {
-            "bootstrap.servers": cluster["bootstrap_server"], "security.protocol": "SASL_PLAINTEXT",
-            "sasl.mechanism": "PLAIN", "sasl.username": "alice", "sasl.password": "wonderland",
-        }  # fmt: skip
+            "bootstrap.servers": cluster["bootstrap_server"],
+            "security.protocol": "SASL_PLAINTEXT",
+            "sasl.mechanism": "PLAIN",
+            "sasl.username": "alice",
+            "sasl.password": "wonderland",
+        }
         assert produce(settings, "orders", [b"a"]) == ["INVALID_RECORD"]
-        (request,) = port.ask("GET", f"{path}/requests?api=Produce").body
+        (request,) = port.request("GET", f"{path}/requests?api=Produce").body
         assert request["node"] == 1
         assert request["principal"] == "User:alice"
-        assert request["errors"] == {"INVALID_RECORD": 87}
-        logins = port.ask("GET", f"{path}/requests?api=SaslAuthenticate").body
-        assert {login["body"]["authBytes"] for login in logins} == {"[hidden]"}
+        assert request["errors"] == {"INVALID_RECORD": ErrorCode.INVALID_RECORD}
+        authentications = port.request("GET", f"{path}/requests?api=SaslAuthenticate").body
+        assert {request["body"]["authBytes"] for request in authentications} == {"[hidden]"}

@@ -1,6 +1,6 @@
-"""The same frames to real 4.4.0 controllers and to the mock: 55, 80, 81, 82 answer with the same codes (§ 3, § 6).
+"""Compares the mock's error codes for DescribeQuorum and the three voter APIs with real 4.4.0 controllers.
 
-Left out: an update that a real leader is sent about itself, since it stops with a fault.
+No UpdateRaftVoter names the leader itself, because that crashes a real leader.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 
 from .real_kafka import CLUSTER_ID, RealController, RealQuorum
 
-OTHER = uuid.UUID(int=77)
-NOBODY = uuid.UUID(int=0)
+UNKNOWN_DIRECTORY = uuid.UUID(int=77)
+ZERO_DIRECTORY = uuid.UUID(int=0)
 METADATA = "__cluster_metadata"
 
 
-def _ask(address: str, message: Message, version: int) -> Message:
+def _send(address: str, message: Message, version: int) -> Message:
     host, _, port = address.rpartition(":")
     key = message.schema().api_key
     assert key is not None
@@ -46,114 +46,136 @@ def _ask(address: str, message: Message, version: int) -> Message:
     return kafkaproto.decode_response(frame, key, version).body
 
 
-def _describe(*topics: tuple[str, list[int]]) -> DescribeQuorumRequest:
-    return DescribeQuorumRequest(
-        topics=[TopicData(topic_name=name, partitions=[PartitionData(partition_index=one) for one in indexes])
-                for name, indexes in topics]
-    )  # fmt: skip
+def _build_describe(*topics: tuple[str, list[int]]) -> DescribeQuorumRequest:
+    topic_data = []
+    for name, indexes in topics:
+        partitions = [PartitionData(partition_index=index) for index in indexes]
+        topic_data.append(TopicData(topic_name=name, partitions=partitions))
+    return DescribeQuorumRequest(topics=topic_data)
 
 
-def _leader(address: str) -> tuple[int, int, dict[int, uuid.UUID]]:
-    """Id and epoch of the leader at that address, and the voters' directories."""
-    answer = _ask(address, _describe((METADATA, [0])), 2)
-    assert isinstance(answer, DescribeQuorumResponse)
-    partition = answer.topics[0].partitions[0]
-    voters = {one.replica_id: one.replica_directory_id for one in partition.current_voters}
-    return partition.leader_id, partition.leader_epoch, voters
+def _read_leader_and_epoch(address: str) -> tuple[int, int]:
+    response = _send(address, _build_describe((METADATA, [0])), version=2)
+    assert isinstance(response, DescribeQuorumResponse)
+    partition = response.topics[0].partitions[0]
+    return partition.leader_id, partition.leader_epoch
 
 
-def _adds(leader: int) -> Iterator[tuple[Message, int]]:
+def _generate_adds(leader: int) -> Iterator[tuple[Message, int]]:
     def add(version: int = 1, **fields: Any) -> tuple[Message, int]:
-        given = {
-            "cluster_id": None, "timeout_ms": 1000, "voter_id": 9991, "voter_directory_id": OTHER,
+        defaults = {
+            "cluster_id": None,
+            "timeout_ms": 1000,
+            "voter_id": 9991,
+            "voter_directory_id": UNKNOWN_DIRECTORY,
             "listeners": [AddListener(name="CONTROLLER", host="127.0.0.1", port=1)],
-        }  # fmt: skip
-        return AddRaftVoterRequest(**{**given, **fields}), version
+        }
+        return AddRaftVoterRequest(**{**defaults, **fields}), version
 
-    elsewhere = [AddListener(name="X", host="127.0.0.1", port=1)]
+    other_listeners = [AddListener(name="X", host="127.0.0.1", port=1)]
     yield add()
-    yield add(0)
+    yield add(version=0)
     yield add(cluster_id="")
     yield add(cluster_id=CLUSTER_ID, listeners=[])
-    yield add(listeners=elsewhere)
-    yield add(voter_directory_id=NOBODY)
+    yield add(listeners=other_listeners)
+    yield add(voter_directory_id=ZERO_DIRECTORY)
     yield add(voter_id=-1, listeners=[])
-    yield add(voter_id=leader, listeners=elsewhere)
+    yield add(voter_id=leader, listeners=other_listeners)
     yield add(voter_id=leader)
 
 
-def _removes(leader: int) -> Iterator[tuple[Message, int]]:
-    def remove(voter_id: int, directory_id: uuid.UUID = OTHER, cluster_id: str | None = None) -> tuple[Message, int]:
+def _generate_removes(leader: int) -> Iterator[tuple[Message, int]]:
+    def remove(
+        voter_id: int, directory_id: uuid.UUID = UNKNOWN_DIRECTORY, cluster_id: str | None = None
+    ) -> tuple[Message, int]:
         return RemoveRaftVoterRequest(cluster_id=cluster_id, voter_id=voter_id, voter_directory_id=directory_id), 0
 
     yield remove(9991)
-    yield remove(9991, NOBODY)
+    yield remove(9991, ZERO_DIRECTORY)
     yield remove(-1)
-    yield remove(9991, NOBODY, "x")
+    yield remove(9991, ZERO_DIRECTORY, cluster_id="x")
     yield remove(leader)
 
 
-def _updates(epoch: int) -> Iterator[tuple[Message, int]]:
+def _generate_updates(epoch: int) -> Iterator[tuple[Message, int]]:
     def update(lowest: int = 0, highest: int = 1, **fields: Any) -> tuple[Message, int]:
-        given = {
-            "cluster_id": CLUSTER_ID, "current_leader_epoch": epoch, "voter_id": 9991, "voter_directory_id": OTHER,
+        defaults = {
+            "cluster_id": CLUSTER_ID,
+            "current_leader_epoch": epoch,
+            "voter_id": 9991,
+            "voter_directory_id": UNKNOWN_DIRECTORY,
             "listeners": [UpdateListener(name="CONTROLLER", host="127.0.0.1", port=1)],
             "kraft_version_feature": KRaftVersionFeature(min_supported_version=lowest, max_supported_version=highest),
-        }  # fmt: skip
-        return UpdateRaftVoterRequest(**{**given, **fields}), 0
+        }
+        return UpdateRaftVoterRequest(**{**defaults, **fields}), 0
 
     yield update()
     yield update(cluster_id="x", current_leader_epoch=epoch - 1)
     yield update(current_leader_epoch=epoch - 1, voter_id=-1)
     yield update(current_leader_epoch=epoch + 5)
     yield update(voter_id=-1, listeners=[])
-    yield update(voter_directory_id=NOBODY)
+    yield update(voter_directory_id=ZERO_DIRECTORY)
     yield update(listeners=[])
-    yield update(1, 0)
-    yield update(-1, 1)
-    yield update(2, 3)
+    yield update(lowest=1, highest=0)
+    yield update(lowest=-1, highest=1)
+    yield update(lowest=2, highest=3)
 
 
-def _describes() -> Iterator[tuple[Message, int]]:
+def _generate_describes() -> Iterator[tuple[Message, int]]:
     for version in range(3):
-        yield _describe((METADATA, [0])), version
+        yield _build_describe((METADATA, [0])), version
     for topics in ([], [("foo", [0])], [(METADATA, [1])], [(METADATA, [0, 1])], [(METADATA, [0]), ("foo", [0])]):
-        yield _describe(*topics), 2
+        yield _build_describe(*topics), 2
 
 
-def _codes(address: str, leader: int, epoch: int) -> list[str]:
-    found = []
-    for message, version in [*_adds(leader), *_removes(leader), *_updates(epoch), *_describes()]:
-        answer = _ask(address, message, version)
-        codes: list[Any] = [answer.error_code]  # type: ignore[attr-defined]
-        if isinstance(answer, DescribeQuorumResponse):
-            codes += [(one.partition_index, one.error_code) for topic in answer.topics for one in topic.partitions]
+def _collect_outcomes(address: str, *, leader_address: str) -> list[str]:
+    """Send every request to a node, and summarize each response in one line."""
+    leader, epoch = _read_leader_and_epoch(leader_address)
+    outcomes = []
+    for message, version in [
+        *_generate_adds(leader),
+        *_generate_removes(leader),
+        *_generate_updates(epoch),
+        *_generate_describes(),
+    ]:
+        response = _send(address, message, version)
+        codes: list[Any] = [response.error_code]  # type: ignore[attr-defined]
+        if isinstance(response, DescribeQuorumResponse):
+            codes += [
+                (partition.partition_index, partition.error_code)
+                for topic in response.topics
+                for partition in topic.partitions
+            ]
         else:
-            # A refusal at a follower has an empty text, a success none.
-            text = getattr(answer, "error_message", "")
+            # A follower rejects with an empty message, and a success has a null message.
+            text = getattr(response, "error_message", "")
             codes += [text is None, text == ""]
-        found.append(f"{message.NAME} v{version} {codes}")
-    return found
+        outcomes.append(f"{message.NAME} v{version} {codes}")
+    return outcomes
 
 
-def test_the_leader_of_a_dynamic_quorum(
+def test_dynamic_quorum_leader_returns_the_same_errors_as_kafka(
     real_controller: RealController, make_mock_controller: MakeMockController
 ) -> None:
     mock = make_mock_controller(behaviour="vanilla", cluster_id=CLUSTER_ID)
-    assert _codes(mock.bootstrap, *_leader(mock.bootstrap)[:2]) == _codes(
-        real_controller.bootstrap, *_leader(real_controller.bootstrap)[:2]
-    )
+
+    actual = _collect_outcomes(mock.bootstrap, leader_address=mock.bootstrap)
+    expected = _collect_outcomes(real_controller.bootstrap, leader_address=real_controller.bootstrap)
+
+    assert actual == expected
 
 
 @pytest.mark.parametrize("follower", [False, True])
-def test_the_nodes_of_a_static_quorum(
+def test_static_quorum_node_returns_the_same_errors_as_kafka(
     follower: bool, static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster
 ) -> None:
-    nodes = ",".join(f"{one}=4.4/vanilla" for one in static_quorum.node_ids)
+    nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in static_quorum.node_ids)
     mock = make_mock_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID)
     active = static_quorum.active()
-    leader, epoch, _ = _leader(active.bootstrap)
-    mock_leader, mock_epoch, _ = _leader(mock.active.bootstrap)
     real_node = static_quorum.followers()[0] if follower else active
     mock_node = mock.nodes[3002] if follower else mock.active
-    assert _codes(mock_node.bootstrap, mock_leader, mock_epoch) == _codes(real_node.bootstrap, leader, epoch)
+
+    actual = _collect_outcomes(mock_node.bootstrap, leader_address=mock.active.bootstrap)
+    expected = _collect_outcomes(real_node.bootstrap, leader_address=active.bootstrap)
+
+    assert actual == expected

@@ -32,27 +32,37 @@ def produce_and_consume(settings):
 
 
 @pytest.mark.parametrize("page", ["real-brokers.md", "broker-faults.md"])
-def test_documentation(tmp_path, kafka_tools, page):
+def test_documented_examples_work(tmp_path, kafka_tools, page):
     kafka_tools("4.4.0")
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read((ROOT / "docs" / page).read_text("utf-8"))
 
 
-def test_secured_cluster(make_mock_cluster, kafka_tools):
+def test_real_brokers_share_the_mocks_users_and_acls(make_mock_cluster, kafka_tools):
     kafka_tools("4.4.0")
     password = 'wönder "land\\'
     cluster = make_mock_cluster(
-        nodes="1=4.4,2=4.4,4=4.4", real_brokers=2, topic="orders", tls="auto", authorizer="standard",
-        sasl_user=["alice=wonderland", f"bob@example.org={password}"], super_users="User:alice",
-    )  # fmt: skip
+        nodes="1=4.4,2=4.4,4=4.4",
+        real_brokers=2,
+        topic="orders",
+        tls="auto",
+        authorizer="standard",
+        sasl_user=["alice=wonderland", f"bob@example.org={password}"],
+        super_users="User:alice",
+    )
     alice = {
-        "bootstrap.servers": cluster.bootstrap_server, "security.protocol": "SASL_SSL", "sasl.username": "alice",
-        "sasl.password": "wonderland", "sasl.mechanism": "SCRAM-SHA-512", "ssl.ca.location": cluster.ca_file,
-    }  # fmt: skip
+        "bootstrap.servers": cluster.bootstrap_server,
+        "security.protocol": "SASL_SSL",
+        "sasl.username": "alice",
+        "sasl.password": "wonderland",
+        "sasl.mechanism": "SCRAM-SHA-512",
+        "ssl.ca.location": cluster.ca_file,
+    }
     admin = AdminClient(alice)
     brokers = admin.list_topics(timeout=TIMEOUT_S).brokers
     assert sorted(brokers) == [3, 5]
     assert {f"{broker.host}:{broker.port}" for broker in brokers.values()} == set(cluster.bootstrap_server.split(","))
+
     cluster.elect(2)
     # The mock's own broker listener refers clients to the real brokers.
     produce_and_consume({**alice, "bootstrap.servers": str(cluster.cluster.addresses("broker")[1])})
@@ -74,14 +84,20 @@ def test_secured_cluster(make_mock_cluster, kafka_tools):
     assert cluster.received
 
 
-async def test_oldest_release_with_client_certificates(kafka_tools):
+async def test_oldest_release_accepts_client_certificates(kafka_tools):
     tools = kafka_tools("3.9.1")
     async with arunning(
-        real_brokers=1, release="3.9", quorum="static", tls="auto", override="ssl.client.auth=required",
-        authorizer="standard", super_users="User:CN=mock-controller,OU=mock-controller,O=mock-controller",
-    ) as mock:  # fmt: skip
+        real_brokers=1,
+        release="3.9",
+        quorum="static",
+        tls="auto",
+        override="ssl.client.auth=required",
+        authorizer="standard",
+        super_users="User:CN=mock-controller,OU=mock-controller,O=mock-controller",
+    ) as mock:
         arguments = "cluster-id", "--bootstrap-server", mock.bootstrap_server, "--config", mock.client_properties
-        assert mock.cluster_id in (await trio.to_thread.run_sync(tools.cluster, *arguments)).stdout
+        result = await trio.to_thread.run_sync(tools.cluster, *arguments)
+        assert mock.cluster_id in result.stdout
         log = trio.Path(mock.cluster.ready_facts["broker_logs"]["1"])
         assert "Kafka version: 3.9." in await log.read_text()
     assert not await log.parent.exists()

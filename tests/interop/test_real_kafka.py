@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from collections.abc import Callable
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .real_kafka import (
@@ -18,10 +20,10 @@ from .real_kafka import (
     RealController,
     RealQuorum,
     Voter,
+    add_stale_registration,
     describe_cluster,
     random_uuid,
     running_nodes,
-    stale_registration,
 )
 
 if TYPE_CHECKING:
@@ -29,15 +31,15 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
-def test_tools_of_several_releases_ask_for_the_cluster_id(
+def test_tools_of_several_releases_print_the_cluster_id(
     real_controller: RealController, kafka_tools: GetKafkaTools, version: str
 ) -> None:
-    done = kafka_tools(version).cluster("cluster-id", "--bootstrap-controller", real_controller.bootstrap)
-    assert done.returncode == 0
-    assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
-    assert done.stderr == ""
+    result = kafka_tools(version).cluster("cluster-id", "--bootstrap-controller", real_controller.bootstrap)
+    assert result.returncode == 0
+    assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+    assert result.stderr == ""
     # A registration that isn't listed under its real address would cost the client a minute.
-    assert done.seconds < 20
+    assert result.seconds < 20
 
 
 def test_a_stale_registration_is_listed_until_it_is_unregistered(
@@ -51,7 +53,7 @@ def test_a_stale_registration_is_listed_until_it_is_unregistered(
         "--id",
         str(controller_id),
     )
-    stale_registration(real_controller, controller_id)
+    add_stale_registration(real_controller, controller_id)
     assert real_controller.registered()[controller_id] == ("127.0.0.1", 1)
     listed = tools.cluster("list-endpoints", "--bootstrap-controller", real_controller.bootstrap)
     assert str(controller_id) in [line.split()[0] for line in listed.stdout.splitlines()]
@@ -68,11 +70,11 @@ def test_a_stale_registration_is_listed_until_it_is_unregistered(
     assert "ControllerIdNotRegisteredException" in again.stderr
 
 
-def test_the_features_of_a_stale_registration_count(
+def test_stale_registration_blocks_a_feature_that_it_lacks(
     real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
 ) -> None:
-    """F1: a registration that lacks the wanted level blocks it."""
-    stale_registration(real_controller, controller_id, features=FEATURES_OF_4_0)
+    """F1."""
+    add_stale_registration(real_controller, controller_id, features=FEATURES_OF_4_0)
     update = (
         "--bootstrap-controller",
         real_controller.bootstrap,
@@ -89,16 +91,16 @@ def test_the_features_of_a_stale_registration_count(
     )
 
 
-def test_a_tool_goes_through_a_broker(
+def test_controller_is_unregistered_through_a_broker(
     real_cluster: RealCluster, kafka_tools: GetKafkaTools, controller_id: int
 ) -> None:
     controller, broker = real_cluster
-    stale_registration(controller, controller_id)
-    done = kafka_tools("4.4.0").cluster(
+    add_stale_registration(controller, controller_id)
+    result = kafka_tools("4.4.0").cluster(
         "unregister-controller", "--bootstrap-server", broker.bootstrap, "--id", str(controller_id)
     )
-    assert done.returncode == 0
-    assert done.stdout == f"Controller {controller_id} is no longer registered.\n"
+    assert result.returncode == 0
+    assert result.stdout == f"Controller {controller_id} is no longer registered.\n"
     assert controller_id not in controller.registered()
 
 
@@ -110,15 +112,15 @@ def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuor
         view = describe_cluster(node.host, node.port)
         assert view.active_id == active.node_id
         assert set(view.nodes) == {3000, 3001, 3002}
-    done = kafka_tools("4.4.0").cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
-    assert done.stdout == f"Cluster ID: {CLUSTER_ID}\n"
+    result = kafka_tools("4.4.0").cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
+    assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
 
 
 @pytest.mark.parametrize(
     ("version", "quorum", "metadata_version", "kraft_version"),
     [("4.4.0", "dynamic", "4.3", 1), ("4.2.1", "static", "3.9-IV0", 0), ("4.0.2", "dynamic", None, 1)],
 )
-def test_release_quorum_and_metadata_version_are_as_asked(
+def test_controller_starts_with_the_requested_quorum_and_metadata_version(
     make_real_controller: Callable[..., RealController],
     kafka_tools: GetKafkaTools,
     version: str,
@@ -127,15 +129,11 @@ def test_release_quorum_and_metadata_version_are_as_asked(
     kraft_version: int,
 ) -> None:
     controller = make_real_controller(version, quorum=quorum, metadata_version=metadata_version)
-    done = kafka_tools(version).features("--bootstrap-controller", controller.bootstrap, "describe")
-    assert done.returncode == 0, done
-    finalized = {
-        line.split()[1]: line.split("FinalizedVersionLevel:")[1].split()[0]
-        for line in done.stdout.splitlines()
-        if line.startswith("Feature:")
-    }
-    latest = {"4.4.0": "4.3-IV0", "4.2.1": "3.9-IV0", "4.0.2": "4.0-IV3"}[version]
-    assert finalized["metadata.version"] == latest
+    result = kafka_tools(version).features("--bootstrap-controller", controller.bootstrap, "describe")
+    assert result.returncode == 0, result
+    finalized = dict(re.findall(r"^Feature: (\S+).*FinalizedVersionLevel: (\S+)", result.stdout, re.MULTILINE))
+    expected_level = {"4.4.0": "4.3-IV0", "4.2.1": "3.9-IV0", "4.0.2": "4.0-IV3"}[version]
+    assert finalized["metadata.version"] == expected_level
     assert finalized.get("kraft.version", "0") == str(kraft_version)
 
 
@@ -152,11 +150,11 @@ def test_an_observer_joins_and_a_node_comes_back_after_a_crash(
     assert observer.active_id() == 3000
 
 
-def test_below_metadata_version_15_nothing_is_registered(
+def test_describe_cluster_is_unsupported_below_metadata_version_15(
     make_real_controller: Callable[..., RealController],
 ) -> None:
     controller = make_real_controller("4.4.0", quorum="static", metadata_version="3.6")
-    assert describe_cluster(controller.host, controller.port).error == 35
+    assert describe_cluster(controller.host, controller.port).error == ErrorCode.UNSUPPORTED_VERSION
 
 
 def test_a_node_that_does_not_start_shows_its_log(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
@@ -186,7 +184,7 @@ def test_stopped_nodes_are_gone(make_real_controller: Callable[..., RealControll
         socket.create_connection((controller.host, controller.port), timeout=5)
 
 
-def test_a_voter_of_several_gets_its_own_port() -> None:
-    text = random_uuid()
-    assert len(text) == 22
-    assert Voter(3000, 19093, text).address == "127.0.0.1:19093"
+def test_voter_has_a_directory_id_and_a_loopback_address() -> None:
+    directory_id = random_uuid()
+    assert len(directory_id) == 22
+    assert Voter(3000, 19093, directory_id).address == "127.0.0.1:19093"

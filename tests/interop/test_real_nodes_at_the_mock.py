@@ -18,8 +18,8 @@ from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, jo
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController, StartRealNode
 from tests.unit.storage.client import Client
 
-from .broker_clients import BrokerClients, kinds_of_complaints, use_broker
-from .feature_requests import client, update
+from .broker_clients import BrokerClients, collect_log_warnings, use_broker
+from .feature_requests import open_client, try_upgrade
 from .kafka_frames import BROKER_ENDPOINT
 from .real_kafka import CLUSTER_ID, RealNode, describe_cluster, free_port, leads_quorum, wait_until
 
@@ -28,11 +28,10 @@ REAL = 3001
 BROKER = 1
 
 
-def test_n1_a_broker_works(make_mock_controller: MakeMockController, real_broker: StartRealNode) -> None:
-    """It fetches the log, registers, is unfenced, serves all kinds of clients, and has nothing to complain about.
-
-    Its heartbeats are frequent enough for a mock that fences soon.
-    """
+def test_n1_real_broker_serves_clients_without_logging_warnings(
+    make_mock_controller: MakeMockController, real_broker: StartRealNode
+) -> None:
+    """Its heartbeat interval is derived from the mock's session timeout."""
     mock = make_mock_controller(broker_session_timeout_ms=6000)
     broker = real_broker(mock, log_retention_ms=1000)
     properties = (broker.folder / "server.properties").read_text()
@@ -41,15 +40,17 @@ def test_n1_a_broker_works(make_mock_controller: MakeMockController, real_broker
     with BrokerClients("4.4.0", broker.bootstrap) as clients:
         use_broker(clients, BROKER, share=True)
     broker.stop()
-    assert kinds_of_complaints(broker) == set()
+    assert collect_log_warnings(broker) == set()
 
 
 def test_n1_a_broker_starts_again_though_the_mock_lost_its_log(kafka_tools: GetKafkaTools) -> None:
     """A mock in memory that starts under the same cluster id has another log."""
     kafka_tools("4.4.0")
     options: MockOptions = {
-        "cluster_id": CLUSTER_ID, "listen": f"127.0.0.1:{free_port()}", "broker_session_timeout_ms": 2000
-    }  # fmt: skip
+        "cluster_id": CLUSTER_ID,
+        "listen": f"127.0.0.1:{free_port()}",
+        "broker_session_timeout_ms": 2000,
+    }
     with running(**options) as mock:
         broker = join_mock(mock, "broker", "4.4.0", BROKER, {}).start()
         broker.stop()
@@ -61,96 +62,96 @@ def test_n1_a_broker_starts_again_though_the_mock_lost_its_log(kafka_tools: GetK
         broker.end(timeout=0)
 
 
-def voters(mock: MockController) -> VotersRecord:
-    return [one for one in mock.records if isinstance(one, VotersRecord)][-1]
+def get_voters_record(mock: MockController) -> VotersRecord:
+    return [record for record in mock.records if isinstance(record, VotersRecord)][-1]
 
 
-def followers(leader: RealNode) -> set[int]:
-    """Who fetches from a leader."""
+def list_observer_ids(leader: RealNode) -> set[int]:
     topics = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]
-    with client(leader.host, leader.port) as one:
-        answer = one.ask(DescribeQuorumRequest(topics=topics), 2)
-    return {one["replicaId"] for one in answer["topics"][0]["partitions"][0]["observers"]}
+    with open_client(leader.host, leader.port) as client:
+        response = client.ask(DescribeQuorumRequest(topics=topics), version=2)
+    partition = response["topics"][0]["partitions"][0]
+    return {observer["replicaId"] for observer in partition["observers"]}
 
 
-def names(mock: MockController, leader_id: int) -> None:
-    """Wait until the mock says that this node leads."""
+def wait_for_leader(mock: MockController, leader_id: int) -> None:
+    """Wait until the mock reports this node as the active controller."""
     wait_until(lambda: describe_cluster(mock.host, mock.port).active_id == leader_id, f"the mock names {leader_id}")
 
 
 def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """It joins the voters by itself, the mock leaves them, and the broker follows while the mock still runs. What
-    clients ask the mock's broker listener is forwarded (L1).
-
-    A mock that starts again on its directory doesn't lead beside it. One that has a copy does.
-    """
     kafka_tools("4.4.0")
-    join = {"controller.quorum.auto.join.enable": "true"}
+    auto_join = {"controller.quorum.auto.join.enable": "true"}
     with ExitStack() as nodes:
         with running(data_dir=tmp_path, broker_listen="127.0.0.1:0") as mock:
             real = nodes.enter_context(
-                JoiningNode("4.4.0", "controller", find_quorum(mock.bootstrap), REAL, properties=join)
+                JoiningNode("4.4.0", "controller", find_quorum(mock.bootstrap), REAL, properties=auto_join)
             )
-            wait_until(lambda: len(voters(mock).voters) == 2, "the real controller is a voter")
+            wait_until(lambda: len(get_voters_record(mock).voters) == 2, "the real controller is a voter")
             broker = nodes.enter_context(JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), BROKER))
-            own = next(one for one in voters(mock).voters if one.voter_id == MOCK)
-            request = RemoveRaftVoterRequest(cluster_id=None, voter_id=MOCK, voter_directory_id=own.voter_directory_id)
-            with client(mock.host, mock.port) as one:
-                assert one.ask(request, 0)["errorCode"] == ErrorCode.NONE
+
+            # The mock leaves the voter set, and the broker follows the new leader.
+            mock_voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK)
+            request = RemoveRaftVoterRequest(
+                cluster_id=None, voter_id=MOCK, voter_directory_id=mock_voter.voter_directory_id
+            )
+            with open_client(mock.host, mock.port) as client:
+                assert client.ask(request, version=0)["errorCode"] == ErrorCode.NONE
             wait_until(lambda: leads_quorum(real.host, real.port), "the real controller leads")
-            wait_until(lambda: BROKER in followers(real), "the broker follows it")
-            names(mock, REAL)
+            wait_until(lambda: BROKER in list_observer_ids(real), "the broker follows it")
+            wait_for_leader(mock, REAL)
+
+            # The mock's broker listener forwards to the new leader (L1).
             topic = CreatableTopic(name="t", num_partitions=1, replication_factor=1)
             host, _, port = mock.bootstrap_server.rpartition(":")
-            with client(host, int(port)) as one:
-                created = one.ask(CreateTopicsRequest(topics=[topic]), 7)
-            assert [one["errorCode"] for one in created["topics"]] == [ErrorCode.NONE]
+            with open_client(host, int(port)) as client:
+                created = client.ask(CreateTopicsRequest(topics=[topic]), version=7)
+            assert [result["errorCode"] for result in created["topics"]] == [ErrorCode.NONE]
+
+        # A restarted mock does not become a second leader, but a mock on a copy leads its own quorum.
         for _ in range(3):
-            with running(data_dir=tmp_path) as again:
-                names(again, REAL)
-                assert not leads_quorum(again.host, again.port)
+            with running(data_dir=tmp_path) as restarted:
+                wait_for_leader(restarted, REAL)
+                assert not leads_quorum(restarted.host, restarted.port)
                 assert leads_quorum(real.host, real.port)
         with running(from_=tmp_path, node_id=REAL) as rehearsal:
             assert leads_quorum(rehearsal.host, rehearsal.port)
         assert leads_quorum(real.host, real.port)
         assert broker.complaints() == []
-        assert [one for one in real.complaints() if "Performing controller activation" not in one] == []
+        assert [line for line in real.complaints() if "Performing controller activation" not in line] == []
 
 
 def test_d3_a_decommissioned_controller_that_comes_back_counts_again(kafka_tools: GetKafkaTools) -> None:
-    """What this project is for, with a real controller of 4.0 that was left behind."""
     kafka_tools("4.0.2")
     with running(release="4.2", metadata_version="3.9-IV0") as mock, Client(mock.port) as admin:
 
-        def marked() -> bool:
-            return DECOMMISSION_MARKER in [one.name for one in mock.registrations[REAL].features]
+        def is_marked() -> bool:
+            return DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[REAL].features]
 
         def upgrade() -> str:
-            return update(mock, "metadata.version", 29)
+            return try_upgrade(mock, "metadata.version", 29)
 
         with JoiningNode("4.0.2", "controller", find_quorum(mock.bootstrap), REAL) as old:
-            first = mock.registrations[REAL].incarnation_id
+            first_incarnation = mock.registrations[REAL].incarnation_id
             assert f"{REAL} " in upgrade()
             old.stop()
-            assert admin.retire(REAL) == 0
-            assert marked()
+            assert admin.retire(REAL) == ErrorCode.NONE
+            assert is_marked()
             old.restart()
-            wait_until(lambda: mock.registrations[REAL].incarnation_id != first, "it registers anew")
-            assert not marked()
+            wait_until(lambda: mock.registrations[REAL].incarnation_id != first_incarnation, "it registers again")
+            assert not is_marked()
             assert f"{REAL} " in upgrade()
-        assert admin.retire(REAL) == 0
+        assert admin.retire(REAL) == ErrorCode.NONE
         assert upgrade() == ""
 
 
 def test_the_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """N4: of a file from elsewhere neither the quorum nor the folders are used. In a static quorum the broker gets the
-    list of voters.
-    """
+    """N4: the quorum and the directories in the config file are ignored, and the broker gets the mock's voters."""
     kafka_tools("4.4.0")
-    elsewhere = tmp_path / "elsewhere"
+    configured_dir = tmp_path / "elsewhere"
     config = tmp_path / "server.properties"
     config.write_text(
-        f"node.id=7\nlog.dirs={elsewhere}\nlisteners=SSL://:1\ncontroller.quorum.voters=1@there.example:1\n"
+        f"node.id=7\nlog.dirs={configured_dir}\nlisteners=SSL://:1\ncontroller.quorum.voters=1@there.example:1\n"
         "log.retention.ms=1000\n"
     )
     data = tmp_path / "data"
@@ -168,4 +169,4 @@ def test_the_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKafkaTools
             assert process.stdout.read() == ""
         assert process.returncode == 0
     assert (data / "meta.properties").exists()
-    assert not elsewhere.exists()
+    assert not configured_dir.exists()

@@ -1,4 +1,4 @@
-"""S3: a real tool that waits at a rehearsal which ends does not go on to the cluster that was copied."""
+"""Tests that Kafka's tool does not fail over from a stopped rehearsal to the cluster that was copied (S3)."""
 
 from __future__ import annotations
 
@@ -18,35 +18,46 @@ from .conftest import NEWEST
 STALE = 9990
 
 
-def _was_asked(mock: MockController) -> bool:
-    return any(one.api_key == ApiKey.UNREGISTER_CONTROLLER for one in mock.received)
+def _received_unregister(mock: MockController) -> bool:
+    return any(request.api_key == ApiKey.UNREGISTER_CONTROLLER for request in mock.received)
 
 
-@pytest.mark.parametrize("kept", [False, True])
-def test_the_tool_gives_up(kafka_tools: GetKafkaTools, tmp_path: Path, kept: bool) -> None:
-    """The copied cluster has two voters, and one still runs where its registration says.  ``kept``: the rehearsal goes
-    on by ``--data-dir`` alone.
+@pytest.mark.parametrize("restarted", [False, True])
+def test_tool_fails_without_contacting_the_original_cluster(
+    kafka_tools: GetKafkaTools, tmp_path: Path, restarted: bool
+) -> None:
+    """One voter of the original cluster still runs at its registered address.
+
+    With ``restarted``, the rehearsal resumes from ``--data-dir`` alone.
     """
     tools = kafka_tools(NEWEST)
-    patience = tmp_path / "client.properties"
-    patience.write_text("default.api.timeout.ms=6000\nrequest.timeout.ms=3000\n")
+    client_config = tmp_path / "client.properties"
+    client_config.write_text("default.api.timeout.ms=6000\nrequest.timeout.ms=3000\n")
     quorum: dict[str, Any] = {"quorum": "static", "voters": "3000,3001", "behaviour": "vanilla"}
     with running(data_dir=tmp_path / "real", register=[f"{STALE}=4.0"], **quorum) as real:
         options: dict[str, Any] = {"from_": tmp_path / "real", "node_id": 3001, "behaviour": "vanilla"}
-        if kept:
+        if restarted:
             options["data_dir"] = tmp_path / "copy"
             with running(**options):
                 pass
             del options["from_"]
-        with ThreadPoolExecutor(1) as beside:
+
+        with ThreadPoolExecutor(1) as pool:
             with running(**options) as rehearsal:
                 rehearsal.hold_commits()
-                done = beside.submit(
-                    tools.cluster, "unregister-controller", "--bootstrap-controller", rehearsal.bootstrap,
-                    "--id", str(STALE), "--config", str(patience),
-                )  # fmt: skip
-                wait_until(lambda: done.done() or _was_asked(rehearsal), "the tool has asked")
-                assert not done.done(), done.result().stderr
-            assert done.result().returncode == 1
+                tool_run = pool.submit(
+                    tools.cluster,
+                    "unregister-controller",
+                    "--bootstrap-controller",
+                    rehearsal.bootstrap,
+                    "--id",
+                    str(STALE),
+                    "--config",
+                    str(client_config),
+                )
+                wait_until(lambda: tool_run.done() or _received_unregister(rehearsal), "the tool has asked")
+                assert not tool_run.done(), tool_run.result().stderr
+            assert tool_run.result().returncode == 1
+
         assert real.received == []
         assert STALE in real.registrations

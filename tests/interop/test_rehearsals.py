@@ -1,4 +1,4 @@
-"""docs/rehearsal.md with real Kafka, while the cluster that was copied runs and stays as it is (N4).
+"""Runs docs/rehearsal.md on a copy of a running Kafka cluster, which must not be affected (N4).
 
 `make live-test` runs this with more releases than the newest.
 """
@@ -24,7 +24,7 @@ from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
-from tests.unit.mock_broker.process import started
+from tests.unit.mock_broker.process import running_broker_process
 
 from .real_kafka import RealBroker, RealController, RealNode, free_port
 
@@ -39,50 +39,52 @@ class Cluster(NamedTuple):
     bootstrap: str
 
 
-class Kind(NamedTuple):
-    """What the cluster was that is copied."""
+class Topology(NamedTuple):
+    """The setup of the cluster that is copied."""
 
     metadata_version: str
     quorum: Literal["static", "dynamic"] = "dynamic"
     combined: bool = False
 
 
-KINDS = {"4.2.1": Kind("4.0", combined=True), "4.0.2": Kind("3.9", "static", combined=True)}
-"""By release.  Of any other, controller and broker are two nodes."""
+TOPOLOGIES = {"4.2.1": Topology("4.0", combined=True), "4.0.2": Topology("3.9", "static", combined=True)}
+"""By release. In other releases, the controller and the broker are separate nodes."""
 
 
 @contextmanager
-def running(version: str) -> Iterator[Cluster]:
-    """The cluster that is copied."""
-    kind = KINDS.get(version, Kind("4.0"))
+def running_source_cluster(version: str) -> Iterator[Cluster]:
+    metadata_version, quorum, combined = TOPOLOGIES.get(version, Topology("4.0"))
+    if not combined:
+        with (
+            RealController(version, 3000, quorum, metadata_version=metadata_version) as controller,
+            RealBroker(controller) as broker,
+        ):
+            yield Cluster(controller, broker, broker.bootstrap)
+        return
+
     port = free_port()
-    brokers_port = free_port()
-    both = {
+    broker_port = free_port()
+    combined_properties = {
         "process.roles": "broker,controller",
-        "listeners": f"CONTROLLER://127.0.0.1:{port},PLAINTEXT://127.0.0.1:{brokers_port}",
+        "listeners": f"CONTROLLER://127.0.0.1:{port},PLAINTEXT://127.0.0.1:{broker_port}",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
     }
     with RealController(
-        version, 1 if kind.combined else 3000, kind.quorum, metadata_version=kind.metadata_version,
-        properties=both if kind.combined else None, port=port if kind.combined else 0,
-    ) as controller:  # fmt: skip
-        if kind.combined:
-            yield Cluster(controller, controller, f"127.0.0.1:{brokers_port}")
-        else:
-            with RealBroker(controller) as broker:
-                yield Cluster(controller, broker, broker.bootstrap)
+        version, 1, quorum, metadata_version=metadata_version, properties=combined_properties, port=port
+    ) as node:
+        yield Cluster(node, node, f"127.0.0.1:{broker_port}")
 
 
 def write_orders(cluster: Cluster) -> None:
-    """Three messages in a partition that all three brokers are said to have in sync."""
+    """Write three records to a partition whose ISR has all three brokers."""
     tools = cluster.broker.tools
-    at = ("--bootstrap-server", cluster.bootstrap, "--topic", "orders")
-    for tool, more, said in (
+    connection = ("--bootstrap-server", cluster.bootstrap, "--topic", "orders")
+    for tool, options, stdin in (
         ("kafka-topics", ("--create", "--replica-assignment", "1:2:3"), ""),
         ("kafka-console-producer", ("--request-required-acks", "1"), "one\ntwo\nthree\n"),
     ):
-        done = tools.run(main_class(tool, tools.version), *at, *more, stdin=said)
-        assert done.returncode == 0, done.stderr
+        result = tools.run(main_class(tool, tools.version), *connection, *options, stdin=stdin)
+        assert result.returncode == 0, result.stderr
 
 
 def create_unsynced_partition(cluster: Cluster) -> None:
@@ -107,25 +109,29 @@ def create_unsynced_partition(cluster: Cluster) -> None:
         assert reassigned.responses[0].partitions[0].error_code == ErrorCode.NONE
 
 
-def registrations(cluster: Cluster) -> int:
-    """How often the controller has taken a broker's registration."""
+def count_registrations(cluster: Cluster) -> int:
     return cluster.controller.log().count("RegisterBrokerRecord(")
 
 
-def test_n4_it_is_as_the_page_says(any_release: str, kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """Nothing registers at the real cluster's controller meanwhile."""
+def test_n4_documented_rehearsal_leaves_the_source_cluster_untouched(
+    any_release: str, kafka_tools: GetKafkaTools, tmp_path: Path
+) -> None:
     kafka_tools(any_release)
-    with running(any_release) as cluster, ExitStack() as others:
-        for number in ("2", "3"):
-            others.enter_context(started("-C", cluster.controller.bootstrap, "--id", number)).ready()
+    with running_source_cluster(any_release) as cluster, ExitStack() as mock_brokers:
+        for broker_id in ("2", "3"):
+            mock_brokers.enter_context(
+                running_broker_process("-C", cluster.controller.bootstrap, "--id", broker_id)
+            ).ready()
         write_orders(cluster)
         create_unsynced_partition(cluster)
-        before = registrations(cluster)
+        before = count_registrations(cluster)
         assert before > 0
         page = PAGE.replace("/var/lib/kafka/data", str(cluster.broker.data_folder))
         page = page.replace("/var/lib/kafka/metadata", str(cluster.controller.data_folder))
-        folder = tmp_path / "my rehearsal"
-        folder.mkdir()
-        with Session(folder) as session:
-            Reader(folder, session).read(page)
-        assert registrations(cluster) == before
+        directory = tmp_path / "my rehearsal"
+        directory.mkdir()
+
+        with Session(directory) as session:
+            Reader(directory, session).read(page)
+
+        assert count_registrations(cluster) == before

@@ -14,9 +14,9 @@ from mockcontroller.real_kafka.process import wait_until
 from tests.unit.tools.in_process import run
 
 from .conftest import NEWEST
-from .real_kafka import RealBroker, RealQuorum, stale_registration
+from .real_kafka import RealBroker, RealQuorum, add_stale_registration
 
-OLD = {"metadata.version": (1, 15)}
+OLD_RANGES = {"metadata.version": (1, 15)}
 
 
 def reregister(node, target):
@@ -32,57 +32,67 @@ async def read_registrations(node):
 
 def assert_rejected(node, target, reason):
     before = trio.run(read_registrations, node)
-    done = reregister(node, target)
-    assert done.returncode == 1
-    assert "no longer counts" not in done.stdout
-    assert reason in done.stderr
+    result = reregister(node, target)
+    assert result.returncode == 1
+    assert "no longer counts" not in result.stdout
+    assert reason in result.stderr
     assert trio.run(read_registrations, node) == before
 
 
-def test_a_static_quorum_where_a_broker_has_the_stale_id(kafka_tools, any_release):
+def test_only_the_stale_controller_is_reregistered_even_if_a_broker_has_its_id(kafka_tools, any_release):
     kafka_tools(any_release)
     snapshots = {"metadata.log.max.snapshot.interval.ms": "1000"}
     with RealQuorum(any_release, (1, 2), metadata_version="3.7-IV0", properties=snapshots) as quorum:
-        leader, (follower,) = quorum.active(), quorum.followers()
-        stale_registration(leader, 9, features=OLD)
+        leader = quorum.active()
+        (follower,) = quorum.followers()
+        add_stale_registration(leader, 9, features=OLD_RANGES)
         assert_rejected(follower, leader.node_id, "is the active controller")
         assert_rejected(follower, follower.node_id, "is a voter")
         assert_rejected(follower, 8, "is not registered")
+
         upgrade = ("--bootstrap-controller", quorum.bootstrap, "upgrade", "--feature", "metadata.version=19")
-        assert run(kafka_features.main, *upgrade)[0] == 1
+        exit_code, _, _ = run(kafka_features.main, *upgrade)
+        assert exit_code == 1
+
         with RealBroker(leader, 9):
-            done = reregister(follower, 9)
-            assert done.returncode == 0, done.stderr
-            assert "fetches as 9 is a broker" in done.stdout
-            assert run(kafka_features.main, *upgrade)[0] == 0
+            result = reregister(follower, 9)
+            assert result.returncode == 0, result.stderr
+            assert "fetches as 9 is a broker" in result.stdout
+            exit_code, _, _ = run(kafka_features.main, *upgrade)
+            assert exit_code == 0
 
 
-def test_a_running_or_paused_observer_and_a_leftover_static_voter(make_real_controller):
+def test_running_observer_paused_observer_and_static_voter_are_rejected(make_real_controller):
     leader = make_real_controller(NEWEST, 1)
     observer = make_real_controller(NEWEST, 2, join=leader)
     assert_rejected(leader, 2, "is fetching")
+
     os.kill(observer.pid, signal.SIGSTOP)
     # The leader records a held fetch again when it completes.
     with AdminClient(bootstrap_controllers=leader.bootstrap) as admin:
         wait_until(lambda: admin.describe_metadata_quorum().find_fetch_age_ms(2) > 1000, "its last fetch has ended")
     assert_rejected(leader, 2, "may be paused")
-    first_registration = trio.run(read_registrations, leader)[1]
+
+    first_registration = trio.run(read_registrations, leader)[leader.node_id]
     observer.kill()
     leader.kill()
     with (leader.folder / "server.properties").open("a") as file:
         file.write(f"controller.quorum.voters=1@{leader.bootstrap},2@{observer.bootstrap}\n")
     leader.restart()
-    wait_until(lambda: trio.run(read_registrations, leader)[1] != first_registration, "the leader's new registration")
+    wait_until(
+        lambda: trio.run(read_registrations, leader)[leader.node_id] != first_registration,
+        "the leader's new registration",
+    )
     assert_rejected(leader, 2, "is in controller.quorum.voters")
 
 
-def test_a_guard_that_cannot_be_checked(make_real_controller):
+def test_reregistration_requires_permission_to_check_the_guards(make_real_controller):
     authorizer = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found": "true",
     }
     node = make_real_controller(NEWEST, properties=authorizer)
-    stale_registration(node, 9)
+    add_stale_registration(node, 9)
     grant = ("--bootstrap-controller", node.bootstrap, "--add", "--cluster", "--allow-principal", "User:ANONYMOUS")
     assert node.tools.acls(*grant, "--operation", "Alter", "--operation", "ClusterAction").returncode == 0
     assert_rejected(node, 9, "without DESCRIBE_CONFIGS")

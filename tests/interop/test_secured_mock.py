@@ -1,8 +1,9 @@
-"""L2: Kafka's own tools and clients at a mock with TLS and logins, and what its log says of those that it refuses."""
+"""Tests Kafka's tools, clients and brokers against a mock with TLS and SASL (L2)."""
 
 from __future__ import annotations
 
 import datetime
+import logging
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -22,84 +23,118 @@ from .java_programs import run_java
 
 SECRET = "secret-of-alice-5b20"
 USER = f"alice={SECRET}"
-REFUSED = "SslAuthenticationException"
-REQUIRED = "ssl.client.auth=required"
+TLS_ERROR = "SslAuthenticationException"
+CLIENT_AUTH = "ssl.client.auth=required"
 
 
-def test_a_real_tool_logs_in(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    """By SASL_SSL with SCRAM, and with what the mock made for that."""
+def test_kafkas_tool_authenticates_with_the_generated_client_properties(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
     mock = make_mock_controller(tls="auto", sasl_user=USER)
-    done = kafka_tools("4.4.0").cluster(
+    result = kafka_tools("4.4.0").cluster(
         "cluster-id", "--bootstrap-controller", mock.bootstrap, "--command-config", mock.client_properties
     )
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.strip() == f"Cluster ID: {mock.cluster_id}", done.stderr
-    assert {one.principal for one in mock.received} == {"User:alice"}
+    assert result.returncode == 0, result.stderr
+    assert result.stdout.strip() == f"Cluster ID: {mock.cluster_id}", result.stderr
+    assert {request.principal for request in mock.received} == {"User:alice"}
 
 
-def test_who_gets_in_by_tls_and_why_others_do_not(
+def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
     make_mock_controller: MakeMockController,
     kafka_tools: GetKafkaTools,
     tmp_path: Path,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    """Each refusal is a line in the mock's log. As at a real node, Java hears of it at once if both sides have TLS."""
+    """As with a real node, Java fails immediately if both sides use TLS."""
     past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
     (tmp_path / "strangers").mkdir()
-    company, strangers = (Certificates(folder, trustme.CA()) for folder in (tmp_path, tmp_path / "strangers"))
-    trust = company.trust()
+    company = Certificates(tmp_path, trustme.CA())
+    strangers = Certificates(tmp_path / "strangers", trustme.CA())
+    trust = company.write_trust_store()
     tls = {"security.protocol": "SSL"}
-    expired = company.key("127.0.0.1", not_after=past)
-    good = company.key("127.0.0.1")
+    expired = company.write_key_store("127.0.0.1", not_after=past)
+    valid = company.write_key_store("127.0.0.1")
 
-    def secured(*more: str, **settings: str) -> str:
-        """The address of a mock with TLS."""
-        named = [f"{name}={value}" for name, value in {**trust, **settings}.items()]
-        return make_mock_controller(override=["listener.security.protocol.map=CONTROLLER:SSL", *named, *more]).bootstrap
+    def start_tls_mock(*extra_overrides: str, **settings: str) -> str:
+        """Start a mock with TLS, and return its address."""
+        overrides = [f"{name}={value}" for name, value in {**trust, **settings}.items()]
+        return make_mock_controller(
+            override=["listener.security.protocol.map=CONTROLLER:SSL", *overrides, *extra_overrides]
+        ).bootstrap
 
-    logins = make_mock_controller(tls="auto", sasl_user=USER)
+    sasl_mock = make_mock_controller(tls="auto", sasl_user=USER)
     plain = make_mock_controller().bootstrap
-    wrong = {**read_properties(Path(logins.client_properties)), **build_sasl_properties("alice", "wrong", ["PLAIN"])}
-    # Java goes on trying where one side speaks no TLS.
-    short = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
+    invalid_password = {
+        **read_properties(Path(sasl_mock.client_properties)),
+        **build_sasl_properties("alice", "wrong", ["PLAIN"]),
+    }
+    # Java keeps retrying if only one side uses TLS.
+    short_timeouts = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
     no_ca = "it doesn't accept this listener's certificate"
     no_tls = "it does not use TLS, which this listener requires"
+    # The address, the client's settings, Java's result, and the reason in the mock's log.
     cases: list[tuple[str, Mapping[str, str], str, str]] = [
         (
-            logins.bootstrap,
-            wrong,
+            sasl_mock.bootstrap,
+            invalid_password,
             "SaslAuthenticationException",
             "its PLAIN authentication failed: 'alice' sent an invalid",
         ),
-        (secured(**good), tls | strangers.trust(), REFUSED, no_ca),
-        (secured(**expired), tls | trust, REFUSED, no_ca),
-        (secured(REQUIRED, **good), tls | trust | expired, REFUSED, "its certificate is rejected: certificate has exp"),
-        (secured(REQUIRED, **good), tls | trust, REFUSED, "it has no certificate, and this listener requires one"),
-        (secured(**good), short, "TimeoutException", no_tls),
-        (plain, tls | trust | short, "TimeoutException", "it looks like TLS (a ClientHello), and this listener is"),
+        (start_tls_mock(**valid), tls | strangers.write_trust_store(), TLS_ERROR, no_ca),
+        (start_tls_mock(**expired), tls | trust, TLS_ERROR, no_ca),
+        (
+            start_tls_mock(CLIENT_AUTH, **valid),
+            tls | trust | expired,
+            TLS_ERROR,
+            "its certificate is rejected: certificate has exp",
+        ),
+        (
+            start_tls_mock(CLIENT_AUTH, **valid),
+            tls | trust,
+            TLS_ERROR,
+            "it has no certificate, and this listener requires one",
+        ),
+        (start_tls_mock(**valid), short_timeouts, "TimeoutException", no_tls),
+        (
+            plain,
+            tls | trust | short_timeouts,
+            "TimeoutException",
+            "it looks like TLS (a ClientHello), and this listener is",
+        ),
     ]
-    mocks = [make_mock_controller(tls="auto"), make_mock_controller(tls="auto", override=REQUIRED)]
-    cases += [(one.bootstrap, read_properties(Path(one.client_properties)), one.cluster_id, "") for one in mocks]
+    tls_mock = make_mock_controller(tls="auto")
+    mutual_tls_mock = make_mock_controller(tls="auto", override=CLIENT_AUTH)
+    for mock in (tls_mock, mutual_tls_mock):
+        cases.append((mock.bootstrap, read_properties(Path(mock.client_properties)), mock.cluster_id, ""))
+
     lines = []
     for number, (address, settings, _, _) in enumerate(cases):
         file = tmp_path / f"{number}.properties"
         file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in settings.items()))
         lines.append(f"{address} {file}")
-    assert run_java(kafka_tools("4.4.0"), "Admins.java", lines) == [answer for _, _, answer, _ in cases]
-    assert {one.principal for one in mocks[1].received} == {"User:CN=client,OU=mock-controller,O=mock-controller"}
-    reasons = [reason for reason in dict.fromkeys(reason for *_, reason in cases) if reason]
-    said = dict.fromkeys(one.getMessage().partition(" closed: ")[2] for one in caplog.records if one.levelno > 20)
-    assert [reason in line for line, reason in zip(said, reasons, strict=True)] == [True] * len(reasons), said
+    results = run_java(kafka_tools("4.4.0"), "Admins.java", lines)
+
+    assert results == [expected for _, _, expected, _ in cases]
+    principals = {request.principal for request in mutual_tls_mock.received}
+    assert principals == {"User:CN=client,OU=mock-controller,O=mock-controller"}
+    # Retries repeat a warning, so compare the distinct reasons in order.
+    warnings = [record.getMessage() for record in caplog.records if record.levelno > logging.INFO]
+    logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in warnings)
+    expected_reasons = dict.fromkeys(reason for *_, reason in cases if reason)
+    for logged_reason, expected_reason in zip(logged_reasons, expected_reasons, strict=True):
+        assert expected_reason in logged_reason
     assert SECRET not in caplog.text
 
 
 class SecuredBroker(JoiningNode):
-    """A broker that gets in at a secured mock with what this has made for clients."""
+    """A broker that authenticates to a secured mock with the mock's generated client properties."""
 
     def __init__(self, version: str, mock: MockController) -> None:
-        found_by = ("controller.quorum.bootstrap.servers", mock.bootstrap)
+        quorum_property = ("controller.quorum.bootstrap.servers", mock.bootstrap)
         address = Address(mock.host, mock.port)
-        super().__init__(version, "broker", Quorum(mock.cluster_id, frozenset({3000}), address, "CONTROLLER", found_by))
+        super().__init__(
+            version, "broker", Quorum(mock.cluster_id, frozenset({3000}), address, "CONTROLLER", quorum_property)
+        )
         self._client = read_properties(Path(mock.client_properties))
 
     def properties(self) -> dict[str, str]:
@@ -113,9 +148,11 @@ class SecuredBroker(JoiningNode):
         }
 
 
-def test_a_real_broker_logs_in(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
+def test_real_broker_authenticates_to_the_mock(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
     """N1 over SASL_SSL. It is ready once the mock has unfenced it."""
     mock = make_mock_controller(tls="auto", sasl_user=USER)
     kafka_tools("4.4.0")
     with SecuredBroker("4.4.0", mock):
-        assert {one.principal for one in list(mock.received)} == {"User:alice"}
+        assert {request.principal for request in list(mock.received)} == {"User:alice"}

@@ -1,6 +1,4 @@
-"""C7: what a broker would tell of its configs, beside what a real 4.4.0 broker with the same server.properties says of
-itself to Kafka's own ``kafka-configs --describe --all``.
-"""
+"""Compares the static configs that we collect from a server.properties with those of a real 4.4.0 broker (C7)."""
 
 from __future__ import annotations
 
@@ -60,7 +58,7 @@ listener.name.plaintext.unknown.thing={_CANARY}
 listener.name.other.ssl.truststore.location=/x
 """
 
-FORM = """\
+SYNTAX = """\
 # a comment
 ! another
 broker.rack = \\u00e9\\
@@ -78,30 +76,31 @@ compression.type=gzip
 """
 
 INTERNAL_AT_KAFKA = {"remote.log.manager.task.retry.jitter"}
-"""That a broker shows once it is set: internal, or of a plugin, and so not told (C7)."""
+"""Internal or plugin configs. A real broker describes them once they are set, but they are not reported (C7)."""
 
 
-def described(broker: RealBroker) -> dict[str, tuple[str | None, bool]]:
-    """Name → value, and whether it is sensitive."""
-    done = broker.tools.configs(
+def describe_configs(broker: RealBroker) -> dict[str, tuple[str | None, bool]]:
+    """Return each config's value and sensitivity, by name."""
+    result = broker.tools.configs(
         "--bootstrap-server", broker.bootstrap, "--describe", "--all", "--broker", str(broker.node_id)
     )
-    assert done.returncode == 0, done.stderr
-    head, *lines = done.stdout.splitlines()
-    assert head == f"All configs for broker {broker.node_id} are:"
-    found = {}
+    assert result.returncode == 0, result.stderr
+    heading, *lines = result.stdout.splitlines()
+    assert heading == f"All configs for broker {broker.node_id} are:"
+    configs = {}
     for line in lines:
         match = _LINE.match(line)
         assert match is not None, line
-        found[match[1]] = (None if match[2] == "null" else match[2], match[3] == "true")
-    return found
+        name, value, sensitive = match.groups()
+        configs[name] = (None if value == "null" else value, sensitive == "true")
+    return configs
 
 
-@pytest.mark.parametrize("text", ["", VALUES, NAMES, FORM], ids=["required", "values", "names", "form"])
-def test_the_same_as_a_real_broker_says(
+@pytest.mark.parametrize("text", ["", VALUES, NAMES, SYNTAX], ids=["required", "values", "names", "form"])
+def test_collected_configs_match_a_real_broker(
     real_controller: RealController, controller_id: int, tmp_path: Path, text: str
 ) -> None:
-    """Every config that has a value, its text to the letter; secrets by name; nothing that is internal or unknown."""
+    """Values have exactly the same text, secrets have no value, and internal and unknown configs are omitted."""
     broker = RealBroker(real_controller, controller_id, folder=tmp_path)
     broker.format()
     file = tmp_path / "server.properties"
@@ -110,25 +109,30 @@ def test_the_same_as_a_real_broker_says(
     try:
         broker.launch()
         broker.wait_until_ready()
-        theirs = described(broker)
+        described = describe_configs(broker)
     finally:
         broker.stop()
-    ours = dict(collect_static_configs(file))
-    assert ours == dict(BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap).static_configs)
-    # A broker takes one of the two from the other; what is told is the definition's default (C7).
-    assert ours.pop("broker.id") == "-1"
-    assert theirs.pop("broker.id") == (str(controller_id), False)
-    assert _CANARY not in str(ours)
-    given = {line.partition("=")[0] for line in text.splitlines()}
+
+    reported = dict(collect_static_configs(file))
+    assert reported == dict(
+        BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap).static_configs
+    )
+    # A real broker derives broker.id from node.id, while we report the default (C7).
+    assert reported.pop("broker.id") == "-1"
+    assert described.pop("broker.id") == (str(controller_id), False)
+    assert _CANARY not in str(reported)
+
+    configured_names = {line.partition("=")[0] for line in text.splitlines()}
     expected = {}
-    for name, (value, sensitive) in theirs.items():
-        told_with_null = sensitive and name in given
-        if value is not None or told_with_null:
+    for name, (value, sensitive) in described.items():
+        is_configured_secret = sensitive and name in configured_names
+        if value is not None or is_configured_secret:
             expected[name] = None if sensitive else value
-    # To a broker all that it doesn't know is sensitive, and what is internal there is shown once it is set.
-    unknown = {"my.own", "acme.secret", "super.users", "listener.name.plaintext.unknown.thing"} & given
-    assert all(expected.pop(name) is None for name in unknown)
-    for name in INTERNAL_AT_KAFKA & given:
+    # A real broker treats unknown configs as sensitive.
+    unknown = {"my.own", "acme.secret", "super.users", "listener.name.plaintext.unknown.thing"} & configured_names
+    for name in unknown:
+        assert expected.pop(name) is None
+    for name in INTERNAL_AT_KAFKA & configured_names:
         expected.pop(name)
-    assert ours == expected
-    assert len(ours) > 290
+    assert reported == expected
+    assert len(reported) > 290

@@ -1,5 +1,6 @@
-"""C6: our ``kafka-storage`` and Kafka's own on many argument lists, right and wrong ones: exit code, stdout, and what
-is then on the disk.  Wordings of stderr are each tool's own.
+"""Compares our ``kafka-storage`` with Kafka's on valid and invalid arguments (C6).
+
+The exit code, stdout and the written files must match. The wording on stderr may differ.
 """
 
 from __future__ import annotations
@@ -8,10 +9,8 @@ import contextlib
 import io
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
-
-import pytest
 
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.snapshot import SnapshotReader
@@ -23,33 +22,31 @@ from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID
 from .resident_tools import resident_tools
 
-OWN = "JEXY6aqzQY-32P5TStzaFg"
-OTHER = "MvDxzVmcRsaTz33bUuRU6A"
-VOTERS = f"1@127.0.0.1:19093:{OWN},2@h:8083:{OTHER}"
-Answer = tuple[int, str]
+DIR_1 = "JEXY6aqzQY-32P5TStzaFg"
+DIR_2 = "MvDxzVmcRsaTz33bUuRU6A"
+VOTERS = f"1@127.0.0.1:19093:{DIR_1},2@h:8083:{DIR_2}"
+Result = tuple[int, str]
 
 
-def theirs(tools: KafkaTools, lists: Iterable[Sequence[str]]) -> list[Answer]:
+def run_kafka_tool(tools: KafkaTools, command_lines: Iterable[Sequence[str]]) -> list[Result]:
     """Exit code and stdout of Kafka's tool for each list of arguments."""
     with resident_tools(tools) as run:
-        return [run("kafka-storage", *arguments)[:2] for arguments in lists]
+        results = [run("kafka-storage", *arguments) for arguments in command_lines]
+    return [(code, stdout) for code, stdout, _ in results]
 
 
-def ours(words: Sequence[str]) -> Answer:
-    """The same of ours."""
+def run_our_tool(arguments: Sequence[str]) -> Result:
+    """Return the exit code and stdout of our tool."""
     out = io.StringIO()
     with contextlib.redirect_stdout(out), contextlib.redirect_stderr(io.StringIO()) as err:
         try:
-            code: object = main(list(words))
-        except SystemExit as end:
-            code = end.code
+            code: object = main(list(arguments))
+        except SystemExit as exit_request:
+            code = exit_request.code
     assert "Traceback" not in err.getvalue()
-    # A failure without a word would leave people alone.
-    assert bool(err.getvalue() or out.getvalue()) is True
+    assert err.getvalue() or out.getvalue(), "the tool must never be silent"
     return int(str(code)), out.getvalue()
 
-
-# -- lookups
 
 VERSIONS = (
     "", " 4.0", "-1", "25", "3.0-IV1", "3.2", "3.3", "3.3-IV0", "33", "4", "4.", "4.0", "4.0 ", "4.0-IV", "4.0-IV3 ",
@@ -73,44 +70,45 @@ OTHER_ARGUMENTS = (
 )  # fmt: skip
 
 
-def lookups() -> list[list[str]]:
-    """What is answered without a file: every name and level that there is, and some that there are not."""
+def list_lookups() -> list[list[str]]:
+    """List the command lines that need no config file, with every valid name and level and some invalid ones."""
     facts = release_facts("4.4")
-    names = [*VERSIONS, *(one.version for one in facts.metadata_versions)]
-    names += sorted({one.release for one in facts.metadata_versions})
+    names = [*VERSIONS, *(level.version for level in facts.metadata_versions)]
+    names += sorted({level.release for level in facts.metadata_versions})
     levels = [*LEVELS, *(f"metadata.version={level}" for level in range(-1, 37))]
     levels += [f"{name}={level}" for name in facts.features for level in range(-1, 5)]
     return [
-        *(["version-mapping", "-r", one] for one in names),
-        *(["feature-dependencies", "-f", one] for one in levels),
-        *(one.split() for one in OTHER_ARGUMENTS),
+        *(["version-mapping", "-r", name] for name in names),
+        *(["feature-dependencies", "-f", level] for level in levels),
+        *(line.split() for line in OTHER_ARGUMENTS),
     ]
 
 
-def test_lookups_are_the_same(kafka_tools: GetKafkaTools) -> None:
-    asked = lookups()
-    answers = theirs(kafka_tools(NEWEST), asked)
-    differing = [(one, ours(one), answer) for one, answer in zip(asked, answers, strict=True) if ours(one) != answer]
-    assert len(asked) > 150
-    assert differing == []
+def test_lookups_match_kafka(kafka_tools: GetKafkaTools) -> None:
+    lookups = list_lookups()
+    assert len(lookups) > 150
+    kafka_results = run_kafka_tool(kafka_tools(NEWEST), lookups)
+    for arguments, expected in zip(lookups, kafka_results, strict=True):
+        assert run_our_tool(arguments) == expected, arguments
 
 
 def test_help_and_random_uuids_have_the_same_form(kafka_tools: GetKafkaTools) -> None:
-    """Texts are each tool's own; a uuid is another each time."""
-    asked = [["-h"], ["--help"], *([one, "-h"] for one in ("info", "format", "version-mapping")), ["random-uuid"]]
-    answers = theirs(kafka_tools(NEWEST), asked)
-    own = [ours(one) for one in asked]
-    assert [(code, bool(out)) for code, out in own] == [(code, bool(out)) for code, out in answers]
+    command_lines = [["-h"], ["--help"], ["info", "-h"], ["format", "-h"], ["version-mapping", "-h"], ["random-uuid"]]
+    kafka_results = run_kafka_tool(kafka_tools(NEWEST), command_lines)
     uuid = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{21}\n")
-    assert all(uuid.fullmatch(one[-1][1]) for one in (own, answers))
+    for arguments, (kafka_code, kafka_output) in zip(command_lines, kafka_results, strict=True):
+        code, output = run_our_tool(arguments)
+        assert code == kafka_code
+        assert bool(output) == bool(kafka_output)
+        if arguments == ["random-uuid"]:
+            assert uuid.fullmatch(output)
+            assert uuid.fullmatch(kafka_output)
 
-
-# -- nodes
 
 Changes = Mapping[str, str | None]
 
 STATIC: Changes = {"controller.quorum.bootstrap.servers": None, "controller.quorum.voters": "1@127.0.0.1:19093"}
-OTHERS: Changes = {**STATIC, "controller.quorum.voters": "2@127.0.0.1:19093"}
+STATIC_OBSERVER: Changes = {**STATIC, "controller.quorum.voters": "2@127.0.0.1:19093"}
 BROKER: Changes = {"process.roles": "broker", "listeners": "PLAINTEXT://127.0.0.1:19092"}
 CONTROLLER: Changes = {"process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:19093"}
 UNSTABLE: Changes = {"unstable.feature.versions.enable": "true"}
@@ -118,16 +116,20 @@ UNSTABLE: Changes = {"unstable.feature.versions.enable": "true"}
 
 @dataclass(frozen=True)
 class Case:
-    """Arguments beside the file and the cluster id; how the file differs; what is there before, by folder."""
+    """One run of the tool.
+
+    ``changes`` edit a valid server.properties, where None removes a setting and DIR stands for the case's directory.
+    ``existing`` maps each log directory that already exists to its meta.properties, if any.
+    """
 
     arguments: Sequence[str]
-    changes: Changes
-    before: Mapping[str, Mapping[str, str] | None]
+    changes: Changes = field(default_factory=dict)
+    existing: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)
     cluster_id: str | None = CLUSTER_ID
 
-    def prepare(self, folder: Path) -> list[str]:
-        """Make the folder; the whole list of arguments."""
-        folder.mkdir(parents=True)
+    def prepare(self, directory: Path) -> list[str]:
+        """Create the case's files, and return its full command line."""
+        directory.mkdir(parents=True)
         lines: dict[str, str | None] = {
             "process.roles": "broker,controller",
             "node.id": "1",
@@ -139,39 +141,39 @@ class Case:
             **self.changes,
         }
         text = "".join(f"{name}={value}\n" for name, value in lines.items() if value is not None)
-        file = folder / "server.properties"
-        file.write_text(text.replace("DIR", str(folder)))
-        for name, meta in self.before.items():
-            (folder / name).mkdir()
+        file = directory / "server.properties"
+        file.write_text(text.replace("DIR", str(directory)))
+        for name, meta in self.existing.items():
+            (directory / name).mkdir()
             if meta is not None:
                 content = "".join(f"{key}={value}\n" for key, value in meta.items())
-                (folder / name / "meta.properties").write_text(content)
+                (directory / name / "meta.properties").write_text(content)
         command, *rest = self.arguments
         cluster = [] if self.cluster_id is None or command == "info" else ["-t", self.cluster_id]
         return [command, "-c", str(file), *cluster, *rest]
 
 
-def meta(directory_id: str, **changes: str) -> dict[str, str]:
+def build_meta(directory_id: str, **changes: str) -> dict[str, str]:
     """A meta.properties; ``_`` in a name stands for a dot."""
     base = {"version": "1", "cluster.id": CLUSTER_ID, "node.id": "1", "directory.id": directory_id}
     return {**base, **{name.replace("_", "."): value for name, value in changes.items()}}
 
 
-BEFORE: Sequence[Mapping[str, Mapping[str, str] | None]] = (
-    {"d1": meta(OWN), "d2": meta(OTHER)},
-    {"d1": meta(OWN)},
-    {"d2": meta(OTHER)},
-    {"d1": None, "d2": meta(OTHER)},
-    {"d1": meta(OWN, cluster_id=OTHER)},
-    {"d1": meta(OWN, node_id="7")},
-    {"d1": {name: value for name, value in meta(OWN).items() if name != "directory.id"}},
+EXISTING_DIRECTORIES: Sequence[Mapping[str, Mapping[str, str] | None]] = (
+    {"d1": build_meta(DIR_1), "d2": build_meta(DIR_2)},
+    {"d1": build_meta(DIR_1)},
+    {"d2": build_meta(DIR_2)},
+    {"d1": None, "d2": build_meta(DIR_2)},
+    {"d1": build_meta(DIR_1, cluster_id=DIR_2)},
+    {"d1": build_meta(DIR_1, node_id="7")},
+    {"d1": {name: value for name, value in build_meta(DIR_1).items() if name != "directory.id"}},
 )
 
-WITH_A_GOOD_FILE = (
+FORMAT_OPTIONS = (
     "", "-s", "-N", f"-I {VOTERS}", "-s -N", f"-s -I {VOTERS}", "-s -s", "-g -s", "-s --ignore-formatted", "-s -x",
     "--standalone --release-version 4.1", "--stand", "-s extra", "-s -r", "-s -f", "-s -r 4.0 -r 4.1", "-s -r 3.9.1",
     "-s -r 4.1", "-N -r 3.9 -f group.version=1", "-N -f transaction.version=0 -f group.version=1 -f group.version=0",
-    f"-I {VOTERS} -r 3.7 -f kraft.version=1", f"-I 2@h:8083:{OTHER}", "-N --feature=group.version=0", "-N -r 3.2",
+    f"-I {VOTERS} -r 3.7 -f kraft.version=1", f"-I 2@h:8083:{DIR_2}", "-N --feature=group.version=0", "-N -r 3.2",
     "-N -r 3.3", "-N -r 4.5-IV0", "-N -f metadata.version=34", "-N -f metadata.version=7", "-N -f metadata.version=6",
     "-N -f metadata.version=x", "-N -f metadata.version", "-N -f metadata.version=3.9", "-N -f nope=1", "-N -f nope=0",
     "-N -f group.version=-1", "-N -f group.version=2", "-N -f group.version=9", "-N -f kraft.version=0",
@@ -185,17 +187,40 @@ WITH_A_GOOD_FILE = (
 )  # fmt: skip
 
 INITIAL_CONTROLLERS = (
-    "", "x", "1@h:1", "1@h:1:short", f"1@h:70000:{OWN}", f"1@h:1:{OWN},1@h:2:{OTHER}", f"1@h:1:{OWN},2@h:2:{OWN}",
-    f"-1@h:1:{OWN}", f"1@[::1]:1:{OWN}",
-    f"1@[fe80:0:0:1::a:0]:1:{OWN}", f"1@[::ffff:10.0.0.1]:1:{OWN}", f"1@::1:1:{OWN}",
-    f"2@h:1:{OTHER}", f"1@h:1:{OWN},", f",1@h:1:{OWN}", ",",
-    f"1@h:1:{OWN},,2@h:1:{OTHER}", f" 1@h:1:{OWN}", f"1@h:1:{OWN} , 2@h:1:{OTHER}", "1@h:1:AAAAAAAAAAAAAAAAAAAAAA",
-    "1@h:1:AAAAAAAAAAAAAAAAAAAAAQ", f"01@h:01:{OWN}", f"99999999999@h:1:{OWN}", f"1@h:1:{OWN}=", f"1@h:1:{OWN}:x",
-    f"1@a_b.c-d:1:{OWN}", f"1@h%h:1:{OWN}", f"1@@h:1:{OWN}", f"1@[x]:1:{OWN}", f"1@h:-1:{OWN}",
-    f"1@h:1:{OWN},2@h:1:{OTHER},2@h:1:{OTHER}",
-)  # fmt: skip
+    "",
+    "x",
+    "1@h:1",
+    "1@h:1:short",
+    f"1@h:70000:{DIR_1}",
+    f"1@h:1:{DIR_1},1@h:2:{DIR_2}",
+    f"1@h:1:{DIR_1},2@h:2:{DIR_1}",
+    f"-1@h:1:{DIR_1}",
+    f"1@[::1]:1:{DIR_1}",
+    f"1@[fe80:0:0:1::a:0]:1:{DIR_1}",
+    f"1@[::ffff:10.0.0.1]:1:{DIR_1}",
+    f"1@::1:1:{DIR_1}",
+    f"2@h:1:{DIR_2}",
+    f"1@h:1:{DIR_1},",
+    f",1@h:1:{DIR_1}",
+    ",",
+    f"1@h:1:{DIR_1},,2@h:1:{DIR_2}",
+    f" 1@h:1:{DIR_1}",
+    f"1@h:1:{DIR_1} , 2@h:1:{DIR_2}",
+    "1@h:1:AAAAAAAAAAAAAAAAAAAAAA",
+    "1@h:1:AAAAAAAAAAAAAAAAAAAAAQ",
+    f"01@h:01:{DIR_1}",
+    f"99999999999@h:1:{DIR_1}",
+    f"1@h:1:{DIR_1}=",
+    f"1@h:1:{DIR_1}:x",
+    f"1@a_b.c-d:1:{DIR_1}",
+    f"1@h%h:1:{DIR_1}",
+    f"1@@h:1:{DIR_1}",
+    f"1@[x]:1:{DIR_1}",
+    f"1@h:-1:{DIR_1}",
+    f"1@h:1:{DIR_1},2@h:1:{DIR_2},2@h:1:{DIR_2}",
+)
 
-FILES: Sequence[Changes] = (
+PROPERTY_CHANGES: Sequence[Changes] = (
     {"process.roles": None}, {"process.roles": "king"}, {"process.roles": "broker,broker"}, {"process.roles": ""},
     {"process.roles": "Broker"}, {"node.id": None}, {"node.id": "x"}, {"node.id": "-1"}, {"node.id": " 1 "},
     {"node.id": None, "broker.id": "1"}, {"node.id": "+1"}, {"listeners": None}, {"listeners": "PLAINTEXT://:9"},
@@ -214,10 +239,10 @@ FILES: Sequence[Changes] = (
     {"unclean.leader.election.enable": "maybe"}, UNSTABLE, {"unstable.feature.versions.enable": "x"},
 )  # fmt: skip
 
-FILES_AT_ODDS: Sequence[Changes] = (
+PROPERTY_COMBINATIONS: Sequence[Changes] = (
     {"node.id": "2", "broker.id": "1"}, {"broker.id": "1"}, {"broker.id": "-1"}, {"broker.id": ""},
     {"controller.quorum.bootstrap.servers": "x"}, {**STATIC, "controller.quorum.voters": "x"},
-    {**STATIC, "controller.quorum.voters": "1@127.0.0.1:19093,2@h:1"}, {**OTHERS, **BROKER}, OTHERS,
+    {**STATIC, "controller.quorum.voters": "1@127.0.0.1:19093,2@h:1"}, {**STATIC_OBSERVER, **BROKER}, STATIC_OBSERVER,
     {**STATIC, **BROKER}, {**STATIC, **BROKER, "controller.quorum.voters": "01@h:1"},
     {"listeners": "CONTROLLER://h:19093"}, {"listeners": "CONTROLLER://h:19093,PLAINTEXT://h:19093"},
     {"listeners": "PLAINTEXT://h:0,CONTROLLER://h:0"}, {"controller.listener.names": "CONTROLLER,Y"},
@@ -247,62 +272,62 @@ FILES_AT_ODDS: Sequence[Changes] = (
     {"log.dirs": "DIR/d1/", "cordoned.log.dirs": "DIR/d1"}, {"cordoned.log.dirs": ""},
     {"log.dirs": None, "log.dir": "DIR/x", "cordoned.log.dirs": "DIR/x"},
 )  # fmt: skip
-"""Values that are right by themselves, and together are not what a node starts with; and some that are."""
+"""Settings that are valid on their own, in combinations that conflict or nearly do."""
 
 
-def cases() -> list[Case]:
-    """All of them."""
-    found = [Case(["format", *one.split()], {}, {}) for one in WITH_A_GOOD_FILE]
-    found += [Case(["format", "-I", one], {}, {}) for one in INITIAL_CONTROLLERS]
-    found += [
-        Case(["format", *arguments.split()], changes, {})
-        for changes in (STATIC, BROKER, {**BROKER, **OTHERS}, CONTROLLER, {**CONTROLLER, **STATIC})
-        for arguments in ("", "-s", "-N", f"-I {VOTERS}", "-f kraft.version=0", "-f kraft.version=1", "-r 3.7")
-    ]
-    found += [Case(["format", "-s"], one, {}) for one in FILES]
-    found += [Case(["format", "-N"], one, {}) for one in FILES_AT_ODDS]
-    found += [
-        Case(["format", *one.split()], UNSTABLE, {})
-        for one in ("-N -r 4.5-IV0", "-N -r 4.5", "-N -f metadata.version=34", "-N -f share.version=3")
-    ]
-    found += [Case(["format", "-s"], {}, {}, one) for one in ("", "x", "a b", f"{CLUSTER_ID} ", "0" * 31, None)]
-    found += [
-        Case(arguments.split(), {}, before)
-        for before in BEFORE
-        for arguments in ("format -s", "format -s -g", "format -N -g", "info", "info -x", "info more", "info -t x")
-    ]
-    found += [
-        Case(["info"], one, BEFORE[0])
-        for one in ({"node.id": "2"}, {"process.roles": None}, {"log.dirs": "DIR/d2,DIR/d1"}, {"listeners": None})
-    ]
-    return found
+def list_cases() -> list[Case]:
+    cases = [Case(["format", *options.split()]) for options in FORMAT_OPTIONS]
+    cases += [Case(["format", "-I", voters]) for voters in INITIAL_CONTROLLERS]
+
+    quorum_options = ("", "-s", "-N", f"-I {VOTERS}", "-f kraft.version=0", "-f kraft.version=1", "-r 3.7")
+    for changes in (STATIC, BROKER, {**BROKER, **STATIC_OBSERVER}, CONTROLLER, {**CONTROLLER, **STATIC}):
+        cases += [Case(["format", *options.split()], changes) for options in quorum_options]
+
+    cases += [Case(["format", "-s"], changes) for changes in PROPERTY_CHANGES]
+    cases += [Case(["format", "-N"], changes) for changes in PROPERTY_COMBINATIONS]
+
+    unstable_options = ("-N -r 4.5-IV0", "-N -r 4.5", "-N -f metadata.version=34", "-N -f share.version=3")
+    cases += [Case(["format", *options.split()], UNSTABLE) for options in unstable_options]
+
+    cluster_ids = ("", "x", "a b", f"{CLUSTER_ID} ", "0" * 31, None)
+    cases += [Case(["format", "-s"], cluster_id=cluster_id) for cluster_id in cluster_ids]
+
+    commands = ("format -s", "format -s -g", "format -N -g", "info", "info -x", "info more", "info -t x")
+    for existing in EXISTING_DIRECTORIES:
+        cases += [Case(command.split(), existing=existing) for command in commands]
+
+    formatted = EXISTING_DIRECTORIES[0]
+    info_changes = ({"node.id": "2"}, {"process.roles": None}, {"log.dirs": "DIR/d2,DIR/d1"}, {"listeners": None})
+    cases += [Case(["info"], changes, formatted) for changes in info_changes]
+    return cases
 
 
-def outcome(folder: Path, answer: Answer) -> dict[str, object]:
-    """Exit code, lines in any order, files, and their content, without what differs from run to run."""
-    code, out = answer
-    found: dict[str, object] = {
+def read_outcome(directory: Path, result: Result) -> dict[str, object]:
+    """Collect the exit code, the sorted output, the file names and each meta.properties, without random ids."""
+    random_id = re.compile(rf"directory\.id=(?!{DIR_1}|{DIR_2}).*")
+    code, out = result
+    outcome: dict[str, object] = {
         "code": code,
-        "lines": sorted(out.replace(str(folder), "DIR").splitlines()),
-        "files": sorted(str(one.relative_to(folder)) for one in folder.rglob("*")),
+        "lines": sorted(out.replace(str(directory), "DIR").splitlines()),
+        "files": sorted(str(path.relative_to(directory)) for path in directory.rglob("*")),
     }
-    for one in sorted(folder.glob("*/meta.properties")):
-        lines = sorted(line for line in one.read_text().splitlines() if not line.startswith("#"))
-        found[one.parent.name] = [re.sub(rf"directory\.id=(?!{OWN}|{OTHER}).*", "directory.id=", one) for one in lines]
-    return found
+    for path in sorted(directory.glob("*/meta.properties")):
+        lines = sorted(line for line in path.read_text().splitlines() if not line.startswith("#"))
+        outcome[path.parent.name] = [random_id.sub("directory.id=", line) for line in lines]
+    return outcome
 
 
-def snapshots(tools: KafkaTools, folder: Path) -> dict[str, str]:
-    """What Kafka's dump tool says of each snapshot below the folder, without what differs from run to run."""
-    files = sorted(folder.rglob("*.checkpoint"))
-    done = tools.dump_log("--cluster-metadata-decoder", "--files", ",".join(map(str, files)))
-    assert done.returncode == 0, done.stderr
-    text = re.sub(r'CreateTime: -?\d+|crc: \d+|"lastContainedLogTimestamp":\d+', "", done.stdout)
-    text = re.sub(rf'voterDirectoryId":"(?!{OWN}|{OTHER})[^"]*', "voterDirectoryId", text)
+def dump_snapshots(tools: KafkaTools, directory: Path) -> dict[str, str]:
+    """Dump each snapshot under the directory with Kafka's tool, without timestamps, checksums and random ids."""
+    files = sorted(directory.rglob("*.checkpoint"))
+    result = tools.dump_log("--cluster-metadata-decoder", "--files", ",".join(map(str, files)))
+    assert result.returncode == 0, result.stderr
+    text = re.sub(r'CreateTime: -?\d+|crc: \d+|"lastContainedLogTimestamp":\d+', "", result.stdout)
+    text = re.sub(rf'voterDirectoryId":"(?!{DIR_1}|{DIR_2})[^"]*', "voterDirectoryId", text)
     parts = text.split("Dumping ")[1:]
     assert len(parts) == len(files)
     return {
-        str(file.relative_to(folder)): part.partition("\n")[2].replace(str(folder), "")
+        str(file.relative_to(directory)): part.partition("\n")[2].replace(str(directory), "")
         for file, part in zip(files, parts, strict=True)
     }
 
@@ -322,50 +347,56 @@ def take_records(directory):
     return records
 
 
-def test_formatting_and_info_are_the_same(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """Exit code, lines on stdout, files, ids and the records of the snapshots."""
+def run_cases_with_kafka(tools: KafkaTools, cases: Sequence[Case], directory: Path) -> list[Result]:
+    """Run each case in a subdirectory that is named after its index."""
+    return run_kafka_tool(tools, [case.prepare(directory / str(number)) for number, case in enumerate(cases)])
+
+
+def read_tree(directory: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() if path.is_file() else b"" for path in directory.rglob("*")}
+
+
+def test_format_and_info_match_kafka(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     tools = kafka_tools(NEWEST)
-    asked = cases()
-    their_lists = [one.prepare(tmp_path / "theirs" / str(number)) for number, one in enumerate(asked)]
-    their_answers = theirs(tools, their_lists)
-    differing = []
-    for number, (case, answer) in enumerate(zip(asked, their_answers, strict=True)):
-        own = tmp_path / "ours" / str(number)
-        own_answer = ours(case.prepare(own))
-        if any(own.rglob("bootstrap.checkpoint")):
+    cases = list_cases()
+    assert len(cases) > 200
+    kafka_results = run_cases_with_kafka(tools, cases, tmp_path / "kafka")
+
+    for number, (case, kafka_result) in enumerate(zip(cases, kafka_results, strict=True)):
+        our_dir = tmp_path / "ours" / str(number)
+        kafka_dir = tmp_path / "kafka" / str(number)
+        our_result = run_our_tool(case.prepare(our_dir))
+        if any(our_dir.rglob("bootstrap.checkpoint")):
             # Below 4.4's levels we write the same records in the layout that older releases read too.
-            assert take_records(own) == take_records(tmp_path / "theirs" / str(number)), case
-        own_outcome = outcome(own, own_answer)
-        their_outcome = outcome(tmp_path / "theirs" / str(number), answer)
-        if own_outcome != their_outcome:
-            differing.append((case, own_outcome, their_outcome))
-    assert len(asked) > 200
-    assert differing == []
-    assert snapshots(tools, tmp_path / "ours") == snapshots(tools, tmp_path / "theirs")
+            assert take_records(our_dir) == take_records(kafka_dir), case
+        assert read_outcome(our_dir, our_result) == read_outcome(kafka_dir, kafka_result), case
+    assert dump_snapshots(tools, tmp_path / "ours") == dump_snapshots(tools, tmp_path / "kafka")
 
 
-def test_a_dry_run_ends_as_kafkas_run(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """``--dry-run`` is ours alone: what it says would be done is what Kafka does, and nothing is."""
-    asked = [one for one in cases() if one.arguments[0] == "format"]
-    answers = theirs(
-        kafka_tools(NEWEST), [one.prepare(tmp_path / "theirs" / str(number)) for number, one in enumerate(asked)]
-    )
-    for number, (case, (code, out)) in enumerate(zip(asked, answers, strict=True)):
-        own = tmp_path / "ours" / str(number)
-        their_folder = str(tmp_path / "theirs" / str(number))
-        words = [*case.prepare(own), "--dry-run"]
-        before = sorted((one, one.read_bytes() if one.is_file() else b"") for one in own.rglob("*"))
-        own_code, own_out = ours(words)
-        assert own_code == code, words
-        lines = sorted(own_out.replace("Would format", "Formatting").splitlines())
-        assert lines == sorted(out.replace(their_folder, str(own)).splitlines()), words
-        assert sorted((one, one.read_bytes() if one.is_file() else b"") for one in own.rglob("*")) == before
+def test_dry_run_predicts_kafkas_result_and_writes_nothing(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
+    """Only our tool has ``--dry-run``."""
+    cases = [case for case in list_cases() if case.arguments[0] == "format"]
+    kafka_results = run_cases_with_kafka(kafka_tools(NEWEST), cases, tmp_path / "kafka")
+
+    for number, (case, (kafka_code, kafka_output)) in enumerate(zip(cases, kafka_results, strict=True)):
+        our_dir = tmp_path / "ours" / str(number)
+        kafka_dir = tmp_path / "kafka" / str(number)
+        arguments = [*case.prepare(our_dir), "--dry-run"]
+        before = read_tree(our_dir)
+
+        code, output = run_our_tool(arguments)
+
+        assert code == kafka_code, arguments
+        lines = output.replace("Would format", "Formatting").splitlines()
+        kafka_lines = kafka_output.replace(str(kafka_dir), str(our_dir)).splitlines()
+        assert sorted(lines) == sorted(kafka_lines), arguments
+        assert read_tree(our_dir) == before
 
 
-def test_the_driver_can_fail(kafka_tools: GetKafkaTools) -> None:
-    """The comparison is one: what Kafka's tool says depends on what it is asked."""
-    answers = theirs(kafka_tools(NEWEST), [["version-mapping"], ["version-mapping", "-r", "4.0"], []])
-    assert [code for code, _ in answers] == [0, 0, 1]
-    assert len({out for _, out in answers}) == 3
-    with pytest.raises(AssertionError):
-        assert ours(["version-mapping"]) == answers[1]
+def test_comparison_detects_different_results(kafka_tools: GetKafkaTools) -> None:
+    results = run_kafka_tool(kafka_tools(NEWEST), [["version-mapping"], ["version-mapping", "-r", "4.0"], []])
+    _, mapping_of_4_0, _ = results
+
+    assert [code for code, _ in results] == [0, 0, 1]
+    assert len({output for _, output in results}) == 3
+    assert run_our_tool(["version-mapping"]) != mapping_of_4_0

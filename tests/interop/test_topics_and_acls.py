@@ -23,12 +23,13 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.uuids import uuid_to_text
 
 from .real_kafka import RealCombined
-from .standard_authorizer import STANDARD
+from .standard_authorizer import STANDARD_AUTHORIZER
 
 CHANGES = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
 
 
 def name_errors(results):
+    """Replace each AdminError with its name."""
     return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
 
 
@@ -61,26 +62,27 @@ def lose_first_responses(patch):
 
 
 async def wait_until(read, is_done):
-    """A node shows a committed change a moment later."""
+    """Poll ``read``, since a node publishes a change shortly after the commit."""
     with trio.fail_after(60):
         while not is_done(await read()):
             await trio.lowlevel.checkpoint()
 
 
 async def change_everything(admin, broker, name, *, is_lossy=False):
-    """Leaves the topic ``name`` with three partitions, and one ACL for it."""
-    gone = f"{name}-gone"
+    """Call every API in CHANGES, leaving the topic ``name`` with three partitions, and one ACL."""
+    temporary = f"{name}-gone"
     is_unverifiable = is_lossy and admin is broker
-    topics = [NewTopic(name, 2, 1, {"retention.ms": 60_000}), gone, "old", NewTopic("wide", 1, 5)]
+    topics = [NewTopic(name, 2, 1, {"retention.ms": 60_000}), temporary, "old", NewTopic("wide", 1, 5)]
     errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
-    unknown = [name, gone, "old"] if is_unverifiable else []
-    assert_results(await admin.create_topics(topics), {name: None, gone: None, **errors}, unknown)
-    await wait_until(broker.list_topics, lambda names: gone in names)
+    unknown = [name, temporary, "old"] if is_unverifiable else []
+    assert_results(await admin.create_topics(topics), {name: None, temporary: None, **errors}, unknown)
+    await wait_until(broker.list_topics, lambda names: temporary in names)
+
     grown = await admin.create_partitions({name: 3, "old": 1})
     assert_results(grown, {name: None, "old": "INVALID_PARTITIONS"}, [name, "old"] if is_unverifiable else [])
-    deleted = await admin.delete_topics([gone, "none"])
-    unknown = [gone, "none"] if is_unverifiable else []
-    assert_results(deleted, {gone: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown)
+    deleted = await admin.delete_topics([temporary, "none"])
+    unknown = [temporary, "none"] if is_unverifiable else []
+    assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown)
 
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
@@ -97,7 +99,7 @@ async def change_everything(admin, broker, name, *, is_lossy=False):
 async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
     tools = kafka_tools(any_release)
     # The shared nodes have no authorizer, and one combined node has both kinds of listener.
-    with RealCombined(any_release, folder=tmp_path, properties=STANDARD) as node:
+    with RealCombined(any_release, folder=tmp_path, properties=STANDARD_AUTHORIZER) as node:
         async with (
             AdminClient(bootstrap_servers=node.bootstrap_server) as broker,
             AdminClient(bootstrap_controllers=node.bootstrap) as controller,
@@ -112,6 +114,7 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
                     await change_everything(admin, broker, f"{kind}-lost", is_lossy=True)
                 assert tuple(lost) == CHANGES
                 names += [kind, f"{kind}-lost"]
+
             with pytest.raises(UnsupportedByServerError, match="only brokers"):
                 await controller.describe_topics(names)
             await broker.request(DeleteTopicsRequest(topic_names=["old"], timeout_ms=30_000), DeleteTopicsResponse)

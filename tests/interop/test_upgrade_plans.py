@@ -1,4 +1,4 @@
-"""Two of the cases of ``make upgrade-test``."""
+"""Executes two upgrade plans on real clusters. ``make upgrade-test`` runs all cases."""
 
 import pytest
 

@@ -21,11 +21,13 @@ from kafkaproto.messages import (
     UnregisterControllerResponse,
 )
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.schema.names import snake_case
-from tests.golden.captures import capture
-from tests.interop.tshark import FAULTS, Tshark
+from tests.golden.captures import load_capture
+from tests.interop.tshark import ERROR_FILTER, Tshark
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
@@ -33,6 +35,8 @@ from tests.unit.user_files.samples import DATA
 
 CLIENT = Address("127.0.0.1", 40000)
 SERVER = Address("127.0.0.1", 9093)
+HEADER_START = 4
+BODY_START = 14  # With a null client id.
 REQUESTS = [
     (BUNDLED.schema(name).api_key or 0, version)
     for name, version in PAIRS
@@ -45,18 +49,18 @@ class Frames:
 
     def __init__(self, server: Address = SERVER) -> None:
         self._file = io.BytesIO()
-        self._written = CaptureWriter(self._file).connection(CLIENT, server, 0)
+        self._connection = CaptureWriter(self._file).connection(CLIENT, server, 0)
         self.explained: list[Explanation] = []
 
     def add(self, frame: bytes, explained: Explanation, *, by_client: bool) -> None:
-        self._written.add(frame, len(self.explained) / 1000, by_client=by_client)
+        self._connection.add(frame, len(self.explained) / 1000, by_client=by_client)
         self.explained.append(explained)
 
-    def ask(self, request: Message, version: int, correlation_id: int, client_id: str = "me") -> None:
+    def add_request(self, request: Message, version: int, correlation_id: int, client_id: str = "me") -> None:
         frame = kafkaproto.encode_request(request, version, correlation_id=correlation_id, client_id=client_id)
         self.add(frame, kafkaproto.explain_request(frame), by_client=True)
 
-    def answer(self, response: Message, key: int, version: int, correlation_id: int) -> None:
+    def add_response(self, response: Message, key: int, version: int, correlation_id: int) -> None:
         frame = kafkaproto.encode_response(response, version, correlation_id=correlation_id)
         self.add(frame, kafkaproto.explain_response(frame, key, version), by_client=False)
 
@@ -64,7 +68,7 @@ class Frames:
         return self._file.getvalue()
 
 
-def fields(explained: Explanation) -> Iterator[tuple[str, str]]:
+def list_expected_fields(explained: Explanation) -> Iterator[tuple[str, str]]:
     """Name and bytes of each field that the dissector has to show."""
     message = snake_case(explained.subject.split(" of ")[1].split(",")[0])
     for row in explained.rows:
@@ -77,31 +81,35 @@ def fields(explained: Explanation) -> Iterator[tuple[str, str]]:
             yield "kafkaproto." + (name if path else "length"), content.hex()
 
 
-def shown(message: ElementTree.Element) -> Iterator[tuple[str, str]]:
+def list_dissected_fields(message: ElementTree.Element) -> Iterator[tuple[str, str]]:
     for field in message.iter("field"):
         if field.get("name", "").startswith("kafkaproto.") and field.get("size") != "0":
             yield field.get("name", ""), field.get("value", "")
 
 
 def test_every_frame_of_real_programs_is_read(tmp_path: Path) -> None:
-    tshark = Tshark(tmp_path, capture("programs.pcap"))
+    tshark = Tshark(tmp_path, load_capture("programs.pcap"))
     names = ["kafkaproto.api", "_ws.malformed", "_ws.lua.error", "kafkaproto.broken"]
-    lines = tshark.run("-Y", "tcp.len > 0", "-T", "fields", *(word for name in names for word in ("-e", name)))
-    found = [line.split("\t") for line in lines.splitlines()]
-    assert len(found) == 2907
-    assert [line for line in found if not line[0] or any(line[1:])] == []
+    output = tshark.run("-Y", "tcp.len > 0", "-T", "fields", *(f"-e{name}" for name in names))
+    rows = [line.split("\t") for line in output.splitlines()]
+    assert len(rows) == 2907
+    for api, *errors in rows:
+        assert api
+        assert not any(errors), api
 
 
 def test_removed_versions_are_read_and_labelled(tmp_path):
     tshark = Tshark(tmp_path, (DATA / "kafka-3.9.pcap").read_bytes())
-    lines = tshark.run("-d", "tcp.port==22000,kafkaproto", "-Y", f"kafkaproto.removed && !({FAULTS})").splitlines()
+    lines = tshark.run(
+        "-d", "tcp.port==22000,kafkaproto", "-Y", f"kafkaproto.removed && !({ERROR_FILTER})"
+    ).splitlines()
     assert len(lines) == 8
     assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
 
-def test_the_page_is_right(tmp_path: Path) -> None:
-    """The part of docs/traffic.md on Wireshark, whose commands read a capture that its reader has."""
-    Tshark(tmp_path, capture("programs.pcap"))
+def test_documented_tshark_commands_work(tmp_path: Path) -> None:
+    # This writes the capture that the page's commands read.
+    Tshark(tmp_path, load_capture("programs.pcap"))
     _, _, page = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
     assert "tshark" in page
     with Session(tmp_path) as session:
@@ -113,93 +121,97 @@ def test_random_frames_are_read_as_by_the_codec(tmp_path: Path, seed: int) -> No
     frames = Frames()
     for number in range(ROUNDS):
         for key, version in REQUESTS:
-            source = random.Random(f"{seed} wireshark {key} {version} {number}")
-            request = random_message(source, BUNDLED.request(key).NAME, version)
-            answer = random_message(source, BUNDLED.response(key).NAME, version)
-            if getattr(answer, "error_code", 0) == 35:
-                answer.error_code = 0  # type: ignore[attr-defined]
+            rng = random.Random(f"{seed} wireshark {key} {version} {number}")
+            request = random_message(rng, BUNDLED.request(key).NAME, version)
+            response = random_message(rng, BUNDLED.response(key).NAME, version)
+            if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
+                # This code would switch an ApiVersions response to version 0.
+                response.error_code = 0  # type: ignore[attr-defined]
             correlation_id = len(frames.explained)
-            frames.ask(request, version, correlation_id, "é")
-            frames.answer(answer, key, version, correlation_id)
+            frames.add_request(request, version, correlation_id, client_id="é")
+            frames.add_response(response, key, version, correlation_id)
     tshark = Tshark(tmp_path, frames.capture())
-    assert tshark.packets(FAULTS) == []
+    assert tshark.packets(ERROR_FILTER) == []
     messages = list(tshark.messages())
     for explained, message in zip(frames.explained, messages, strict=True):
-        assert list(shown(message)) == list(fields(explained)), explained
+        assert list(list_dissected_fields(message)) == list(list_expected_fields(explained)), explained
 
 
 def test_damaged_frames_break_off_where_the_codec_does(tmp_path: Path, seed: int) -> None:
-    """K5: any bytes end in fields, in bytes left over, or in a place and a reason."""
+    """K5: any input yields fields, trailing bytes, or an error with an offset."""
     frames = Frames()
     for number in range(400 * ROUNDS):
-        source = random.Random(f"{seed} wireshark damage {number}")
-        key, version = source.choice(REQUESTS)
-        whole = kafkaproto.encode_request(random_message(source, BUNDLED.request(key).NAME, version), version)
+        rng = random.Random(f"{seed} wireshark damage {number}")
+        key, version = rng.choice(REQUESTS)
+        valid = kafkaproto.encode_request(random_message(rng, BUNDLED.request(key).NAME, version), version)
         # The header stays, or this would be a request of another kind.
-        frame = with_length(whole[4:14] + random_damage(source, whole[14:]))
+        frame = with_length(valid[HEADER_START:BODY_START] + random_damage(rng, valid[BODY_START:]))
         frames.add(frame, kafkaproto.explain_request(frame), by_client=True)
     tshark = Tshark(tmp_path, frames.capture())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []
-    both = 0
+    broken_count = 0
     for explained, message in zip(frames.explained, tshark.messages(), strict=True):
         broken = message.find(".//field[@name='kafkaproto.broken']")
         if explained.fault is None:
             assert broken is None, explained
         elif re.search(r"\bleft|varint", explained.fault.reason):
-            # Kafka has some rules more: what may not be null, and how long texts are at most.
+            # The dissector does not check the codec's other rules, on nullability and string length.
             assert broken is not None, explained
-            found = re.match(r"broken at offset (\d+): ", broken.get("showname", ""))
-            assert found is not None
-            assert int(found[1]) >= explained.fault.offset
-            both += 1
-    assert both > 50 * ROUNDS
+            match = re.match(r"broken at offset (\d+): ", broken.get("showname", ""))
+            assert match is not None
+            assert int(match[1]) >= explained.fault.offset
+            broken_count += 1
+    assert broken_count > 50 * ROUNDS
 
 
-def test_filters(tmp_path: Path) -> None:
-    """The header's fields are on requests and answers alike; others carry their message."""
+def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
     frames = Frames()
     request = UnregisterControllerRequest(controller_id=9990)
-    answer = UnregisterControllerResponse(error_code=136)
-    frames.ask(request, 0, 7)
-    frames.ask(MetadataRequest(), 12, 8)
-    frames.answer(answer, 94, 0, 7)
+    response = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
+    frames.add_request(request, version=0, correlation_id=7)
+    frames.add_request(MetadataRequest(), version=12, correlation_id=8)
+    frames.add_response(response, ApiKey.UNREGISTER_CONTROLLER, version=0, correlation_id=7)
     tshark = Tshark(tmp_path, frames.capture())
-    (asked,) = tshark.packets("kafkaproto.unregister_controller_request.controller_id == 9990")
-    (answered,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
-    both = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
-    assert tshark.packets(both) == [asked, answered]
-    assert answered.endswith("UnregisterController v0 response: CONTROLLER_ID_NOT_REGISTERED  ")
+    (request_line,) = tshark.packets("kafkaproto.unregister_controller_request.controller_id == 9990")
+    (response_line,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
+    header_filter = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
+    assert tshark.packets(header_filter) == [request_line, response_line]
+    assert response_line.endswith("UnregisterController v0 response: CONTROLLER_ID_NOT_REGISTERED  ")
     # A second pass dissects again, and needn't see the request.
-    again = tshark.run("-2", "-R", "kafkaproto.request_in", "-T", "fields", "-e", "kafkaproto.api")
-    assert again == "UnregisterController\n"
+    second_pass = tshark.run("-2", "-R", "kafkaproto.request_in", "-T", "fields", "-e", "kafkaproto.api")
+    assert second_pass == "UnregisterController\n"
 
 
-def test_other_ports_and_other_protocols(tmp_path: Path) -> None:
-    frame = bytes.fromhex("00000012005e00000000000700026d65000000270600")
+def test_other_port_is_dissected_only_on_request(tmp_path: Path) -> None:
     elsewhere = Frames(Address("::1", 19093))
-    elsewhere.add(frame, kafkaproto.explain_request(frame), by_client=True)
+    elsewhere.add_request(UnregisterControllerRequest(controller_id=9990), version=0, correlation_id=7)
     tshark = Tshark(tmp_path, elsewhere.capture())
     assert tshark.packets("kafkaproto") == []
     assert "UnregisterController v0 request" in tshark.run("-d", "tcp.port==19093,kafkaproto")
 
+
+def test_tls_is_not_dissected(tmp_path: Path) -> None:
     tls = Frames()
     hello = bytes.fromhex("1603010005 0100000100")
     tls.add(hello, kafkaproto.explain_request(hello), by_client=True)
     assert Tshark(tmp_path, tls.capture()).packets("kafkaproto") == []
 
 
-def test_tokens_of_sasl_have_no_header(tmp_path: Path) -> None:
-    """After version 0 of SaslHandshake they come as they are, and the requests behind them are requests again."""
+def test_raw_sasl_tokens_after_handshake_v0_are_recognized(tmp_path: Path) -> None:
     frames = Frames()
-    frames.ask(SaslHandshakeRequest(mechanism="PLAIN"), 0, 1)
-    frames.answer(SaslHandshakeResponse(mechanisms=["PLAIN"]), 17, 0, 1)
+    frames.add_request(SaslHandshakeRequest(mechanism="PLAIN"), version=0, correlation_id=1)
+    frames.add_response(SaslHandshakeResponse(mechanisms=["PLAIN"]), ApiKey.SASL_HANDSHAKE, version=0, correlation_id=1)
     for token, by_client in ((b"\0alice\0secret", True), (b"", False)):
         frame = with_length(token)
         frames.add(frame, kafkaproto.explain_request(frame), by_client=by_client)
-    frames.ask(MetadataRequest(), 12, 2)
+    frames.add_request(MetadataRequest(), version=12, correlation_id=2)
     tshark = Tshark(tmp_path, frames.capture())
-    assert tshark.packets(FAULTS) == []
-    said = [line.split("Kafka ")[1].split(maxsplit=1)[1].strip() for line in tshark.packets("kafkaproto")]
-    assert said == [
-        "SaslHandshake v0 request", "SaslHandshake v0 response", "SASL token", "SASL token", "Metadata v12 request",
-    ]  # fmt: skip
+    assert tshark.packets(ERROR_FILTER) == []
+    summaries = tshark.run("-Y", "kafkaproto", "-T", "fields", "-e", "_ws.col.Info").splitlines()
+    assert [summary.strip() for summary in summaries] == [
+        "SaslHandshake v0 request",
+        "SaslHandshake v0 response",
+        "SASL token",
+        "SASL token",
+        "Metadata v12 request",
+    ]

@@ -14,35 +14,40 @@ import pytest
 from kafkaproto.sets import SchemaSet
 from kafkaproto.wireshark.tables import dissector
 
-FAULTS = "_ws.malformed || _ws.lua.error || kafkaproto.broken"
+ERROR_FILTER = "_ws.malformed || _ws.lua.error || kafkaproto.broken"
 
 
 class Tshark:
     """One capture, read with the dissector."""
 
-    def __init__(self, folder: Path, capture: bytes) -> None:
+    def __init__(self, directory: Path, capture: bytes) -> None:
         if shutil.which("tshark") is None:
-            why = "tshark isn't installed (on Debian: apt-get install tshark)"
-            pytest.fail(why) if os.environ.get("CI", "").lower() == "true" else pytest.skip(why)
-        self._capture = folder / "capture.pcap"
-        self._script = folder / "kafkaproto.lua"
+            reason = "tshark isn't installed (on Debian: apt-get install tshark)"
+            if os.environ.get("CI", "").lower() == "true":
+                pytest.fail(reason)
+            pytest.skip(reason)
+        self._capture = directory / "capture.pcap"
+        self._script = directory / "kafkaproto.lua"
         self._capture.write_bytes(capture)
         self._script.write_text(dissector(SchemaSet.bundled()), "utf-8")
 
     def run(self, *options: str) -> str:
-        """What tshark prints. It may not say anything on stderr but that it is run by root."""
-        done = subprocess.run(
+        """Run tshark, check that it reports no Lua error, and return its output."""
+        result = subprocess.run(
             ["tshark", "-X", f"lua_script:{self._script}", "-r", self._capture, *options],
-            capture_output=True, encoding="utf-8", errors="backslashreplace", check=True,
-        )  # fmt: skip
-        assert "lua" not in done.stderr.lower(), done.stderr
-        return done.stdout
+            capture_output=True,
+            encoding="utf-8",
+            errors="backslashreplace",
+            check=True,
+        )
+        assert "lua" not in result.stderr.lower(), result.stderr
+        return result.stdout
 
-    def packets(self, which: str) -> list[str]:
+    def packets(self, display_filter: str) -> list[str]:
         """The line of each packet that this filter finds."""
-        return self.run("-Y", which).splitlines()
+        return self.run("-Y", display_filter).splitlines()
 
     def messages(self) -> Iterator[ElementTree.Element]:
-        """Each request and answer, with its fields."""
+        """Yield the PDML element of each request and response."""
         document = ElementTree.fromstring(self.run("-J", "kafkaproto", "-T", "pdml"))
         yield from document.iterfind(".//proto[@name='kafkaproto']")
