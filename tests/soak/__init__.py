@@ -1,1 +1,1 @@
-"""Long runs: short forms of them are part of the tests."""
+"""Soak tests. Their long forms are make targets, and their short forms run with pytest."""

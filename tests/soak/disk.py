@@ -1,7 +1,7 @@
-"""A folder that is watched: before this process changes a file in it, the folder is copied as it is then.
+"""Intercepts this process's file changes under a directory, and can copy the directory before each of them.
 
-So one run gives every directory that a process killed in the middle would have left.  Watched are the functions of
-``os`` by which the storage changes files; what goes through Python's own file objects shows when they are synced.
+One run thus produces every state that a kill could leave behind. Only the ``os`` functions that the storage uses are
+intercepted, so a write through a Python file object is seen when it is synced.
 """
 
 from __future__ import annotations
@@ -16,44 +16,46 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from tests.soak.kill import Expected
+from tests.soak.kill import ExpectedPort
 
-BY_HANDLE = ("write", "ftruncate", "fsync")
-BY_NAME = ("open", "mkdir", "replace", "unlink")
+DESCRIPTOR_CALLS = ("write", "ftruncate", "fsync")
+PATH_CALLS = ("open", "mkdir", "replace", "unlink")
 
 
 class Disk:
-    """Watches what is below ``root`` while ``watched`` is entered."""
+    """Calls ``before`` and ``after`` around each change under ``root``, inside ``intercepting``."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self.real: dict[str, Callable[..., Any]] = {name: getattr(os, name) for name in (*BY_HANDLE, *BY_NAME)}
-        self._one_at_a_time = threading.RLock()
+        self.real: dict[str, Callable[..., Any]] = {
+            name: getattr(os, name) for name in (*DESCRIPTOR_CALLS, *PATH_CALLS)
+        }
+        self._lock = threading.RLock()
 
     def before(self, name: str, path: Path, *args: Any) -> None:
-        """Called before each change; an ``OSError`` from here is what the caller gets."""
+        """Called before each change. An ``OSError`` raised here reaches the caller of the ``os`` function."""
 
     def after(self, name: str, path: Path, *args: Any) -> None:
         """Called after each change."""
 
     def copy(self, target: Path) -> None:
-        """What a process leaves that is killed now, which is all that it did."""
-        with self._one_at_a_time:
+        """Write to ``target`` what would remain if the process were killed now."""
+        with self._lock:
             shutil.copytree(self.root, target)
 
     @contextmanager
-    def watched(self) -> Iterator[None]:
+    def intercepting(self) -> Iterator[None]:
         with ExitStack() as patches:
             for name in self.real:
-                patches.enter_context(mock.patch.object(os, name, self._watching(name)))
+                patches.enter_context(mock.patch.object(os, name, self._wrap(name)))
             yield
 
-    def _watching(self, name: str) -> Callable[..., Any]:
+    def _wrap(self, name: str) -> Callable[..., Any]:
         def call(*args: Any, **kwargs: Any) -> Any:
-            path = self._changed(name, args)
+            path = self._find_changed_path(name, args)
             if path is None:
                 return self.real[name](*args, **kwargs)
-            with self._one_at_a_time:
+            with self._lock:
                 self.before(name, path, *args)
                 result = self.real[name](*args, **kwargs)
                 self.after(name, path, *args)
@@ -61,44 +63,50 @@ class Disk:
 
         return call
 
-    def _changed(self, name: str, args: tuple[Any, ...]) -> Path | None:
-        """What is changed, if it is of this disk."""
-        path = Path(f"/proc/self/fd/{args[0]}").readlink() if name in BY_HANDLE else Path(args[0])
-        if (name == "open" and (not args[1] & os.O_CREAT or path.exists())) or (name == "unlink" and not path.exists()):
+    def _find_changed_path(self, name: str, args: tuple[Any, ...]) -> Path | None:
+        """Return the path that a call changes, or None if it changes nothing under the root."""
+        target = args[0]
+        path = Path(f"/proc/self/fd/{target}").readlink() if name in DESCRIPTOR_CALLS else Path(target)
+        if name == "open":
+            flags = args[1]
+            creates_file = flags & os.O_CREAT and not path.exists()
+            if not creates_file:
+                return None
+        if name == "unlink" and not path.exists():
             return None
-        return path if path == self.root or self.root in path.parents else None
+        return path if path.is_relative_to(self.root) else None
 
 
 @dataclass(frozen=True)
-class Moment:
-    """A copy of the disk, what was to be ``expected`` there, and which change came next."""
+class CrashPoint:
+    """A copy of the disk, the registrations that it must have, and the change that was about to happen."""
 
-    folder: Path
-    expected: dict[int, Expected]
+    directory: Path
+    expected: dict[int, ExpectedPort]
     change: str
 
 
 class RecordingDisk(Disk):
-    """Lies in a new folder, beside a copy of itself from before each change."""
+    """Records a crash point before each change."""
 
-    unseen = frozenset({"fsync"})
-    """What changes nothing in such a copy."""
+    ignored_calls = frozenset({"fsync"})
+    """The calls that make no difference to a copy."""
 
-    def __init__(self, folder: Path, expected: dict[int, Expected]) -> None:
-        super().__init__(folder / "disk")
-        self.moments: list[Moment] = []
-        self._copies = folder / "copies"
+    def __init__(self, directory: Path, expected: dict[int, ExpectedPort]) -> None:
+        super().__init__(directory / "disk")
+        self.crash_points: list[CrashPoint] = []
+        self._copies = directory / "copies"
         self._expected = expected
         self.root.mkdir(parents=True)
         self._copies.mkdir()
 
     def before(self, name: str, path: Path, *args: Any) -> None:
-        if name in self.unseen:
+        if name in self.ignored_calls:
             return
-        change = f"{len(self.moments)}: {name} {path.relative_to(self.root)}"
-        folder = self._copies / str(len(self.moments))
-        self.copy(folder)
-        # Other threads go on changing them, each in one step.
-        found = {key: dict(vars(one)) for key, one in self._expected.items()}
-        expected = {key: Expected(one["acknowledged"], list(one["asked"])) for key, one in found.items()}
-        self.moments.append(Moment(folder, expected, change))
+        change = f"{len(self.crash_points)}: {name} {path.relative_to(self.root)}"
+        directory = self._copies / str(len(self.crash_points))
+        self.copy(directory)
+        # Other threads keep writing, so read both fields of each entry in one atomic step.
+        states = {key: dict(vars(port)) for key, port in self._expected.items()}
+        expected = {key: ExpectedPort(state["acknowledged"], list(state["pending"])) for key, state in states.items()}
+        self.crash_points.append(CrashPoint(directory, expected, change))

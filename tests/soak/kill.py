@@ -1,9 +1,8 @@
 """``python -m tests.soak.kill [--rounds N] [--seed N]``: ``kill -9`` of a mock controller in the middle of writes.
 
-In each round several connections register and decommission controllers, each its own, without pause; at a random moment
-the process is killed, and started again on the same directory.  Then every acknowledged change must be there; one that
-was out when the process died may be there or not, but nothing else.  Snapshots and new segments come often enough to be
-hit as well.
+In each round several connections continuously register and unregister their own controllers. At a random moment the
+process is killed and restarted on the same directory. Every acknowledged change must survive, a change in flight may
+or may not, and nothing else may appear. Snapshots and segment rolls are frequent enough to be interrupted too.
 """
 
 from __future__ import annotations
@@ -24,13 +23,12 @@ from tests.unit.command.process import MockProcess
 from tests.unit.storage.client import Client
 
 WRITERS = 4
-IDS_EACH = 6
-LEAST_S = 0.02
-MOST_S = 0.4
-"""From the first write to the kill."""
+IDS_PER_WRITER = 6
+MIN_KILL_DELAY_S = 0.02
+MAX_KILL_DELAY_S = 0.4
 
 SELF = 3000
-GONE = None
+UNREGISTERED = None
 
 OPTIONS = (
     "--release", "4.4", "--log-level", "warning",
@@ -41,41 +39,41 @@ OPTIONS = (
 
 
 @dataclass
-class Expected:
-    """What one controller's port may be: what was acknowledged last, or what was asked for since."""
+class ExpectedPort:
+    """The ports that a controller may have: the last acknowledged one, or any that was requested since."""
 
-    acknowledged: int | None = GONE
-    asked: list[int | None] = field(default_factory=list)
+    acknowledged: int | None = UNREGISTERED
+    pending: list[int | None] = field(default_factory=list)
 
     @property
     def possible(self) -> list[int | None]:
-        return [self.acknowledged, *self.asked]
+        return [self.acknowledged, *self.pending]
 
 
 @dataclass
 class Tally:
     rounds: int = 0
     acknowledged: int = 0
-    unanswered: int = 0
-    cut: int = 0
+    in_flight: int = 0
+    torn_logs: int = 0
 
     def __str__(self) -> str:
         return (
-            f"{self.rounds} kills: {self.acknowledged:,} acknowledged changes, all there; {self.unanswered} were out "
-            f"when the process died, {self.cut} logs had a broken end"
+            f"{self.rounds} kills: {self.acknowledged:,} acknowledged changes, none lost; {self.in_flight} were in "
+            f"flight when the process died, {self.torn_logs} logs had a torn tail"
         )
 
 
 class Writer(threading.Thread):
     """Changes its own controllers until the connection breaks."""
 
-    def __init__(self, port: int, expected: dict[int, Expected], seed: int) -> None:
+    def __init__(self, port: int, expected: dict[int, ExpectedPort], seed: int) -> None:
         super().__init__(daemon=True)
         self._port = port
         self._expected = expected
-        self._source = random.Random(seed)
+        self._rng = random.Random(seed)
         self.acknowledged = 0
-        self.fault: str | None = None
+        self.error: str | None = None
 
     def run(self) -> None:
         try:
@@ -85,82 +83,87 @@ class Writer(threading.Thread):
         except OSError:
             return
         except Exception as error:
-            self.fault = repr(error)
+            self.error = repr(error)
 
     def _change(self, client: Client) -> None:
-        code = change(client, self._expected, self._source)
+        code = make_random_change(client, self._expected, self._rng)
         if code:
-            self.fault = f"answered {code}"
+            self.error = f"error code {code}"
             raise ConnectionError
         self.acknowledged += 1
 
 
-def change(client: Client, expected: dict[int, Expected], source: random.Random) -> int:
-    """Change one of these controllers; the error code."""
-    controller_id, one = source.choice(list(expected.items()))
-    # Deleted, at this metadata.version, one that is there; else registered under a port that tells it apart.
-    delete = one.acknowledged is not GONE and source.random() < 0.3
-    wanted = GONE if delete else source.randrange(1, 65536)
-    one.asked.append(wanted)
-    code = client.retire(controller_id) if delete else client.register(controller_id, wanted or 0)
+def make_random_change(client: Client, expected: dict[int, ExpectedPort], rng: random.Random) -> int:
+    """Register or unregister one of these controllers, and return the error code."""
+    controller_id, state = rng.choice(list(expected.items()))
+    # A random port distinguishes each registration from the previous ones.
+    delete = state.acknowledged is not UNREGISTERED and rng.random() < 0.3
+    port = UNREGISTERED if delete else rng.randrange(1, 65536)
+    state.pending.append(port)
+    code = client.retire(controller_id) if delete else client.register(controller_id, port or 0)
     if not code:
-        one.acknowledged = wanted
-        one.asked = []
+        state.acknowledged = port
+        state.pending = []
     return code
 
 
-def check(found: dict[int, int], expected: dict[int, Expected]) -> None:
-    """``AssertionError`` that names the controller; what is found is what is known from then on."""
-    for controller_id, one in expected.items():
-        value = found.get(controller_id)
-        assert value in one.possible, f"controller {controller_id} has {value}, which is none of {one.possible}"
-        one.acknowledged = value
-        one.asked = []
-    assert set(found) - set(expected) == {SELF}
+def verify_and_settle(ports: dict[int, int], expected: dict[int, ExpectedPort]) -> None:
+    """Check that each controller has a possible port, and expect exactly that port from now on."""
+    for controller_id, state in expected.items():
+        port = ports.get(controller_id)
+        assert port in state.possible, f"controller {controller_id} has {port}, which is none of {state.possible}"
+        state.acknowledged = port
+        state.pending = []
+    assert set(ports) - set(expected) == {SELF}
 
 
-def kills(folder: Path, rounds: int, seed: int) -> Tally:
-    """Run it; ``AssertionError`` where something was lost."""
-    source = random.Random(seed)
-    expected = {100 + number: Expected() for number in range(WRITERS * IDS_EACH)}
+def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
+    """Kill and restart a mock ``rounds`` times. Raises ``AssertionError`` if a change is lost."""
+    rng = random.Random(seed)
+    expected = {100 + number: ExpectedPort() for number in range(WRITERS * IDS_PER_WRITER)}
     parts = [dict(list(expected.items())[start::WRITERS]) for start in range(WRITERS)]
     tally = Tally()
     for _ in range(rounds):
-        with MockProcess("--data-dir", str(folder), *OPTIONS) as mock:
+        with MockProcess("--data-dir", str(directory), *OPTIONS) as mock:
             with Client(mock.port) as client:
-                check(client.listed(), expected)
-            writers = [Writer(mock.port, part, source.randrange(2**32)) for part in parts]
-            for one in writers:
-                one.start()
-            time.sleep(source.uniform(LEAST_S, MOST_S))
+                verify_and_settle(client.list_controller_ports(), expected)
+            writers = [Writer(mock.port, part, rng.randrange(2**32)) for part in parts]
+            for writer in writers:
+                writer.start()
+            time.sleep(rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
             mock.process.kill()
-            for one in writers:
-                one.join()
-                assert one.fault is None, f"{one.fault}\n{mock.log()}"
-            tally.acknowledged += sum(one.acknowledged for one in writers)
-            tally.unanswered += sum(len(one.asked) for one in expected.values())
+            for writer in writers:
+                writer.join()
+                assert writer.error is None, f"{writer.error}\n{mock.log()}"
+            tally.acknowledged += sum(writer.acknowledged for writer in writers)
+            tally.in_flight += sum(len(state.pending) for state in expected.values())
             mock.process.wait()
-        found = load(MetadataDirectory.of(folder))
-        tally.cut += found.dropped is not None
-        # Before the next start writes anything.
-        check({key: one.endpoints[0].port for key, one in found.image.registrations.items()}, expected)
+
+        # Check the files before the next start modifies them.
+        loaded = load(MetadataDirectory.of(directory))
+        if loaded.dropped is not None:
+            tally.torn_logs += 1
+        verify_and_settle(
+            {key: registration.endpoints[0].port for key, registration in loaded.image.registrations.items()}, expected
+        )
         tally.rounds += 1
-    with MockProcess("--data-dir", str(folder), *OPTIONS) as mock, Client(mock.port) as client:
-        check(client.listed(), expected)
+    with MockProcess("--data-dir", str(directory), *OPTIONS) as mock, Client(mock.port) as client:
+        verify_and_settle(client.list_controller_ports(), expected)
     return tally
 
 
 def main() -> int:
-    """Print the seed, then the figures; the directory is kept where something was lost."""
+    """Print the seed and the totals. The directory is kept after a failure."""
     parser = argparse.ArgumentParser(prog="make kill-test", description=__doc__)
     parser.add_argument("--rounds", type=int, default=100, metavar="N", help="kills; default: %(default)s")
-    parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="of what is random")
+    parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="default: random")
     options = parser.parse_args()
-    folder = Path(tempfile.mkdtemp(prefix="kill-test-"))
-    print(f"seed {options.seed}, directory {folder}", flush=True)
-    began = time.monotonic()
-    print(f"{kills(folder, options.rounds, options.seed)}; {time.monotonic() - began:.0f} s")
-    shutil.rmtree(folder)
+    directory = Path(tempfile.mkdtemp(prefix="kill-test-"))
+    print(f"seed {options.seed}, directory {directory}", flush=True)
+    started = time.monotonic()
+    tally = run_kills(directory, options.rounds, options.seed)
+    print(f"{tally}; {time.monotonic() - started:.0f} s")
+    shutil.rmtree(directory)
     return 0
 
 

@@ -1,5 +1,6 @@
-"""What a mock with a data directory goes through in these tests: changes, lost commits, new segments, snapshots, old
-files that go; and what must be there when it was interrupted at any moment of that.
+"""A storage workload for crash tests, and the checks that must hold after a crash at any point of it.
+
+The workload covers writes, failed commits, segment rolls, snapshots and retention.
 """
 
 from __future__ import annotations
@@ -19,96 +20,106 @@ import pytest
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.storage.data_directory import UNFINISHED_COPY
 from mockcontroller.storage.errors import DirectoryError
-from tests.soak.disk import Moment, RecordingDisk
-from tests.soak.kill import GONE, Expected, change, check
+from tests.soak.disk import CrashPoint, RecordingDisk
+from tests.soak.kill import UNREGISTERED, ExpectedPort, make_random_change, verify_and_settle
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import fingerprints
+from tests.unit.storage.samples import fingerprint_files
 
 STALE = range(9900, 9930)
 CHANGED = range(100, 140)
-"""So many controllers, each by a connection of its own, that what comes onto the disk at once takes some pages."""
+"""Each is written on its own connection, so that one flush spans several pages."""
+PLACEHOLDER_PORT = 1
+"""The port of a controller from ``--register``, and of every other node in a copied directory."""
 
 
 @dataclass
-class Life:
-    """``options`` are those of the command that begins the directory, ``expected`` the controllers that it may have."""
+class Workload:
+    """The options that create a data directory, and the registrations that it is expected to have."""
 
-    source: random.Random
+    rng: random.Random
     options: MockOptions
-    expected: dict[int, Expected]
+    expected: dict[int, ExpectedPort]
 
     @classmethod
-    def new(cls, source: random.Random) -> Life:
-        """What the first start registers is there once that is up."""
+    def new(cls, rng: random.Random) -> Workload:
+        """Create the workload for an empty directory. Its stale registrations are pending until the mock is up."""
         options = MockOptions(
-            register=[f"{one}=4.0" for one in STALE],
-            metadata_log_segment_bytes=source.choice([1500, 20_000]),
+            register=[f"{node_id}=4.0" for node_id in STALE],
+            metadata_log_segment_bytes=rng.choice([1500, 20_000]),
             metadata_max_retention_bytes=20_000,
         )
-        expected = {one: Expected() for one in CHANGED} | {one: Expected(GONE, [1]) for one in STALE}
-        return cls(source, options, expected)
+        expected = {node_id: ExpectedPort() for node_id in CHANGED}
+        expected |= {node_id: ExpectedPort(pending=[PLACEHOLDER_PORT]) for node_id in STALE}
+        return cls(rng, options, expected)
 
-    def of_a_copy(self, folder: Path) -> Life:
-        """That of a copy of the directory, in which every other node has port 1."""
-        expected = {one: Expected(found.acknowledged and 1) for one, found in self.expected.items()}
-        return Life(self.source, MockOptions(from_=folder), expected)
+    def for_copy(self, directory: Path) -> Workload:
+        """Create the workload for a mock that starts from a copy of ``directory``."""
+        expected = {}
+        for node_id, state in self.expected.items():
+            port = UNREGISTERED if state.acknowledged is UNREGISTERED else PLACEHOLDER_PORT
+            expected[node_id] = ExpectedPort(port)
+        return Workload(self.rng, MockOptions(from_=directory), expected)
 
-    def live(self, disk: RecordingDisk, starts: int) -> int:
-        """Go through these starts, then check each moment of that; the number of moments."""
-        with disk.watched():
+    def run_and_check(self, disk: RecordingDisk, starts: int) -> int:
+        """Run the mock ``starts`` times, check every recorded crash point, and return their number."""
+        with disk.intercepting():
             for _ in range(starts):
-                self.go_on({**self.options, "data_dir": disk.root / "data"})
-        for moment in disk.moments:
+                self.run_once({**self.options, "data_dir": disk.root / "data"})
+        for crash_point in disk.crash_points:
             try:
-                # What these starts do has nothing to survive.
+                # The checks need no durability, and are faster without it.
                 with mock.patch.object(os, "fsync"):
-                    self._check(moment)
+                    self._check(crash_point)
             except Exception as error:
-                raise AssertionError(f"{moment.folder}, before {moment.change}: {error!r}") from error
-            shutil.rmtree(moment.folder)
-        return len(disk.moments)
+                raise AssertionError(f"{crash_point.directory}, before {crash_point.change}: {error!r}") from error
+            shutil.rmtree(crash_point.directory)
+        return len(disk.crash_points)
 
-    def go_on(self, options: MockOptions) -> None:
-        """One start, and what comes until its end."""
-        with running(**options) as one, ThreadPoolExecutor(len(CHANGED)) as pool:
-            check(registered(one), self.expected)
-            list(pool.map(partial(self._change, one.port), CHANGED))
-            one.snapshot()
-            one.fail_commits()
-            self._change(one.port, self.source.choice(CHANGED))
+    def run_once(self, options: MockOptions) -> None:
+        """Start a mock, change every controller, take a snapshot, and recover from a failed commit."""
+        with running(**options) as controller, ThreadPoolExecutor(len(CHANGED)) as pool:
+            verify_and_settle(read_ports(controller), self.expected)
+            list(pool.map(partial(self._change, controller.port), CHANGED))
+            controller.snapshot()
+            controller.fail_commits()
+            self._change(controller.port, self.rng.choice(CHANGED))
 
     def _change(self, port: int, controller_id: int) -> None:
-        """Until it is acknowledged."""
+        """Change a controller, and retry until a change is acknowledged."""
         with Client(port) as client:
-            while change(client, {controller_id: self.expected[controller_id]}, self.source):
+            while make_random_change(client, {controller_id: self.expected[controller_id]}, self.rng):
                 pass
 
-    def _check(self, moment: Moment) -> None:
-        """The same command starts, or says which one does, and all that was acknowledged is there."""
-        folder = moment.folder / "data"
-        options: MockOptions = {**self.options, "data_dir": folder}
-        if (folder / UNFINISHED_COPY).exists():
-            before = fingerprints(folder)
-            with pytest.raises(DirectoryError, match="holds an unfinished copy"), running(data_dir=folder):
+    def _check(self, crash_point: CrashPoint) -> None:
+        """Check that the same command starts, or reports the one that does, and that no acknowledged change is lost."""
+        directory = crash_point.directory / "data"
+        options: MockOptions = {**self.options, "data_dir": directory}
+        if (directory / UNFINISHED_COPY).exists():
+            before = fingerprint_files(directory)
+            with pytest.raises(DirectoryError, match="holds an unfinished copy"), running(data_dir=directory):
                 pass
-            assert fingerprints(folder) == before
-        elif "from_" in options and (folder / "meta.properties").exists():
+            assert fingerprint_files(directory) == before
+        elif "from_" in options and (directory / "meta.properties").exists():
             with pytest.raises(DirectoryError, match="holds a log; omit"), running(**options):
                 pass
             del options["from_"]
-        with running(**options) as one:
-            check(registered(one), moment.expected)
+        with running(**options) as controller:
+            verify_and_settle(read_ports(controller), crash_point.expected)
 
 
-def registered(one: MockController) -> dict[int, int]:
-    """Controllers and their ports."""
-    return {key: found.end_points[0].port for key, found in one.registrations.items()}
+def read_ports(controller: MockController) -> dict[int, int]:
+    """Return the port of each registered controller."""
+    return {key: record.end_points[0].port for key, record in controller.registrations.items()}
 
 
-def live_interrupted(folder: Path, seed: int, make_disk: Callable[[Path, dict[int, Expected]], RecordingDisk]) -> int:
-    """A directory, and then a copy of it, on such disks; the number of moments.  ``AssertionError`` for a loss."""
-    life = Life.new(random.Random(seed))
-    first = make_disk(folder / "first", life.expected)
-    count = life.live(first, 2)
-    life = life.of_a_copy(first.root / "data")
-    return count + life.live(make_disk(folder / "copy", life.expected), 1)
+def check_every_crash_point(
+    directory: Path, seed: int, make_disk: Callable[[Path, dict[int, ExpectedPort]], RecordingDisk]
+) -> int:
+    """Run the workload on a new directory and then on a copy of it. Returns the number of crash points."""
+    workload = Workload.new(random.Random(seed))
+    first_disk = make_disk(directory / "first", workload.expected)
+    count = workload.run_and_check(first_disk, starts=2)
+
+    workload = workload.for_copy(first_disk.root / "data")
+    copy_disk = make_disk(directory / "copy", workload.expected)
+    return count + workload.run_and_check(copy_disk, starts=1)

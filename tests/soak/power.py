@@ -1,8 +1,7 @@
-"""``python -m tests.soak.power [--rounds N] [--seed N]``: a mock controller whose power is cut again and again.
+"""``python -m tests.soak.power [--rounds N] [--seed N]``: simulates a power cut before every file change of a mock.
 
-The disk forgets what was not synced: new names, and the ends and pages of files, any of them.  What a cut would leave
-is written into a folder of its own at each change of a file; then the same command starts on each of them.  There must
-be every acknowledged change, and nothing that nobody asked for.
+The disk may lose anything that was not synced: directory entries, and the tail or any page of a file. A mock then
+starts on each such state, and must have every acknowledged change and nothing that was not requested.
 """
 
 from __future__ import annotations
@@ -16,106 +15,110 @@ from typing import Any
 
 from kafkaproto.records.segment import PAGE
 from tests.soak.disk import RecordingDisk
-from tests.soak.kill import Expected
-from tests.soak.lives import live_interrupted
+from tests.soak.kill import ExpectedPort
+from tests.soak.lives import check_every_crash_point
 from tests.soak.rounds import run_rounds
 
 
 @dataclass(eq=False)
 class File:
-    """``synced`` is what is on the disk for sure, ``last`` what a file that is gone had."""
+    """A file with its durable content and, once it is deleted or replaced, its final content."""
 
     path: Path
     synced: bytes = b""
-    last: bytes | None = None
+    deleted_content: bytes | None = None
 
-    def after_cut(self, source: random.Random) -> bytes:
-        now = self.path.read_bytes() if self.last is None else self.last
-        if len(now) < len(self.synced):
-            return source.choice([now, self.synced])
-        size = source.choice([len(self.synced), len(now), source.randrange(len(self.synced), len(now) + 1)])
-        versions = [self.synced.ljust(size, b"\0"), now]
-        return b"".join(source.choice(versions)[page : min(page + PAGE, size)] for page in range(0, size, PAGE))
+    def read_after_cut(self, rng: random.Random) -> bytes:
+        """Draw the surviving content, in which each page is either the synced or the current one."""
+        current = self.path.read_bytes() if self.deleted_content is None else self.deleted_content
+        if len(current) < len(self.synced):
+            return rng.choice([current, self.synced])
+        size = rng.choice([len(self.synced), len(current), rng.randrange(len(self.synced), len(current) + 1)])
+        versions = [self.synced.ljust(size, b"\0"), current]
+        return b"".join(rng.choice(versions)[page : min(page + PAGE, size)] for page in range(0, size, PAGE))
 
 
 @dataclass(eq=False)
-class Folder:
-    """``synced`` has the names that are on the disk for sure, ``changes`` what came and went since, in order."""
+class Directory:
+    """A directory with its durable entries, and the ordered changes since its last sync. None removes an entry."""
 
-    synced: dict[str, File | Folder] = field(default_factory=dict)
-    changes: list[dict[str, File | Folder | None]] = field(default_factory=list)
+    synced: dict[str, File | Directory] = field(default_factory=dict)
+    changes: list[dict[str, File | Directory | None]] = field(default_factory=list)
 
-    def names(self, changes: int | None = None) -> dict[str, File | Folder]:
-        """After so many of the changes, or all."""
-        found: dict[str, File | Folder | None] = dict(self.synced)
-        for one in self.changes[:changes]:
-            found |= one
-        return {name: what for name, what in found.items() if what is not None}
+    def list_entries(self, change_count: int | None = None) -> dict[str, File | Directory]:
+        """Return the entries after the first ``change_count`` changes, or after all of them."""
+        entries: dict[str, File | Directory | None] = dict(self.synced)
+        for change in self.changes[:change_count]:
+            entries |= change
+        return {name: entry for name, entry in entries.items() if entry is not None}
 
-    def write_after_cut(self, target: Path, source: random.Random) -> None:
-        """File systems keep the order of names, so that the last ones are missing."""
+    def write_after_cut(self, target: Path, rng: random.Random) -> None:
+        """Write the surviving tree. File systems persist entries in order, so only the latest changes are lost."""
         target.mkdir()
-        for name, what in self.names(source.randrange(len(self.changes) + 1)).items():
-            if isinstance(what, Folder):
-                what.write_after_cut(target / name, source)
+        for name, entry in self.list_entries(rng.randrange(len(self.changes) + 1)).items():
+            if isinstance(entry, Directory):
+                entry.write_after_cut(target / name, rng)
             else:
-                (target / name).write_bytes(what.after_cut(source))
+                (target / name).write_bytes(entry.read_after_cut(rng))
 
 
-class ForgetfulDisk(RecordingDisk):
-    """Its copies are what a power cut would leave of it."""
+class VolatileDisk(RecordingDisk):
+    """A disk whose copies contain only what could survive a power cut."""
 
-    unseen = frozenset()
+    ignored_calls = frozenset()
 
-    def __init__(self, folder: Path, expected: dict[int, Expected], source: random.Random) -> None:
-        super().__init__(folder, expected)
-        self._top = Folder()
-        self._source = source
+    def __init__(self, directory: Path, expected: dict[int, ExpectedPort], rng: random.Random) -> None:
+        super().__init__(directory, expected)
+        self._top = Directory()
+        self._rng = rng
 
     def copy(self, target: Path) -> None:
-        self._top.write_after_cut(target, self._source)
+        self._top.write_after_cut(target, self._rng)
 
     def before(self, name: str, path: Path, *args: Any) -> None:
         super().before(name, path, *args)
-        gone = Path(args[1]) if name == "replace" else path
-        if name in {"replace", "unlink"} and gone.exists():
-            self._file(gone).last = gone.read_bytes()
+        removed = Path(args[1]) if name == "replace" else path
+        if name in {"replace", "unlink"} and removed.exists():
+            self._find_file(removed).deleted_content = removed.read_bytes()
 
     def after(self, name: str, path: Path, *args: Any) -> None:
         if name == "fsync":
             if path.is_dir():
-                folder = self._folder(path)
-                folder.synced = folder.names()
-                folder.changes = []
+                directory = self._find_directory(path)
+                directory.synced = directory.list_entries()
+                directory.changes = []
             else:
-                self._file(path).synced = path.read_bytes()
+                self._find_file(path).synced = path.read_bytes()
         elif name == "replace":
-            file = self._file(path)
+            file = self._find_file(path)
             new = Path(args[1])
             file.path = new
-            self._folder(path.parent).changes.append({path.name: None, new.name: file})
-        elif name in {"open", "mkdir", "unlink"}:
-            made = File(path) if name == "open" else Folder() if name == "mkdir" else None
-            self._folder(path.parent).changes.append({path.name: made})
+            self._find_directory(path.parent).changes.append({path.name: None, new.name: file})
+        elif name == "open":
+            self._find_directory(path.parent).changes.append({path.name: File(path)})
+        elif name == "mkdir":
+            self._find_directory(path.parent).changes.append({path.name: Directory()})
+        elif name == "unlink":
+            self._find_directory(path.parent).changes.append({path.name: None})
 
-    def _folder(self, path: Path) -> Folder:
-        found = self._top
+    def _find_directory(self, path: Path) -> Directory:
+        directory = self._top
         for name in path.relative_to(self.root).parts:
-            inner = found.names()[name]
-            assert isinstance(inner, Folder)
-            found = inner
-        return found
+            child = directory.list_entries()[name]
+            assert isinstance(child, Directory)
+            directory = child
+        return directory
 
-    def _file(self, path: Path) -> File:
-        found = self._folder(path.parent).names()[path.name]
-        assert isinstance(found, File)
-        return found
+    def _find_file(self, path: Path) -> File:
+        file = self._find_directory(path.parent).list_entries()[path.name]
+        assert isinstance(file, File)
+        return file
 
 
-def cuts(folder: Path, seed: int) -> int:
-    """Cut the power at each change; how often that was.  ``AssertionError`` where something is lost."""
-    return live_interrupted(folder, seed, partial(ForgetfulDisk, source=random.Random(seed)))
+def run_power_cuts(directory: Path, seed: int) -> int:
+    """Check a power cut before each file change, and return the number of cuts."""
+    return check_every_crash_point(directory, seed, partial(VolatileDisk, rng=random.Random(seed)))
 
 
 if __name__ == "__main__":
-    sys.exit(run_rounds(cuts, name="power-test", doc=__doc__, counted="power cuts"))
+    sys.exit(run_rounds(run_power_cuts, name="power-test", doc=__doc__, counted="power cuts"))

@@ -1,4 +1,4 @@
-"""S2, S3: what was acknowledged survives kills, power cuts and disks that fail; the long forms are make targets."""
+"""Tests that acknowledged writes survive kills, power cuts and disk failures (S2, S3)."""
 
 from __future__ import annotations
 
@@ -9,18 +9,20 @@ from pathlib import Path
 import pytest
 
 from tests.soak.disk import RecordingDisk
-from tests.soak.failing import failures
-from tests.soak.lives import live_interrupted
-from tests.soak.power import cuts
+from tests.soak.failing import run_disk_failures
+from tests.soak.lives import check_every_crash_point
+from tests.soak.power import run_power_cuts
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only there /proc says which file a handle is of")
-
-
-def kills(folder: Path, seed: int) -> int:
-    """The process is killed before each change of a file."""
-    return live_interrupted(folder, seed, RecordingDisk)
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="file descriptors are resolved through /proc")
 
 
-@pytest.mark.parametrize("interrupted", [kills, cuts, failures])
-def test_nothing_acknowledged_is_lost(tmp_path: Path, interrupted: Callable[[Path, int], int], seed: int) -> None:
-    assert interrupted(tmp_path, seed) > 10
+def run_simulated_kills(directory: Path, seed: int) -> int:
+    """Check a kill before each file change, and return the number of kills."""
+    return check_every_crash_point(directory, seed, RecordingDisk)
+
+
+@pytest.mark.parametrize("run_round", [run_simulated_kills, run_power_cuts, run_disk_failures])
+def test_nothing_acknowledged_is_lost(tmp_path: Path, run_round: Callable[[Path, int], int], seed: int) -> None:
+    # The round itself asserts that nothing is lost.
+    interruption_count = run_round(tmp_path, seed)
+    assert interruption_count > 10

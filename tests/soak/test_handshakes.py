@@ -1,14 +1,14 @@
-"""L2: the short form of ``make handshake-test``."""
+"""Tests that bad TLS handshakes do not delay valid clients (L2). ``make handshake-test`` is the long form."""
 
 from __future__ import annotations
 
-from tests.soak.handshakes import handshakes
+from tests.soak.handshakes import run_handshakes
 
 COUNT = 300
 
 
 def test_bad_handshakes_disturb_no_good_client(seed: int) -> None:
-    tally = handshakes(COUNT, seed)
+    tally = run_handshakes(COUNT, seed)
     print(tally)
     assert tally.bad == COUNT
-    assert len(tally.regular) > 1
+    assert len(tally.request_latencies) > 1

@@ -35,34 +35,36 @@ ABSENT_VOTER = {"voters": [1, 2, 3, 9]}
 OBSERVER = {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4", "voters": [1, 2, 3]}
 CONTROLLER = "--bootstrap-controller"
 BROKER = "--bootstrap-server"
-BOTH = (CONTROLLER, BROKER)
+ALL_ROUTES = (CONTROLLER, BROKER)
 OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
+REREGISTER = "cluster decommission-controller {at} --reregister --id {target}"
+REMOVE_VOTER = "metadata-quorum {at} remove-controller -i 9 -d {target}"
 ADD_AND_DELETE = "configs {at} --alter --user a --add-config %s;configs {at} --alter --user {target} --delete-config %s"
+AT_4_0 = {"metadata_version": "4.0"}
 
 # Commands (only the last one has the target), valid target, invalid target, routes, cluster options.
 COMMANDS = [
-    ("cluster unregister {at} --id {target}", 7, 8, BOTH, {}),
-    ("cluster unregister-controller {at} --id {target}", 9, 8, BOTH, {}),
-    ("cluster decommission-controller {at} --id {target}", 9, 8, BOTH, {"metadata_version": "4.0"}),
-    ("cluster decommission-controller {at} --reregister --id {target}", 9, 3, [CONTROLLER], STOCK),
+    ("cluster unregister {at} --id {target}", 7, 8, ALL_ROUTES, {}),
+    ("cluster unregister-controller {at} --id {target}", 9, 8, ALL_ROUTES, {}),
+    ("cluster decommission-controller {at} --id {target}", 9, 8, ALL_ROUTES, AT_4_0),
+    (REREGISTER, 9, 3, [CONTROLLER], STOCK),
     ("cluster decommission-controller {at} --reregister -i {target}", 9, 8, [CONTROLLER], {}),
-    ("metadata-quorum {at} remove-controller -i 9 -d {target}", "{directory}", OTHER_DIRECTORY, BOTH, ABSENT_VOTER),
-    ("metadata-quorum {at} remove-controller -i 9 -d {target} --unregister", "{directory}", OTHER_DIRECTORY, BOTH,
-     ABSENT_VOTER),
-    ("metadata-quorum {at} add-controller", 4, 3, BOTH, OBSERVER),
-    ("features {at} upgrade --release-version {target}", 4.4, 3.9, BOTH, {"metadata_version": "4.0"}),
-    ("features {at} downgrade --feature transaction.version={target}", 1, 9, BOTH, {}),
-    ("features {at} disable --feature {target}", "group.version", "metadata.version", BOTH, {}),
-    ("configs {at} --alter --topic {target} --add-config retention.ms=1", "t", "nosuch", BOTH, {}),
+    (REMOVE_VOTER, "{directory}", OTHER_DIRECTORY, ALL_ROUTES, ABSENT_VOTER),
+    (f"{REMOVE_VOTER} --unregister", "{directory}", OTHER_DIRECTORY, ALL_ROUTES, ABSENT_VOTER),
+    ("metadata-quorum {at} add-controller", 4, 3, ALL_ROUTES, OBSERVER),
+    ("features {at} upgrade --release-version {target}", 4.4, 3.9, ALL_ROUTES, AT_4_0),
+    ("features {at} downgrade --feature transaction.version={target}", 1, 9, ALL_ROUTES, {}),
+    ("features {at} disable --feature {target}", "group.version", "metadata.version", ALL_ROUTES, {}),
+    ("configs {at} --alter --topic {target} --add-config retention.ms=1", "t", "nosuch", ALL_ROUTES, {}),
     (ADD_AND_DELETE % ("producer_byte_rate=1", "producer_byte_rate"), "a", "b", [BROKER], {}),
     (ADD_AND_DELETE % ("SCRAM-SHA-256=[password=x]", "SCRAM-SHA-256"), "a", "b", [BROKER], {}),
-]  # fmt: skip
+]
 
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 
-def directory_id(mock, node_id):
+def read_directory_id(mock, node_id):
     with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
         quorum = admin.describe_metadata_quorum()
     replicas = (*quorum.voters, *quorum.observers)
@@ -70,39 +72,44 @@ def directory_id(mock, node_id):
 
 
 def run_commands(commands, mock, route, target, directory):
+    """Prepare what the semicolon-separated commands need, and yield each one's exit code, stdout and stderr."""
     settings = "retry.backoff.ms=5\n"
     if "cluster unregister " in commands:
         register_broker(mock, 7)
     if "add-controller" in commands:
-        (directory / "meta.properties").write_text(f"directory.id={directory_id(mock, target)}")
+        (directory / "meta.properties").write_text(f"directory.id={read_directory_id(mock, target)}")
         settings += f"node.id={target}\nprocess.roles=controller\nlog.dirs={directory}\n"
         settings += f"controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://{mock.node(target).bootstrap}"
     if target == "{directory}":
-        target = directory_id(mock, 9)
+        target = read_directory_id(mock, 9)
     (directory / "settings").write_text(settings)
     address = mock.bootstrap if route == CONTROLLER else mock.bootstrap_server
-    at = f"{route} {address} --command-config {directory / 'settings'}"
-    for command in commands.format(at=at, target=target).split(";"):
+    connection = f"{route} {address} --command-config {directory / 'settings'}"
+    for command in commands.format(at=connection, target=target).split(";"):
         tool, *arguments = command.split()
-        yield run(import_module(f"kafkaproto.tools.kafka.kafka_{tool.replace('-', '_')}").main, *arguments)
+        module = import_module(f"kafkaproto.tools.kafka.kafka_{tool.replace('-', '_')}")
+        yield run(module.main, *arguments)
 
 
-@pytest.mark.parametrize(
-    ("commands", "target", "valid", "route", "options"),
-    [
-        (commands, target, target == good, route, options)
-        for commands, good, bad, routes, options in COMMANDS
-        for route in routes
-        for target in (good, bad)
-    ],
-)
-def test_no_false_success(tmp_path, commands, target, valid, route, options):
+def list_cases():
+    cases = []
+    for commands, valid_target, invalid_target, routes, options in COMMANDS:
+        for route in routes:
+            cases.append((commands, valid_target, True, route, options))
+            cases.append((commands, invalid_target, False, route, options))
+    return cases
+
+
+@pytest.mark.parametrize(("commands", "target", "valid", "route", "options"), list_cases())
+def test_command_never_reports_a_false_success(tmp_path, commands, target, valid, route, options):
     def client(mock):
         *setup, (code, out, err) = run_commands(commands, mock, route, target, tmp_path)
-        assert all(done[0] == 0 for done in setup), setup
+        assert all(setup_code == 0 for setup_code, _, _ in setup), setup
         assert code == (0 if valid else 1), out + err
 
-    options = CLUSTER | options | ({"broker_listen": "127.0.0.1:0"} if route == BROKER else {})
+    options = CLUSTER | options
+    if route == BROKER:
+        options["broker_listen"] = "127.0.0.1:0"
     # The tools redirect stdout, so they can't share the process.
     report = every_fault(client, jobs=1, faults=DEFAULT_FAULTS if LONG else SHORT_FAULTS, **options)
     print(f"\n{len(report.results)} cases, {len(report.wrong)} with an unknown outcome")
@@ -117,10 +124,10 @@ def test_no_false_success(tmp_path, commands, target, valid, route, options):
 @pytest.mark.parametrize("fault", ["elect", "kill", "drop=before", "drop=after", "error=NOT_LEADER_OR_FOLLOWER"])
 @pytest.mark.parametrize("skip", range(4))
 def test_reregister_survives_faults_at_fetches(tmp_path, fault, skip):
-    """every-fault takes fetches for polling, and leaves them alone."""
+    """every-fault does not cover these, because it treats fetches as polling."""
     with running_cluster(**CLUSTER | STOCK) as mock:
         injected = mock.fault(f"Fetch {fault} skip={skip}")
-        ((code, _, err),) = run_commands(COMMANDS[3][0], mock, CONTROLLER, 9, tmp_path)
+        [(code, _, err)] = run_commands(REREGISTER, mock, CONTROLLER, target=9, directory=tmp_path)
         assert code == 0, err
         assert injected.hits == 1, err
         assert mock.registrations[9].features[-1].name == "__decommissioned_controller"
