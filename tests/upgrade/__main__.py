@@ -50,8 +50,8 @@ def choose_seed(options):
 def summarize(histories, seed):
     rows = [attempts[-1]["row"] for attempts in histories if attempts[-1]["row"]]
     passed = sum(attempts[-1]["passed"] for attempts in histories)
-    at_once = sum(attempts[0]["passed"] for attempts in histories)
-    return "\n".join([*rows, f"{passed} of {len(histories)} passed, {at_once} at the first attempt (seed {seed})"])
+    passed_first = sum(attempts[0]["passed"] for attempts in histories)
+    return "\n".join([*rows, f"{passed} of {len(histories)} passed, {passed_first} at the first attempt (seed {seed})"])
 
 
 def has_passed(directory):
@@ -71,7 +71,7 @@ def main():
     summary = summarize([read_attempts(directory) for directory in directories], seed)
     (options.output / "summary.txt").write_text(f"{summary}\n")
     print(summary)
-    return not all(map(has_passed, directories))
+    return 0 if all(map(has_passed, directories)) else 1
 
 
 if __name__ == "__main__":

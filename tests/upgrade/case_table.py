@@ -1,4 +1,4 @@
-"""What the upgrade cases share."""
+"""Registers upgrade cases, and formats their rows in the summary table."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ class CaseTable(dict):
     """Cases by name. Each takes an empty cluster, and returns its row of the table."""
 
     def register(self, target, causes=OLD_NODES, omitted=(), *, convert=False, avoidable_outage=False):
-        """Register a function that builds a cluster. It may return a function that checks the executed plan."""
+        """Register a function that builds a cluster. It may return a function that checks the executed plan.
+
+        ``convert`` also requests a dynamic quorum. The other arguments are those of `upgrade`.
+        """
 
         def decorate(build):
             def run(cluster):

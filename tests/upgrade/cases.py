@@ -12,11 +12,11 @@ from kafkaproto.config.static import read_properties
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.certificates import Certificates
 from tests.interop.real_kafka import free_port
-from tests.interop.secured import jaas, password
+from tests.interop.secured import build_password_settings, format_jaas_config
 
 from .case_table import OLD_NODES, THREE_VOTERS, CaseTable, declare_gone
 from .network import format_host_name
-from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VERSIONS, VOTERS
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, STALE_ID, VERSIONS, VOTERS
 from .planner import explain
 from .polling import eventually
 from .security import AUTHORIZER, allow_on_cluster
@@ -35,18 +35,18 @@ def reported(cluster):
     assert "only supports versions 1-19" in cluster.run_features("upgrade --feature metadata.version=21").stdout
 
 
-@case("3.9", ["controller"], [KRAFT])
+@case("3.9", causes=["controller"], omitted=[KRAFT])
 def stale_on_3_9(cluster):
     """3.9 at 3.7-IV4, static, a stale 3.7 registration; no restart"""
     cluster.boot("3.9", level="3.7-IV4")
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
 
 
-@case("3.8", ["controller"])
+@case("3.8", causes=["controller"])
 def stale_on_3_8(cluster):
     """3.8 at 3.7-IV4, a stale 3.7 registration; read through a broker"""
     cluster.boot("3.8", level="3.7-IV4")
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
     cluster.options += ["--bootstrap-server", cluster.brokers]
 
 
@@ -54,7 +54,7 @@ def stale_on_3_8(cluster):
 def from_3_7(cluster):
     """3.7, three static voters; read through a follower"""
     cluster.boot("3.7", THREE_VOTERS)
-    follower = cluster.nodes[cluster.leader_id() % 3 + 1]
+    follower = cluster.nodes[cluster.follower_id()]
     cluster.options += ["--bootstrap-controller", follower.bootstrap]
 
 
@@ -77,20 +77,20 @@ def from_3_6(cluster):
     cluster.boot("3.6", (CONTROLLER, BROKER))
 
 
-@case("4.4", [*OLD_NODES, "level-floor"])
+@case("4.4", causes=[*OLD_NODES, "level-floor"])
 def level_floor(cluster):
     """3.3 at 3.3-IV0"""
     cluster.boot("3.3", level="3.3-IV0")
 
 
-@case("4.0", [*OLD_NODES, "level-floor"], [KRAFT])
+@case("4.0", causes=[*OLD_NODES, "level-floor"], omitted=[KRAFT])
 def old_level_in_the_log(cluster):
     """3.9, just raised from 3.3-IV2, without a snapshot"""
     cluster.boot("3.9", (CONTROLLER, BROKER), level="3.3-IV2")
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
 
 
-@case("4.0", [*OLD_NODES, "level-floor"], [KRAFT], avoidable_outage=True)
+@case("4.0", causes=[*OLD_NODES, "level-floor"], omitted=[KRAFT], avoidable_outage=True)
 def gone_voter_and_old_level(cluster):
     """3.9, just raised from 3.3-IV2, four static voters, one gone for good"""
     cluster.boot("3.9", (*THREE_VOTERS, CONTROLLER), level="3.3-IV2")
@@ -104,14 +104,14 @@ def gone_voter_and_old_level(cluster):
     return check
 
 
-@case("4.4", ["controller"])
+@case("4.4", causes=["controller"])
 def old_unregistered_controller(cluster):
     """a 4.2 controller at 3.6-IV2, a 4.4 broker"""
     cluster.boot("4.2", [CONTROLLER], level="3.6")
     cluster.start(cluster.add(2, "4.4", BROKER))
 
 
-@case("4.0", [], [KRAFT])
+@case("4.0", causes=[], omitted=[KRAFT])
 def static_stays_static(cluster):
     """4.0 at 3.9-IV0, static"""
     cluster.boot("4.0", level="3.9")
@@ -130,7 +130,7 @@ def dynamic_3_9(cluster):
     cluster.boot("3.9", THREE_VOTERS, dynamic=True)
 
 
-@case("4.2", ["controller"])
+@case("4.2", causes=["controller"])
 def stale_observer(cluster):
     """4.2 at 4.0-IV3, dynamic, a stopped 4.0 observer"""
     cluster.boot("4.2", dynamic=True, level="4.0")
@@ -140,21 +140,21 @@ def stale_observer(cluster):
     cluster.wait_until_down(2)
 
 
-@case("4.3", ["controller"])
+@case("4.3", causes=["controller"])
 def running_observer(cluster):
     """4.3 at 4.1-IV1, dynamic, a running 4.1 observer"""
     cluster.boot("4.3", dynamic=True, level="4.1")
     cluster.start(cluster.add(2, "4.1", CONTROLLER))
 
 
-@case("4.4", ["controller"])
+@case("4.4", causes=["controller"])
 def broker_has_the_stale_id(cluster):
     """4.4 at 3.9-IV0; a broker has the id of a stale controller"""
     cluster.boot("4.4", (CONTROLLER, BROKER), level="3.9")
     cluster.register(2, "3.9")
 
 
-@case("4.4", ["broker"])
+@case("4.4", causes=["broker"])
 def gone_broker(cluster):
     """4.4 at 4.0-IV3, dynamic, a 4.0 broker gone for good"""
     cluster.boot("4.4", dynamic=True, level="4.0")
@@ -170,7 +170,7 @@ def gone_dynamic_voter(cluster):
     declare_gone(cluster, 3)
 
 
-@case("4.4", ["silent-voter"], convert=True)
+@case("4.4", causes=["silent-voter"], convert=True)
 def dead_static_voter(cluster):
     """4.4 at 4.3-IV0, three static voters, the former leader down"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
@@ -181,18 +181,18 @@ def dead_static_voter(cluster):
     cluster.options += ["--server-properties", str(cluster.nodes[leader].properties_file)]
 
 
-@case("4.4", [], convert=True)
+@case("4.4", causes=[], convert=True)
 def dead_static_follower(cluster):
-    """the same with a follower down, which had reported to the leader"""
+    """4.4 at 4.3-IV0, three static voters, a follower down that had reported to the leader"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
     cluster.wait_for_voters()
-    follower = cluster.leader_id() % 3 + 1
+    follower = cluster.follower_id()
     cluster.nodes[follower].kill()
     cluster.wait_until_down(follower)
     cluster.options += ["--server-properties", str(cluster.nodes[follower].properties_file)]
 
 
-@case("4.2", ["not-registered"], convert=True, avoidable_outage=True)
+@case("4.2", causes=["not-registered"], convert=True, avoidable_outage=True)
 def static_leftover(cluster):
     """4.2 at 4.0-IV3; `controller.quorum.voters` lists an id that never ran"""
     cluster.boot("4.2", THREE_VOTERS, level="4.0", absent=[3])
@@ -211,7 +211,7 @@ def during_a_rolling_restart(cluster):
     cluster.options += ["--server-properties", str(cluster.nodes[4].properties_file)]
 
 
-@case("4.4", [*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODES, "config"])
 def small_segments(cluster):
     """3.9, five topics with `segment.bytes` below 1 MiB, and such a dynamic default"""
     cluster.boot("3.9")
@@ -228,7 +228,7 @@ def removed_topic_configs(cluster):
     cluster.topics.create("legacy", {"message.format.version": "2.8", "message.downconversion.enable": "false"})
 
 
-@case("4.4", [*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODES, "config"])
 def rejected_properties(cluster):
     """3.9, three static values that 4.x rejects; read from a directory and `server.properties`"""
     cluster.settings |= {
@@ -243,7 +243,7 @@ def rejected_properties(cluster):
     cluster.options += ["--from", str(copy), "--server-properties", str(node.properties_file)]
 
 
-@case("4.4", [*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODES, "config"])
 def empty_list_entries(cluster):
     """3.9, trailing commas in `listeners`, `log.dirs` and `ssl.enabled.protocols`; read from the running node"""
     (node,) = cluster.define("3.9", settings={1: {"ssl.enabled.protocols": "TLSv1.3"}})
@@ -252,7 +252,7 @@ def empty_list_entries(cluster):
     cluster.start_all()
 
 
-@case("4.4", [])
+@case("4.4", causes=[])
 def min_isr_dynamic(cluster):
     """4.4 at 4.0-IV3; min.insync.replicas is 3 (dynamic) over 2 (static), and 1 on the controller"""
     cluster.boot("4.4", (CONTROLLER, BROKER), dynamic=True, level="4.0", settings={2: {MIN_ISR: "2"}})
@@ -267,7 +267,7 @@ def min_isr_static(cluster):
     cluster.boot("4.0", (CONTROLLER, BROKER, BROKER), settings={2: {MIN_ISR: "2"}, 3: {MIN_ISR: "2"}})
 
 
-@case("4.3", [], [ELR])
+@case("4.3", causes=[], omitted=[ELR])
 def min_isr_differs(cluster):
     """4.3 at 4.0-IV3; min.insync.replicas differs between the brokers"""
     cluster.boot("4.3", (COMBINED, BROKER), level="4.0", settings={2: {MIN_ISR: "2"}})
@@ -279,13 +279,15 @@ def min_isr_differs(cluster):
 def secured(cluster):
     """3.9, a stale 3.7 registration, TLS with SASL and an authorizer; no super user runs the plan"""
     cluster.boot("3.9", level="3.7")
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
     node = cluster.nodes[1]
     cluster.restart(1, changes=AUTHORIZER | {"super.users": "User:ANONYMOUS"})
     allow_on_cluster(cluster, "operator", "Alter", "AlterConfigs", "ClusterAction", "DescribeConfigs")
+
+    # Switch the node to SASL over TLS.
     certificates = Certificates(cluster.directory, trustme.CA())
-    trust = certificates.trust()
-    users = jaas("plain.Plain", 'username="node" password="n" user_node="n" user_operator="o"')
+    trust = certificates.write_trust_store()
+    users = format_jaas_config("plain.Plain", 'username="node" password="n" user_node="n" user_operator="o"')
     mechanisms = ("enabled.mechanisms", "mechanism.controller.protocol", "mechanism.inter.broker.protocol")
     security = {
         "listener.security.protocol.map": "CONTROLLER:SASL_SSL,CLIENT:SASL_SSL",
@@ -293,18 +295,23 @@ def secured(cluster):
         **{f"sasl.{name}": "PLAIN" for name in mechanisms},
         **{f"listener.name.{name}.plain.sasl.jaas.config": users for name in ("client", "controller")},
     }
-    cluster.restart(1, changes=security | trust | certificates.key(node.host, format_host_name(1)))
-    operator = {"security.protocol": "SASL_SSL", **trust, **password("PLAIN", "operator", "o")}
+    cluster.restart(1, changes=security | trust | certificates.write_key_store(node.host, format_host_name(1)))
+
+    # The planner authenticates as the operator, and the test's own traffic as the node.
+    operator = {"security.protocol": "SASL_SSL", **trust, **build_password_settings("PLAIN", "operator", "o")}
     cluster.controller_config = ClientConfig.from_properties(operator)
     cluster.credentials = ["--command-config", cluster.write_client_properties("operator", operator)]
     cluster.broker_credentials = cluster.credentials
     cluster.topics.security = {
-        "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "node", "sasl.password": "n",
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": "PLAIN",
+        "sasl.username": "node",
+        "sasl.password": "n",
         "ssl.ca.location": trust["ssl.truststore.location"],
-    }  # fmt: skip
+    }
 
 
-@case("4.4", [*OLD_NODES, "migration"])
+@case("4.4", causes=[*OLD_NODES, "migration"])
 def unfinished_migration(cluster):
     """3.9, migrated from a real ZooKeeper but not finalized, a stale 3.7 registration"""
     migration = {"zookeeper.connect": _start_zookeeper(cluster), "zookeeper.metadata.migration.enable": "true"}
@@ -312,6 +319,8 @@ def unfinished_migration(cluster):
     broker = cluster.add(2, "3.9", BROKER)
     for node in (controller, broker):
         node.settings[VOTERS] = controller.voter
+
+    # Start the broker in ZooKeeper mode, and let the controller migrate its metadata.
     in_kraft_mode = dict(broker.settings)
     broker.settings |= migration | {"broker.id": "2", "inter.broker.protocol.version": "3.7"}
     del broker.settings["process.roles"], broker.settings["node.id"]
@@ -325,12 +334,14 @@ def unfinished_migration(cluster):
     cluster.topics.create("orders")
     (step,) = explain(cluster, "4.4")["plan"]
     assert "move broker 2 to KRaft mode" in step["about"]
+
+    # Move the broker to KRaft mode, but leave the controller in migration mode.
     broker.stop()
     broker.settings = in_kraft_mode
     cluster.start(broker)
     assert "migration" in cluster.run_features("upgrade --feature metadata.version=21").stdout
     assert [obstacle["cause"] for obstacle in explain(cluster, "3.9")["obstacles"]] == ["migration"]
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
 
 
 def _start_zookeeper(cluster):
@@ -349,24 +360,24 @@ def _start_zookeeper(cluster):
     return f"127.0.0.1:{port}"
 
 
-@case("4.0", [])
+@case("4.0", causes=[])
 def stand_in(cluster):
     """4.0 at 3.9-IV0, dynamic; a stale registration was replaced with Kafka's own software"""
     cluster.boot("4.0", level="3.9", dynamic=True)
-    _replace_registration(cluster, cluster.add(11, "4.0", CONTROLLER))
+    _replace_registration(cluster, cluster.add(STALE_ID, "4.0", CONTROLLER))
 
 
-@case("3.9", [], [KRAFT])
+@case("3.9", causes=[], omitted=[KRAFT])
 def static_stand_in(cluster):
-    """the same on 3.9 at 3.7-IV4, with three static voters"""
+    """3.9 at 3.7-IV4, three static voters; a stale registration was replaced with Kafka's own software"""
     cluster.boot("3.9", THREE_VOTERS, level="3.7")
-    node = cluster.add(11, "3.9", CONTROLLER)
+    node = cluster.add(STALE_ID, "3.9", CONTROLLER)
     node.settings[VOTERS] += f",{node.voter}"
     _replace_registration(cluster, node)
 
 
 def _replace_registration(cluster, node):
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
     cluster.start(node)
-    eventually(lambda: len(cluster.read().loaded.image.registrations[11].features) > 1, "it has registered")
-    cluster.destroy(11)
+    eventually(lambda: len(cluster.read().loaded.image.registrations[STALE_ID].features) > 1, "it has registered")
+    cluster.destroy(STALE_ID)

@@ -1,4 +1,4 @@
-"""A real cluster on loopback addresses, and what a test asks of it without the planner."""
+"""Runs a real cluster on loopback addresses, and inspects it independently of the planner."""
 
 from __future__ import annotations
 
@@ -32,10 +32,11 @@ from .topics import Topics
 
 _REQUEST_TIMEOUT_S = 10
 _COMMAND_TIMEOUT_S = 150
+_FIRST_REGISTERING_LEVEL = 15
 
 
 class Cluster(ExitStack):
-    """Stops its nodes on exit."""
+    """A set of real nodes, which are killed on exit."""
 
     def __init__(self, directory):
         super().__init__()
@@ -45,9 +46,9 @@ class Cluster(ExitStack):
         self.topics = Topics(self)
         self.listener = "CONTROLLER"
         self.settings = {}
-        """For each new node."""
+        """The server properties that every new node gets."""
         self.controller_config = ClientConfig()
-        """For the test's own requests to controllers."""
+        """The client config for the test's own requests to controllers."""
         self.broker_credentials = []
         """Options for the test's own commands at brokers."""
         self.credentials = []
@@ -66,7 +67,8 @@ class Cluster(ExitStack):
 
     def define(self, release, roles=(COMBINED,), *, dynamic=False, level=None, settings=None):
         """Define nodes 1, 2, … with these roles; the controllers are the voters. ``settings`` are by node id."""
-        nodes = [self.add(n, release, role, (settings or {}).get(n, ())) for n, role in enumerate(roles, 1)]
+        settings = settings or {}
+        nodes = [self.add(node_id, release, role, settings.get(node_id, ())) for node_id, role in enumerate(roles, 1)]
         voters = [node for node in nodes if node.roles != BROKER]
         if dynamic:
             self.settings[BOOTSTRAP_SERVERS] = ",".join(node.endpoint for node in voters)
@@ -93,8 +95,10 @@ class Cluster(ExitStack):
 
         def has_registered():
             image = self.read().loaded.image
-            expected = {node.node_id for node in self.running(CONTROLLER)}
-            return (image.features.metadata_version or 15) < 15 or image.registrations.keys() >= expected
+            level = image.features.metadata_version
+            if level and level < _FIRST_REGISTERING_LEVEL:
+                return True
+            return all(node.node_id in image.registrations for node in self.running(CONTROLLER))
 
         eventually(has_registered, "the controllers have registered")
 
@@ -171,6 +175,10 @@ class Cluster(ExitStack):
     def leader_id(self):
         return eventually(self.find_quorum, "there is a leader").leader_id
 
+    def follower_id(self):
+        """The voter after the leader, in a quorum of nodes 1 to 3."""
+        return self.leader_id() % 3 + 1
+
     def send_to_leader(self, request, response_type):
         leader = self.nodes[self.leader_id()]
         return self._call(leader, lambda connection, deadline: connection.request(request, response_type, deadline))
@@ -224,7 +232,8 @@ class Cluster(ExitStack):
             since = first_seen.setdefault(epoch, time.monotonic())
             return time.monotonic() - since > 2 * FETCH_TIMEOUT_MS / 1000
 
-        if "," in self.settings.get(VOTERS, ""):
+        has_several_static_voters = "," in self.settings.get(VOTERS, "")
+        if has_several_static_voters:
             eventually(is_settled, "the leader is stable")
 
     def register(self, controller_id, release):

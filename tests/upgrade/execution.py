@@ -17,7 +17,7 @@ from .polling import TIMEOUT_S, eventually
 
 
 class Executor:
-    """Each stop of a node is checked by the ``observer``."""
+    """Applies a plan to a cluster, and has the ``observer`` check each stop of a node."""
 
     def __init__(self, cluster, observer):
         self._cluster = cluster
@@ -57,12 +57,16 @@ class Executor:
         result = self._cluster.shell(step["command"])
         assert result.returncode == 0, result.stdout + result.stderr
         if step["feature"] == "metadata.version" and step["to"] > step["from"]:
-            self._check_way_back(step)
+            self._check_downgrade(step)
 
-    def _check_way_back(self, step):
+    def _check_downgrade(self, step):
+        """Compare the step's claims about a downgrade with Kafka's dry run."""
         downgrade = self._cluster.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
-        assert bool(downgrade.returncode) == ("cannot be downgraded" in step["effects"][0]), downgrade.stdout
-        assert not (downgrade.returncode and step["wayBack"])
+        is_rejected = downgrade.returncode != 0
+        is_announced = "cannot be downgraded" in step["effects"][0]
+        assert is_rejected == is_announced, downgrade.stdout
+        if is_rejected:
+            assert not step["wayBack"]
 
     def _restart_nodes(self, step):
         assert step["restarts"], step
@@ -72,11 +76,11 @@ class Executor:
             if restart not in down:
                 node = self._cluster.nodes[restart["nodeId"]]
                 outages = [outage for outage in step["outages"] if outage["nodeId"] == node.node_id]
-                self._ask_to_stop(restart["okToStop"], outages, step)
+                self._run_ok_to_stop(restart["okToStop"], outages, step)
                 self._stop(node, outages)
                 self._start([restart])
 
-    def _ask_to_stop(self, command, outages, step):
+    def _run_ok_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
             result = self._cluster.shell(command)
             assert result.returncode == PASSED, result.stdout + result.stderr
@@ -126,10 +130,10 @@ class Executor:
         cluster = self._cluster
         reassignment = step["reassignment"]
         present = self.observer.replicas
-        wanted = {topic: _replace_replicas(present[topic], reassignment) for topic in reassignment["topics"]}
+        targets = {topic: _replace_replicas(present[topic], reassignment) for topic in reassignment["topics"]}
         topics = [
             ReassignableTopic(name=topic, partitions=[ReassignablePartition(partition_index=0, replicas=replicas)])
-            for topic, replicas in wanted.items()
+            for topic, replicas in targets.items()
         ]
         request = AlterPartitionReassignmentsRequest(topics=topics)
         response = cluster.send_to_leader(request, AlterPartitionReassignmentsResponse)
@@ -138,10 +142,10 @@ class Executor:
 
         def is_complete():
             current = cluster.read_partitions()
-            return all(list(current[topic].replicas) == replicas for topic, replicas in wanted.items())
+            return all(list(current[topic].replicas) == replicas for topic, replicas in targets.items())
 
-        eventually(is_complete, f"the replicas are {wanted}")
-        self.observer.replicas |= wanted
+        eventually(is_complete, f"the replicas are {targets}")
+        self.observer.replicas |= targets
 
 
 def _replace_replicas(replicas, reassignment):

@@ -6,7 +6,7 @@ from functools import partial
 
 from kafkaproto.protocol.releases import is_since
 
-from .node import BROKER, CONTROLLER, VERSIONS
+from .node import BROKER, CONTROLLER, STALE_ID, VERSIONS
 from .planner import request_report
 from .polling import eventually
 
@@ -25,7 +25,7 @@ def check_fallback_writes_nothing(release, cluster):
     _check_log_is_unchanged(cluster, controller, release, "incomplete")
     if release == _NEWEST:
         _check_accepted_update_is_seen(cluster, controller, "4.0")
-        cluster.register(11, "4.0")
+        cluster.register(STALE_ID, "4.0")
         _check_log_is_unchanged(cluster, controller, release, "blocked")
     else:
         _check_log_is_unchanged(cluster, controller, _NEWEST, "blocked")
@@ -44,11 +44,14 @@ def _list_updates(controller):
 def _check_log_is_unchanged(cluster, controller, target, outcome):
     log = _read_log(controller)
     earlier = len(_list_updates(controller))
+
+    # Map the controller to a closed port, so that the planner can only use the broker.
     mappings = cluster.network.connect_to
     published = mappings[controller.endpoint]
     mappings[controller.endpoint] = f"127.0.0.1:{cluster.network.reserve_port()}"
     report = request_report(cluster, "check", "--bootstrap-server", cluster.brokers, "--release-version", target)
     mappings[controller.endpoint] = published
+
     assert report["outcome"] == outcome, report
     assert report["complete"] is False, report
     (update,) = eventually(lambda: _list_updates(controller)[earlier:], "the controller logs the update")
@@ -57,7 +60,7 @@ def _check_log_is_unchanged(cluster, controller, target, outcome):
 
 
 def _check_accepted_update_is_seen(cluster, controller, target):
-    """The comparison would have noticed a write."""
+    """Check that a real update changes the log, which shows that the comparison can detect a write."""
     log = _read_log(controller)
     assert cluster.run_features(f"upgrade --metadata {target}").returncode == 0
     assert _read_log(controller) != log

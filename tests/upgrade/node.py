@@ -20,8 +20,10 @@ BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 MIN_ISR = "min.insync.replicas"
 SNAPSHOT_BYTES = "metadata.log.max.record.bytes.between.snapshots"
 FETCH_TIMEOUT_MS = 4000
+STALE_ID = 11
+"""The id for a stale controller registration."""
 
-_SMALL = {
+_SMALL_NODE_SETTINGS = {
     "log.cleaner.dedupe.buffer.size": "2097152",
     "num.network.threads": "1",
     "num.io.threads": "2",
@@ -35,7 +37,7 @@ _SMALL = {
 
 
 class Node(RealNode):
-    """``settings`` is its server.properties.
+    """A real Kafka node whose server.properties are ``settings``.
 
     Peers know its controller listener as ``endpoint``, a host name, and tests reach it at ``bootstrap``. The broker
     listener has no name, since librdkafka cannot read a hosts file.
@@ -58,7 +60,7 @@ class Node(RealNode):
         self.jvm_options = []
         listeners = {BROKER: f"CLIENT://{self.broker_address}", CONTROLLER: f"{listener}://{self.endpoint}"}
         self.settings = {
-            **_SMALL,
+            **_SMALL_NODE_SETTINGS,
             "process.roles": roles,
             "node.id": str(node_id),
             "listeners": ",".join(listeners[role] for role in roles.split(",")),
@@ -119,9 +121,8 @@ class Node(RealNode):
 
     def find_snapshot_offset(self):
         """The end offset of the latest metadata snapshot, or 0."""
-        return max(
-            (int(path.name.partition("-")[0]) for path in self.metadata_directory.glob("*.checkpoint")), default=0
-        )
+        offsets = [int(path.name.partition("-")[0]) for path in self.metadata_directory.glob("*.checkpoint")]
+        return max(offsets, default=0)
 
     def wait_for_snapshot(self, after_offset):
         eventually(lambda: self.find_snapshot_offset() > after_offset, f"{self} has a new snapshot")

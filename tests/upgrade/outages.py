@@ -39,16 +39,18 @@ class OutageObserver:
         self._check_topics(when, announced=set(), excused=set(excused))
 
     def check_present(self, outages):
+        """Check that exactly the announced outages exist before the plan starts."""
         if self._cluster.level("metadata.version") >= _NO_OP_LEVEL:
             assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
         self._check_topics("before the first step", list_topics(outages), excused=set())
 
     def check_stopped(self, node_id, outages):
-        """Call while the node is down."""
+        """Check that exactly the announced outages occur. The node must be down."""
         when = f"while node {node_id} is down"
         announced = list_topics(outages)
         self.stops += 1
-        self.stops_with_outage += bool(outages)
+        if outages:
+            self.stops_with_outage += 1
         self._check_unavoidable(outages)
         if not has_quorum_outage(outages):
             assert self._commits_within(_RECOVERY_S), f"unannounced outage {when}: the quorum commits nothing"
@@ -60,10 +62,11 @@ class OutageObserver:
         self._check_topics(when, announced - hosted, excused=hosted)
 
     def _check_unavoidable(self, outages):
-        if has_quorum_outage(outage for outage in outages if outage["unavoidable"]):
+        unavoidable = [outage for outage in outages if outage["unavoidable"]]
+        if has_quorum_outage(unavoidable):
             controllers = [node for node in self._cluster.nodes.values() if CONTROLLER in node.roles]
             assert len(controllers) <= 2, "the quorum's outage is called unavoidable, but its other voters suffice"
-        for topic in list_topics(outage for outage in outages if outage["unavoidable"]):
+        for topic in list_topics(unavoidable):
             others = len(self.replicas[topic]) - 1
             required = max(map(int, self.min_isr[topic].values()))
             assert others < required, f"the outage of {topic} is called unavoidable, but its other replicas suffice"
@@ -81,7 +84,7 @@ class OutageObserver:
         self._cluster.note(f"{when}: available {sorted(expected)}, unavailable {sorted(announced)}")
 
     def _commits_within(self, timeout_s):
-        """A leader that has lost its majority still claims to lead for a while, but its no-op records stay pending."""
+        """Watch the high watermark, since a leader that has lost its majority still claims to lead for a while."""
         watermarks = []
 
         def has_advanced():

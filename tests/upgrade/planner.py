@@ -37,11 +37,11 @@ def explain(cluster, target, *options):
     result = run_planner(cluster, "mock-controller explain-upgrade", *arguments)
     assert result.stdout, result.stderr
     report = json.loads(result.stdout)
-    assert result.returncode == report["blocked"]
+    assert result.returncode == (BLOCKED if report["blocked"] else PASSED)
     return report
 
 
-def ask_binaries(cluster, target, *options):
+def check_with_binaries(cluster, target, *options):
     """The status that the target's own binaries give the cluster, and the report."""
     report = request_report(cluster, "check", "--release-version", target, "--kafka-home", "auto", *options)
     (status,) = [rule["status"] for rule in report["rules"] if rule["name"] == "binaries_accept_their_inputs"]

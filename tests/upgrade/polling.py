@@ -1,4 +1,4 @@
-"""Waits for real nodes."""
+"""Polls for conditions on real nodes."""
 
 from __future__ import annotations
 
@@ -15,7 +15,8 @@ def poll(condition, timeout_s):
     return result
 
 
-def eventually(condition, what):
+def eventually(condition, description):
+    """Return the condition's first true result, or fail after TIMEOUT_S."""
     result = poll(condition, TIMEOUT_S)
-    assert result, f"timed out: {what}"
+    assert result, f"timed out: {description}"
     return result

@@ -22,7 +22,7 @@ class Damage(StrEnum):
 
 @dataclass(frozen=True)
 class Layout:
-    """Node ids begin with 1. The ``upgraded`` nodes run the target release already."""
+    """A cluster and its upgrade goal. Node ids begin with 1, and the ``upgraded`` nodes already run the target."""
 
     roles: tuple[str, ...]
     release: str
@@ -33,7 +33,7 @@ class Layout:
     damage: dict[int, Damage]
     default_min_isr: int
     topics: dict[str, tuple[list[int], int | None]]
-    """The replicas of each, and its own min.insync.replicas."""
+    """For each topic, its replicas and its own min.insync.replicas."""
 
     def list_damaged(self, kind):
         return [node_id for node_id, damage in self.damage.items() if damage == kind]
@@ -41,12 +41,12 @@ class Layout:
     def describe(self):
         nodes = []
         for node_id, role in enumerate(self.roles, 1):
-            words = ["combined" if role == COMBINED else role, str(node_id)]
+            parts = ["combined" if role == COMBINED else role, str(node_id)]
             if node_id in self.upgraded:
-                words.append(f"on {self.target}")
+                parts.append(f"on {self.target}")
             if node_id in self.damage:
-                words.append(f"({self.damage[node_id]})")
-            nodes.append(" ".join(words))
+                parts.append(f"({self.damage[node_id]})")
+            nodes.append(" ".join(parts))
         topics = [f"{replicas}/{min_isr or self.default_min_isr}" for replicas, min_isr in self.topics.values()]
         quorum = "dynamic" if self.dynamic else "static"
         return f"{self.release}, {quorum}: {', '.join(nodes)}; replicas/minimum {', '.join(topics)}"
@@ -62,11 +62,12 @@ def draw_layout(rng):
     upgraded = tuple(node_id for node_id in range(1, len(roles) + 1) if rng.random() < 0.25)
     damage = _draw_damage(rng, roles)
     topics = {f"topic-{number}": _draw_topic(rng, roles, damage) for number in range(rng.randint(2, 5))}
-    return Layout(roles, release, target, dynamic, convert, upgraded, damage, rng.choice((1, 1, 2)), topics)
+    default_min_isr = rng.choice((1, 1, 2))
+    return Layout(roles, release, target, dynamic, convert, upgraded, damage, default_min_isr, topics)
 
 
 def _list_ids(roles, role):
-    return [node_id for node_id, own in enumerate(roles, 1) if role in own]
+    return [node_id for node_id, node_roles in enumerate(roles, 1) if role in node_roles]
 
 
 def _draw_roles(rng):
@@ -85,8 +86,9 @@ def _draw_damage(rng, roles):
     damage = {}
     for node_id in rng.sample(range(1, len(roles) + 1), len(roles)):
         damaged = {node_id, *damage}
-        is_survivable = 2 * len(voters - damaged) > len(voters) and brokers - damaged
-        if is_survivable and rng.random() < 0.4:
+        has_majority = len(voters - damaged) > len(voters) // 2
+        has_broker = bool(brokers - damaged)
+        if has_majority and has_broker and rng.random() < 0.4:
             damage[node_id] = rng.choice(list(Damage))
     return damage
 

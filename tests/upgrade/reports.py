@@ -7,15 +7,15 @@ from functools import partial
 
 from .node import BOOTSTRAP_SERVERS, BROKER, COMBINED, CONTROLLER, MIN_ISR
 from .outages import list_topics
-from .planner import PASSED, ask_binaries, request_plan, request_report, run_planner
+from .planner import PASSED, check_with_binaries, request_plan, request_report, run_planner
 from .polling import eventually, poll
 from .security import allow, allow_on_cluster, boot_with_separate_credentials
 
 _SCREEN_LINES = 24
 
 
-def healthy(cluster):
-    """A complete report on one screen. Then ``ok-to-stop`` does not count a killed replica that is still in the ISR."""
+def check_healthy(cluster):
+    """The report is complete and fits on one screen, and ``ok-to-stop`` passes until another node is killed."""
     cluster.settings["broker.session.timeout.ms"] = "90000"
     cluster.boot("4.4", [CONTROLLER] * 3 + [BROKER] * 3, dynamic=True)
     cluster.topics.create("orders", {MIN_ISR: "2"})
@@ -28,27 +28,30 @@ def healthy(cluster):
         assert report["complete"] is True
         assert report["warnings"] == []
         assert report["outages"] == []
-        status, report = ask_binaries(cluster, "4.4", *source)
+        status, report = check_with_binaries(cluster, "4.4", *source)
         assert status == "passed"
         assert report["outcome"] == "passed"
         assert report["warnings"] == []
     for node_id in cluster.nodes:
         assert request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *through_broker)["outcome"] == "passed"
 
+    # A killed replica does not count, although it is still in the ISR.
     cluster.nodes[5].kill()
     report = request_report(cluster, "ok-to-stop", "--node-id", "4", "--accept-unavoidable", *through_broker)
     assert 5 in cluster.read_partitions()["orders"].isr
     assert report["outcome"] == "blocked"
     assert list_topics(report["outages"]) == {"orders"}
 
-    follower = cluster.leader_id() % 3 + 1
+    # With one voter down, no other voter may stop.
+    follower = cluster.follower_id()
     cluster.nodes[follower].kill()
-    report = request_report(cluster, "ok-to-stop", "--node-id", str(follower % 3 + 1), *through_broker)
+    other_voter = follower % 3 + 1
+    report = request_report(cluster, "ok-to-stop", "--node-id", str(other_voter), *through_broker)
     assert report["outcome"] == "blocked"
     assert [outage["kind"] for outage in report["outages"]] == ["quorum"]
 
 
-def hidden_topics(cluster):
+def check_hidden_topics(cluster):
     """``ok-to-stop`` through a broker is incomplete while ACLs hide a topic, and blocked once it is visible."""
     files = boot_with_separate_credentials(cluster, "4.4", (CONTROLLER, BROKER, BROKER), level="4.4")
     cluster.topics.create("visible")
@@ -64,7 +67,7 @@ def hidden_topics(cluster):
     assert list_topics(report["outages"]) == {"hidden"}
 
 
-def lost_majority(cluster, *, dynamic):
+def check_lost_majority(cluster, *, dynamic):
     """With two of three voters down, the report says that the majority is lost, and no step can be taken."""
     cluster.boot("4.4", (COMBINED, CONTROLLER, CONTROLLER), dynamic=dynamic, level="4.3")
     all_controllers = cluster.controllers
@@ -79,7 +82,7 @@ def lost_majority(cluster, *, dynamic):
     assert request_report(cluster, "ok-to-stop", "--node-id", "1")["outcome"] != "passed"
 
 
-def changed_ports(cluster):
+def check_changed_ports(cluster):
     """Dynamic voters that all restart on new ports elect no leader. From files, the report names both addresses."""
     cluster.boot("4.4", [CONTROLLER] * 3, dynamic=True, level="4.3")
     nodes = list(cluster.nodes.values())
@@ -94,6 +97,7 @@ def changed_ports(cluster):
         node.wait_for_log("Awaiting socket connections")
     assert poll(cluster.find_quorum, 10) is None
     assert request_report(cluster, "check")["outcome"] == "blocked"
+
     for node in nodes:
         node.kill()
     files = [str(node.properties_file) for node in nodes]
@@ -106,9 +110,9 @@ def changed_ports(cluster):
 
 
 REPORT_CHECKS = {
-    "report-healthy": healthy,
-    "report-hidden-topics": hidden_topics,
-    "report-lost-static-majority": partial(lost_majority, dynamic=False),
-    "report-lost-dynamic-majority": partial(lost_majority, dynamic=True),
-    "report-changed-ports": changed_ports,
+    "report-healthy": check_healthy,
+    "report-hidden-topics": check_hidden_topics,
+    "report-lost-static-majority": partial(check_lost_majority, dynamic=False),
+    "report-lost-dynamic-majority": partial(check_lost_majority, dynamic=True),
+    "report-changed-ports": check_changed_ports,
 }

@@ -42,7 +42,7 @@ def run_checks(directories, seed, random_count, jobs):
 
 
 def _unwind_on_sigterm():
-    """Unwinding stops the nodes."""
+    """Turn SIGTERM into SystemExit, so that the context managers stop the nodes."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from .case_table import THREE_VOTERS, CaseTable, declare_gone, format_row
-from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES, VOTERS
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES, STALE_ID, VOTERS
 from .outages import list_topics
 from .planner import ERROR, explain, request_plan, request_report, run_planner
 from .polling import eventually
@@ -23,7 +23,7 @@ def _list_kinds(report):
 
 
 def _start_with_leader_1(cluster):
-    """The other voters wait too long to become candidates, until their next start."""
+    """Make node 1 the leader by giving the others a long election timeout for this start only."""
     others = [node for node in cluster.nodes.values() if node.node_id != 1]
     for node in others:
         node.change(properties={_ELECTION_TIMEOUT: "30000"})
@@ -48,7 +48,7 @@ def listens_on_localhost(cluster):
     cluster.start_all()
 
 
-@case("4.4", [], [KRAFT], convert=True)
+@case("4.4", causes=[], omitted=[KRAFT], convert=True)
 def advertises_localhost(cluster):
     """4.4 at 4.0-IV3, three static voters with `localhost` in `advertised.listeners`"""
     for node in cluster.define("4.4", THREE_VOTERS, level="4.0"):
@@ -99,6 +99,8 @@ def replicas_on_a_gone_broker(cluster):
     for topic, (replicas, min_isr) in layouts.items():
         cluster.topics.create(topic, {MIN_ISR: str(min_isr)}, replicas)
     declare_gone(cluster, 4)
+
+    # The plan is blocked while the gone broker has the only copy of a topic.
     blocked = request_plan(cluster, "4.1", *cluster.options)
     assert list_topics(blocked["outages"]) == {"only-copy"}
     assert any("only-copy" in blocker for blocker in blocked["blockers"])
@@ -120,13 +122,13 @@ def replicas_on_a_gone_broker(cluster):
 def separate_credentials(cluster):
     """3.9, a stale 3.7 registration, SCRAM at brokers and mutual TLS at controllers; first a broker alone"""
     files = boot_with_separate_credentials(cluster, "3.9", (CONTROLLER, BROKER), level="3.7")
-    cluster.register(11, "3.7")
+    cluster.register(STALE_ID, "3.7")
     allow_on_cluster(cluster, "operator", "Describe", "DescribeConfigs", "Alter")
     broker_alone = ["--bootstrap-server", cluster.brokers, "--command-config", files["operator"]]
     for report in (request_plan(cluster, "3.9", *broker_alone), explain(cluster, "3.9", *broker_alone)):
         assert report["blocked"] is True
         assert report["complete"] is False
-        assert "ontroller 11" in json.dumps(report)
+        assert f"controller {STALE_ID}" in json.dumps(report).lower()
     assert request_report(cluster, "check", *broker_alone)["outcome"] == "incomplete"
     cluster.credentials = [
         "--broker-command-config",
@@ -221,11 +223,14 @@ def rollback(cluster):
     for report in (explain(cluster, "3.8"), request_plan(cluster, "3.8")):
         assert report["blocked"]
         assert not any(step["command"] for step in report["plan"])
+
     report = request_plan(cluster, "3.8", "--downgrade")
     assert "--unsafe" not in json.dumps(report["plan"])
     with under_load(cluster) as executor:
         executor.execute_plan(report)
         assert cluster.level("metadata.version") == 20
+
+        # The old binaries may only start once every node has a snapshot at the lower level.
         assert _warns_of_snapshots(cluster)
         downgraded_by = cluster.find_quorum().high_watermark
         executor.restart_each_node(properties={SNAPSHOT_BYTES: "1024"})

@@ -32,7 +32,7 @@ def _try_to_create(admin, topic):
 
 
 class Topics:
-    """``acknowledged`` has the values that each topic must keep, and ``security`` the clients' credentials."""
+    """Creates and reads topics. ``acknowledged`` has the values that each must keep, ``security`` the credentials."""
 
     def __init__(self, cluster):
         self._cluster = cluster

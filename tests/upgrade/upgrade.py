@@ -10,7 +10,7 @@ from kafkaproto.protocol.releases import is_since
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
 from .outages import OutageObserver
-from .planner import ask_binaries, explain, request_plan
+from .planner import check_with_binaries, explain, request_plan
 from .polling import eventually
 from .traffic import Traffic
 
@@ -27,11 +27,13 @@ def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False)
     """
     _check_prediction(cluster, target, causes)
     report = request_plan(cluster, target, *cluster.options)
-    assert avoidable_outage or False not in [step["safe"] for step in report["plan"]], report["plan"]
+    if not avoidable_outage:
+        assert [step for step in report["plan"] if step["safe"] is False] == []
     _check_binaries_agree(cluster, target, report)
     levels = {update["feature"]: update["level"] for update in report["updates"]} | dict.fromkeys(omitted, 0)
     if DYNAMIC_QUORUM not in cluster.options:
-        levels[KRAFT] = int(BOOTSTRAP_SERVERS in cluster.settings)
+        is_dynamic = BOOTSTRAP_SERVERS in cluster.settings
+        levels[KRAFT] = 1 if is_dynamic else 0
     with under_load(cluster) as executor:
         executor.execute_plan(report)
         eventually(lambda: {name: cluster.level(name) for name in levels} == levels, f"the levels are {levels}")
@@ -64,19 +66,20 @@ def _check_prediction(cluster, target, causes):
     report = explain(cluster, target, *cluster.options)
     if causes is not None:
         assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
-    real = cluster.run_features(f"upgrade --release-version {target} --dry-run")
-    assert bool(real.returncode) == report["blocked"], real.stdout + real.stderr
-    named = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", real.stdout)
-    assert set(map(int, named)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
+    dry_run = cluster.run_features(f"upgrade --release-version {target} --dry-run")
+    assert bool(dry_run.returncode) == report["blocked"], dry_run.stdout + dry_run.stderr
+    blocking_ids = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", dry_run.stdout)
+    assert set(map(int, blocking_ids)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
     for row in report["nodes"]:
         node = cluster.nodes.get(row["nodeId"])
-        if node is not None and (BROKER if row["kind"] == BROKER else CONTROLLER) in node.roles:
+        role = BROKER if row["kind"] == BROKER else CONTROLLER
+        if node is not None and role in node.roles:
             assert row["release"] == node.release, row
 
 
 def _check_binaries_agree(cluster, target, planned):
     """``--kafka-home`` raises no alarm, and leaves nothing unchecked, where the planner's own rules do not."""
-    status, report = ask_binaries(cluster, target, *cluster.options)
+    status, report = check_with_binaries(cluster, target, *cluster.options)
     cluster.note(f"--kafka-home: {status}")
     if {"config", "level-floor"}.isdisjoint(obstacle["cause"] for obstacle in planned["obstacles"]):
         assert status != "failed", report["blockers"]
