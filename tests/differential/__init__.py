@@ -1,1 +1,1 @@
-"""Seeded admin requests to a real 4.4.0 controller and to the vanilla 4.4 mock: equal answers (F1, D11, U1)."""
+"""Differential tests, which give the same seeded input to real Kafka and to this project (F1, D11, U1)."""

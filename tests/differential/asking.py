@@ -1,7 +1,7 @@
-"""The same questions to us and to Kafka's own classes: what counts as the same answer, and what is known to differ.
+"""Compares our results with those of Kafka's own classes, apart from a table of known differences.
 
-A question is a line for a Java program of `tests/interop`, with our answer in the form in which Kafka's comes. What is
-refused is `error ...`, with a text that is each side's own.
+A case is one input line for a Java program in `tests/interop`, with our result in that program's output format.
+A rejection has the form `error <message>`, and its message is not compared.
 """
 
 from __future__ import annotations
@@ -13,99 +13,111 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.golden.corpora import canonical, report
+from tests.golden.corpora import canonicalize, format_failures
 from tests.interop.java_programs import run_java
 from tests.seeding import SEED
 
-REFUSED = "error"
+REJECTED = "error"
 SAME = "the same"
-REFUSED_BY_BOTH = "refused by both"
+REJECTED_BY_BOTH = "rejected by both"
 _DIFFERENT = "different"
-_AT_ONCE = 20_000
-"""Questions to one Java process: they and the answers are held in memory."""
+_BATCH_SIZE = 20_000
+"""The number of cases per Java process. It bounds the memory for their input and output."""
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
-    """Words for the Java program, and our answer. ``subject`` says what is asked about, for the tally."""
+class Case:
+    """A command for the Java program, and our result for it. ``subject`` is its category in the tally."""
 
     subject: str
-    words: tuple[str, ...]
-    ours: str
+    command: tuple[str, ...]
+    our_result: str
+
+    @property
+    def operation(self) -> str:
+        return self.command[0]
 
     @property
     def line(self) -> str:
-        return " ".join(self.words)
+        return " ".join(self.command)
 
     @property
-    def refused(self) -> bool:
-        """By us."""
-        return comparable(self.ours) == REFUSED
+    def is_rejected(self) -> bool:
+        """Whether our implementation rejected the input."""
+        return normalize_result(self.our_result) == REJECTED
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
-    """Answers that may differ as ``allowed`` says of a question and Kafka's answer, both already seen to differ."""
+class KnownDifference:
+    """An accepted kind of difference. ``allowed`` recognizes it from a case and Kafka's differing result."""
 
     name: str
     reason: str
-    allowed: Callable[[Question, str], bool]
-    examples: Sequence[Question]
+    allowed: Callable[[Case, str], bool]
+    examples: Sequence[Case]
 
 
-def comparable(answer: str) -> str:
-    """One text for equal answers: of a refusal the fact, of JSON the value."""
-    if answer.startswith(f"{REFUSED} "):
-        return REFUSED
-    head, brace, value = answer.partition(" {")
-    return f"{head} {canonical(json.loads('{' + value))}" if brace else answer
+def normalize_result(result: str) -> str:
+    """Drop the message of a rejection, and rewrite a trailing JSON object in canonical form."""
+    if result.startswith(f"{REJECTED} "):
+        return REJECTED
+    head, brace, value = result.partition(" {")
+    return f"{head} {canonicalize(json.loads('{' + value))}" if brace else result
 
 
 class Tally(Counter[tuple[str, str]]):
-    """How many questions about each subject had which outcome."""
+    """The number of cases for each subject and outcome."""
 
     def __str__(self) -> str:
         return "\n".join(f"{subject}: {count} {outcome}" for (subject, outcome), count in sorted(self.items()))
 
 
-def compare(tools: KafkaTools, program: str, questions: Iterable[Question], table: Sequence[Known]) -> Tally:
-    """Prints the tally, and fails where answers differ that the table does not name.
+def compare(
+    tools: KafkaTools, program: str, cases: Iterable[Case], known_differences: Sequence[KnownDifference]
+) -> Tally:
+    """Run the cases, print the tally, and fail on any difference that is not known.
 
-    The table's examples are asked too: each has to differ, as its own entry says.
+    The examples of the known differences also run, and each must still differ as described.
     """
     print(f"KAFKAPROTO_SEED={SEED}")
-    examples = [replace(question, subject=_example_of(one)) for one in table for question in one.examples]
+    examples = [
+        replace(case, subject=_format_example_subject(known)) for known in known_differences for case in known.examples
+    ]
     tally = Tally()
-    faults = []
-    for question, theirs in _answered(tools, program, itertools.chain(examples, questions)):
-        outcome = _outcome(question, theirs, table)
-        tally[question.subject, outcome] += 1
+    failures = []
+    for case, kafka_result in _run_in_java(tools, program, itertools.chain(examples, cases)):
+        outcome = _classify(case, kafka_result, known_differences)
+        tally[case.subject, outcome] += 1
         if outcome == _DIFFERENT:
-            faults.append(
-                f"{question.subject}: {question.line:.3000}\n  {question.ours:.1000}\n  Kafka: {theirs:.1000}"
+            failures.append(
+                f"{case.subject}: {case.line:.3000}\n  {case.our_result:.1000}\n  Kafka: {kafka_result:.1000}"
             )
     print(tally)
-    assert not faults, f"KAFKAPROTO_SEED={SEED}: {report(faults)}"
-    for one in table:
-        assert tally[_example_of(one), _differs_as(one)] == len(one.examples) > 0, one.name
+    assert not failures, f"KAFKAPROTO_SEED={SEED}: {format_failures(failures)}"
+    for known in known_differences:
+        assert known.examples, known.name
+        assert tally[_format_example_subject(known), _format_known_outcome(known)] == len(known.examples), known.name
     return tally
 
 
-def _example_of(one: Known) -> str:
-    return f"example of {one.name}"
+def _format_example_subject(known: KnownDifference) -> str:
+    return f"example of {known.name}"
 
 
-def _differs_as(one: Known) -> str:
-    return f"known to differ: {one.name}"
+def _format_known_outcome(known: KnownDifference) -> str:
+    return f"known to differ: {known.name}"
 
 
-def _answered(tools: KafkaTools, program: str, questions: Iterable[Question]) -> Iterator[tuple[Question, str]]:
-    left = iter(questions)
-    while asked := list(itertools.islice(left, _AT_ONCE)):
-        yield from zip(asked, run_java(tools, program, [question.line for question in asked]), strict=True)
+def _run_in_java(tools: KafkaTools, program: str, cases: Iterable[Case]) -> Iterator[tuple[Case, str]]:
+    remaining = iter(cases)
+    while batch := list(itertools.islice(remaining, _BATCH_SIZE)):
+        yield from zip(batch, run_java(tools, program, [case.line for case in batch]), strict=True)
 
 
-def _outcome(question: Question, theirs: str, table: Sequence[Known]) -> str:
-    if comparable(question.ours) == comparable(theirs):
-        return REFUSED_BY_BOTH if question.refused else SAME
-    return next((_differs_as(one) for one in table if one.allowed(question, theirs)), _DIFFERENT)
+def _classify(case: Case, kafka_result: str, known_differences: Sequence[KnownDifference]) -> str:
+    if normalize_result(case.our_result) == normalize_result(kafka_result):
+        return REJECTED_BY_BOTH if case.is_rejected else SAME
+    for known in known_differences:
+        if known.allowed(case, kafka_result):
+            return _format_known_outcome(known)
+    return _DIFFERENT

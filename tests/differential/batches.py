@@ -16,99 +16,105 @@ from kafkaproto.records import (
     iter_batches,
 )
 from kafkaproto.records.compression import compress
+from tests.differential.asking import REJECTED, Case, KnownDifference, normalize_result
 from tests.property.random_messages import random_damage
-from tests.unit.records.samples import COUNT_AT, RECORDS_AT, sealed
-
-from .asking import REFUSED, Known, Question, comparable
+from tests.unit.records.samples import COUNT_AT, RECORDS_AT, seal
 
 NOW_MS = 1_790_000_000_000
 CODECS = list(Compression)
 _CHECKSUMMED_AT = 21
 _LAST_DELTA_AT = 23
+_LENGTH_AT = 8
+_LEADER_EPOCH_AT = 12
+_MAGIC_AT = 16
+_FIRST_OFFSET_DELTA_AT = RECORDS_AT + 3
 
 
-def spelled(records: Iterable[Record]) -> str:
-    """Records as the Java program has them."""
-    return ";".join(
-        ",".join(
-            [str(record.offset), str(record.timestamp), _hexed(record.key), _hexed(record.value)]
-            + [f"{header.key.encode().hex()}={_hexed(header.value)}" for header in record.headers]
-        )
-        for record in records
-    )
+def format_records(records: Iterable[Record]) -> str:
+    """Format records as the Java program does."""
+    return ";".join(map(_format_record, records))
 
 
-def random_records(source: random.Random) -> list[Record]:
-    """From one record to some hundreds, alike in runs, with gaps in the offsets, up to some 100 kB."""
+def _format_record(record: Record) -> str:
+    fields = [str(record.offset), str(record.timestamp), _format_bytes(record.key), _format_bytes(record.value)]
+    headers = [f"{header.key.encode().hex()}={_format_bytes(header.value)}" for header in record.headers]
+    return ",".join(fields + headers)
+
+
+def draw_records(rng: random.Random) -> list[Record]:
+    """Draw up to 800 records, in runs of similar size and with gaps in their offsets."""
     records = []
     offset = 100
-    for _ in range(source.randrange(1, 5)):
-        key_size = source.choice([None, 0, 8, 70])
-        value_size = source.choice([None, 0, 30, 63, 64, 500])
-        spread = source.choice([1, 60, 9000, 2**41])
-        for _ in range(source.choice([1, 2, 30, 200])):
-            headers = [Header(source.choice(["", "é", "trace"]), source.choice([None, b"", b"x" * 70]))]
+    for _ in range(rng.randrange(1, 5)):
+        key_size = rng.choice([None, 0, 8, 70])
+        value_size = rng.choice([None, 0, 30, 63, 64, 500])
+        spread = rng.choice([1, 60, 9000, 2**41])
+        for _ in range(rng.choice([1, 2, 30, 200])):
+            headers = [Header(rng.choice(["", "é", "trace"]), rng.choice([None, b"", b"x" * 70]))]
             records.append(
                 Record(
-                    None if value_size is None else source.randbytes(value_size),
-                    key=None if key_size is None else source.randbytes(key_size),
-                    headers=headers if source.random() < 0.1 else (),
+                    None if value_size is None else rng.randbytes(value_size),
+                    key=None if key_size is None else rng.randbytes(key_size),
+                    headers=headers if rng.random() < 0.1 else (),
                     offset=offset,
-                    timestamp=NOW_MS + source.randrange(spread),
+                    timestamp=NOW_MS + rng.randrange(spread),
                 )
             )
-            offset += source.choice([1] * 20 + [2, 70])
+            offset += rng.choice([1] * 20 + [2, 70])
     return records
 
 
-def random_questions(source: random.Random) -> Iterator[Question]:
-    """A batch of each codec, whole and damaged: anywhere, and with a good checksum in its header and its records."""
-    key = b"".join(source.choices(_PARTS_OF_TEXT, k=source.choice((1, 3, 40))))
-    stand_in = "k" * len(key)
-    data = encode_batch([Record(b"", headers=[Header(stand_in, None)])])
-    yield read("header key of any bytes", sealed(data.replace(stand_in.encode(), key)))
+def draw_cases(rng: random.Random) -> Iterator[Case]:
+    """Draw a valid and several damaged batches per codec. Some have a valid checksum, so that parsing goes deeper."""
+    key = b"".join(rng.choices(_UTF8_FRAGMENTS, k=rng.choice((1, 3, 40))))
+    placeholder = "k" * len(key)
+    data = encode_batch([Record(b"", headers=[Header(placeholder, None)])])
+    yield build_read_case("header key of any bytes", seal(data.replace(placeholder.encode(), key)))
     for codec in CODECS:
-        records = random_records(source)
-        sequence = source.choice((-1, 0, 2**31 - 2))
-        yield read("batch", encode_batch(records, compression=codec, leader_epoch=9, base_sequence=sequence))
-        # What is broken is mostly found in the first records.
-        some = records[: source.choice((1, 2, 5, 20))]
-        data = encode_batch(some, compression=codec, base_sequence=sequence)
-        yield read("batch damaged anywhere", random_damage(source, data))
-        yield read("batches in a row", data * 2 + random_damage(source, data))
+        records = draw_records(rng)
+        sequence = rng.choice((-1, 0, 2**31 - 2))
+        yield build_read_case("batch", encode_batch(records, compression=codec, leader_epoch=9, base_sequence=sequence))
+        # Damage is usually detected within the first records, so a short batch is enough.
+        first_records = records[: rng.choice((1, 2, 5, 20))]
+        data = encode_batch(first_records, compression=codec, base_sequence=sequence)
+        yield build_read_case("batch damaged anywhere", random_damage(rng, data))
+        yield build_read_case("batches in a row", data * 2 + random_damage(rng, data))
         header = bytearray(data)
-        header[source.randrange(_CHECKSUMMED_AT, RECORDS_AT)] ^= 1 << source.randrange(8)
-        yield read("damaged header", sealed(header))
-        plain = random_damage(source, encode_batch(some)[RECORDS_AT:])
-        yield read("damaged records", sealed(data[:RECORDS_AT] + compress(codec, plain)))
+        header[rng.randrange(_CHECKSUMMED_AT, RECORDS_AT)] ^= 1 << rng.randrange(8)
+        yield build_read_case("damaged header", seal(header))
+        uncompressed = random_damage(rng, encode_batch(first_records)[RECORDS_AT:])
+        yield build_read_case("damaged records", seal(data[:RECORDS_AT] + compress(codec, uncompressed)))
         if codec is not Compression.NONE:
-            yield read("damaged compression", sealed(data[:RECORDS_AT] + random_damage(source, data[RECORDS_AT:])))
+            yield build_read_case(
+                "damaged compression", seal(data[:RECORDS_AT] + random_damage(rng, data[RECORDS_AT:]))
+            )
 
 
-_PARTS_OF_TEXT = (
+_UTF8_FRAGMENTS = (
     "é".encode(), "日".encode(), "😀".encode(), b"a", b"\xc3", b"\xe6\x97", b"\xf0\x9f\x98", b"\x80", b"\xff",
     b"\xed\xa0\x80", b"\xed\xb0", b"\xed", b"\xc0\x80", b"\xe0\x80\x80", b"\xf4\x90\x80\x80", b"\xf8\x88\x80\x80\x80",
 )  # fmt: skip
 
 
-def read(subject: str, data: bytes) -> Question:
+def build_read_case(subject: str, data: bytes) -> Case:
     try:
-        ours = "|".join(f"{_header(batch)}:{spelled(batch)}" for batch in _whole_batches(data))
+        result = "|".join(f"{_format_header(batch)}:{format_records(batch)}" for batch in _iter_complete_batches(data))
     except BatchError as error:
-        ours = f"{REFUSED} {error}"
-    return Question(subject, ("read", data.hex()), ours)
+        result = f"{REJECTED} {error}"
+    return Case(subject, ("read", data.hex()), result)
 
 
-def _whole_batches(data: bytes) -> Iterator[RecordBatch]:
-    """As a client of Kafka's reads them, to which a last one that is cut short is none."""
+def _iter_complete_batches(data: bytes) -> Iterator[RecordBatch]:
+    """Yield the batches as a Kafka client does, ignoring a truncated last one."""
     try:
         yield from iter_batches(data)
     except BatchCutShortError:
         return
 
 
-def _header(batch: RecordBatch) -> str:
-    flags = "t" * batch.is_transactional + "c" * batch.is_control + "a" * batch.has_log_append_time
+def _format_header(batch: RecordBatch) -> str:
+    is_set = {"t": batch.is_transactional, "c": batch.is_control, "a": batch.has_log_append_time}
+    flags = "".join(flag for flag in is_set if is_set[flag])
     horizon = batch.delete_horizon_ms
     return ",".join(
         [
@@ -121,28 +127,32 @@ def _header(batch: RecordBatch) -> str:
     )
 
 
-def _hexed(data: bytes | None) -> str:
+def _format_bytes(data: bytes | None) -> str:
     return "~" if data is None else data.hex()
 
 
-def _refused_over(*complaints: str) -> Callable[[Question, str], bool]:
-    """Read by Kafka alone, and this is what we complain of."""
+def _match_our_rejection(*reasons: str) -> Callable[[Case, str], bool]:
+    """Match input that Kafka accepts and that we reject for one of these reasons."""
 
-    def allowed(question: Question, theirs: str) -> bool:
-        complained = question.refused and any(one in question.ours for one in complaints)
-        return complained and comparable(theirs) != REFUSED
+    def allowed(case: Case, kafka_result: str) -> bool:
+        has_reason = case.is_rejected and any(reason in case.our_result for reason in reasons)
+        return has_reason and normalize_result(kafka_result) != REJECTED
 
     return allowed
 
 
-def _of_negative_delta(question: Question, theirs: str) -> bool:
-    """The same but for the last sequence of batches that end before they begin."""
-    if question.refused or comparable(theirs) == REFUSED:
+def _differs_by_negative_delta(case: Case, kafka_result: str) -> bool:
+    """Match results that differ only in the last sequence of batches with a negative last offset delta."""
+    if case.is_rejected or normalize_result(kafka_result) == REJECTED:
         return False
-    return all(
-        ours == other or (_without_last_sequence(ours) == _without_last_sequence(other) and _ends_before_begin(ours))
-        for ours, other in zip(question.ours.split("|"), theirs.split("|"), strict=True)
-    )
+    for our_batch, kafka_batch in zip(case.our_result.split("|"), kafka_result.split("|"), strict=True):
+        if our_batch == kafka_batch:
+            continue
+        if _without_last_sequence(our_batch) != _without_last_sequence(kafka_batch):
+            return False
+        if not _ends_before_begin(our_batch):
+            return False
+    return True
 
 
 def _without_last_sequence(batch: str) -> list[str]:
@@ -156,49 +166,56 @@ def _ends_before_begin(batch: str) -> bool:
 
 
 _LAST_SEQUENCE = 6
-_ONE = encode_batch([Record(b"v", offset=7)], base_offset=7, base_sequence=5)
+_SAMPLE = encode_batch([Record(b"v", offset=7)], base_offset=7, base_sequence=5)
 _GZIPPED = encode_batch([Record(b"v")], compression=Compression.GZIP)
 
 
-def _one_with(at: int, data: bytes) -> bytes:
-    return sealed(_ONE[:at] + data + _ONE[at + len(data) :])
+def _patch_sample(position: int, data: bytes) -> bytes:
+    return seal(_SAMPLE[:position] + data + _SAMPLE[position + len(data) :])
 
 
-BATCHES: Sequence[Known] = (
-    Known(
-        "compressed data that break off behind the last record",
-        "Kafka reads no further than the records; here all that a batch holds has to be in order",
-        _refused_over(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
-        [read("", sealed(_GZIPPED + b"\x8b\x08\x00"))],
+def _build_truncated_legacy_batch() -> bytes:
+    data = bytearray(_SAMPLE)
+    data[_LENGTH_AT:_LEADER_EPOCH_AT] = (4096).to_bytes(4)
+    data[_MAGIC_AT] = 0
+    return bytes(data)
+
+
+KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
+    KnownDifference(
+        "invalid compressed data after the last record",
+        "Kafka stops reading after the last record, while we validate the whole batch",
+        _match_our_rejection(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
+        [build_read_case("", seal(_GZIPPED + b"\x8b\x08\x00"))],
     ),
-    Known(
+    KnownDifference(
         "bytes where a batch has no records",
         "Kafka does not look at them",
-        _refused_over("left over after 0 records"),
-        [read("", _one_with(COUNT_AT, bytes(4)))],
+        _match_our_rejection("left over after 0 records"),
+        [build_read_case("", _patch_sample(COUNT_AT, bytes(4)))],
     ),
-    Known(
+    KnownDifference(
         "an offset below the base offset",
-        "no record that Kafka writes has one, nor has it a place in a log",
-        _refused_over("an offset below the base offset"),
-        [read("", _one_with(RECORDS_AT + 3, b"\x01"))],
+        "Kafka never writes such a record, and it has no valid position in a log",
+        _match_our_rejection("an offset below the base offset"),
+        [build_read_case("", _patch_sample(_FIRST_OFFSET_DELTA_AT, b"\x01"))],
     ),
-    Known(
+    KnownDifference(
         "a varint with bits beyond its 32 or 64",
         "Kafka drops them and reads another number",
-        _refused_over("a varint of more than 32 bits", "a varint of more than 64 bits"),
-        [read("", sealed(_ONE[:RECORDS_AT] + b"\x8e\x80\x80\x80\x10" + _ONE[RECORDS_AT + 1 :]))],
+        _match_our_rejection("a varint of more than 32 bits", "a varint of more than 64 bits"),
+        [build_read_case("", seal(_SAMPLE[:RECORDS_AT] + b"\x8e\x80\x80\x80\x10" + _SAMPLE[RECORDS_AT + 1 :]))],
     ),
-    Known(
+    KnownDifference(
         "a batch of an older format",
-        "Kafka still has classes for those of before 0.11, and here passes over one that is cut short",
-        _refused_over("is older than Kafka 0.11"),
-        [read("", _ONE[:8] + b"\0\0\x10\0" + _ONE[12:16] + b"\0" + _ONE[17:])],
+        "Kafka still supports the formats before 0.11, and skips such a batch if it is truncated",
+        _match_our_rejection("is older than Kafka 0.11"),
+        [build_read_case("", _build_truncated_legacy_batch())],
     ),
-    Known(
+    KnownDifference(
         "the last sequence of a batch that ends before it begins",
-        "Kafka's numbers overflow on the way; there is no such batch",
-        _of_negative_delta,
-        [read("", _one_with(_LAST_DELTA_AT, b"\xff\xff\xff\xfd"))],
+        "Kafka's arithmetic overflows, and no real batch has this form",
+        _differs_by_negative_delta,
+        [build_read_case("", _patch_sample(_LAST_DELTA_AT, b"\xff\xff\xff\xfd"))],
     ),
 )

@@ -1,6 +1,6 @@
-"""What is left out of the comparison at brokers' listeners, and why.
+"""The requests that are excluded from the comparison at broker listeners, with their reasons.
 
-It is not sent. ``make differential`` sends each example by itself, and it has to have its effect.
+Random runs skip them. ``make differential`` sends each example on its own and checks that it still has its effect.
 """
 
 from __future__ import annotations
@@ -20,10 +20,9 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialDeletion, ScramCredentialUpsertion
 from kafkaproto.messages.base import Message
-
-from .config_steps import GROUP, TOPIC
-from .exceptions import UNREACHABLE_VOTER, Avoided, Effect
-from .steps import NODE_ID, Step, View
+from tests.differential.config_steps import GROUP, TOPIC
+from tests.differential.exceptions import UNREACHABLE_VOTER, AvoidedRequest, Effect
+from tests.differential.steps import NODE_ID, View, fixed_step
 
 _SHA_512 = 2
 
@@ -31,16 +30,20 @@ _SHA_512 = 2
 def _names_a_resource_twice(message: Message, _view: View) -> bool:
     if not isinstance(message, AlterConfigsRequest):
         return False
-    resources = [(one.resource_type, one.resource_name) for one in message.resources]
+    resources = [(resource.resource_type, resource.resource_name) for resource in message.resources]
     return len(set(resources)) < len(resources)
 
 
 def _has_spaces_for_a_group(message: Message, _view: View) -> bool:
     if not isinstance(message, AlterConfigsRequest | IncrementalAlterConfigsRequest):
         return False
-    values = [one.value or "" for resource in message.resources if resource.resource_type == GROUP
-              for one in resource.configs]  # fmt: skip
-    return any(one != one.strip() for one in values)
+    values = [
+        config.value or ""
+        for resource in message.resources
+        if resource.resource_type == GROUP
+        for config in resource.configs
+    ]
+    return any(value != value.strip() for value in values)
 
 
 def _replaces_a_credential(message: Message, _view: View) -> bool:
@@ -53,36 +56,32 @@ def _unregisters_the_broker(message: Message, _view: View) -> bool:
     return isinstance(message, UnregisterBrokerRequest) and message.broker_id == NODE_ID
 
 
-def _credential(name: str) -> ScramCredentialUpsertion:
+def _build_credential(name: str) -> ScramCredentialUpsertion:
     return ScramCredentialUpsertion(
         name=name, mechanism=_SHA_512, iterations=4096, salt=b"salt", salted_password=bytes(64)
     )
 
 
-def _asks(version: int, message: Message) -> Step:
-    return Step(version, lambda _view: message)
-
-
-AVOIDED: Sequence[Avoided] = (
+AVOIDED: Sequence[AvoidedRequest] = (
     UNREACHABLE_VOTER,
-    Avoided(
+    AvoidedRequest(
         "a resource twice in AlterConfigs",
-        "a real broker fails while it makes the answer, and sends none",
+        "a real broker fails while building the response, and sends none",
         Effect.HANGS,
         _names_a_resource_twice,
-        _asks(
+        fixed_step(
             2,
             AlterConfigsRequest(
                 resources=[alter_configs_request.AlterConfigsResource(resource_type=TOPIC, resource_name="t")] * 2
             ),
         ),
     ),
-    Avoided(
+    AvoidedRequest(
         "spaces around a group's value",
-        "a real controller takes such a number, and brokers fail over it; then they don't know the group's configs",
+        "a real controller accepts such a number, but brokers fail to parse it and lose the group's configs",
         Effect.DIFFERS_LATER,
         _has_spaces_for_a_group,
-        _asks(
+        fixed_step(
             1,
             IncrementalAlterConfigsRequest(
                 resources=[
@@ -98,28 +97,29 @@ AVOIDED: Sequence[Avoided] = (
                 ]
             ),
         ),
-        then=(_asks(1, ListConfigResourcesRequest(resource_types=[GROUP])),),
+        then=(fixed_step(1, ListConfigResourcesRequest(resource_types=[GROUP])),),
     ),
-    Avoided(
-        "a credential instead of another",
+    AvoidedRequest(
+        "deleting and creating credentials in one request",
         "if that was the last one of its mechanism, a real broker may lose the new one",
         Effect.DIFFERS_LATER,
         _replaces_a_credential,
-        _asks(
+        fixed_step(
             0,
             AlterUserScramCredentialsRequest(
-                deletions=[ScramCredentialDeletion(name="bob", mechanism=_SHA_512)], upsertions=[_credential("alice")]
+                deletions=[ScramCredentialDeletion(name="bob", mechanism=_SHA_512)],
+                upsertions=[_build_credential("alice")],
             ),
         ),
-        before=(_asks(0, AlterUserScramCredentialsRequest(deletions=[], upsertions=[_credential("bob")])),),
-        then=(_asks(0, DescribeUserScramCredentialsRequest(users=[])),),
+        before=(fixed_step(0, AlterUserScramCredentialsRequest(deletions=[], upsertions=[_build_credential("bob")])),),
+        then=(fixed_step(0, DescribeUserScramCredentialsRequest(users=[])),),
     ),
-    Avoided(
-        "the end of the broker's own registration",
-        "a real broker registers again only when it is started again; the mock does at once, so that clients have one",
+    AvoidedRequest(
+        "unregistering the broker itself",
+        "a real broker registers again only after a restart, but the mock does so at once to remain usable",
         Effect.DIFFERS_LATER,
         _unregisters_the_broker,
-        _asks(0, UnregisterBrokerRequest(broker_id=NODE_ID)),
-        then=(_asks(1, DescribeClusterRequest()),),
+        fixed_step(0, UnregisterBrokerRequest(broker_id=NODE_ID)),
+        then=(fixed_step(1, DescribeClusterRequest()),),
     ),
 )

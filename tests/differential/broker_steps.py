@@ -1,12 +1,15 @@
-"""Random requests as admin clients send them to a broker: what it answers itself, and what it forwards."""
+"""Generates random admin requests for a broker, both those that it handles itself and those that it forwards.
+
+Each generator is named after its API. Value lists mix valid and invalid values, and repeat the more likely ones.
+"""
 
 from __future__ import annotations
 
 import random
-import uuid
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from kafkaproto.constants import AclPermission, PatternType
 from kafkaproto.messages import (
     AlterPartitionReassignmentsRequest,
     CreateAclsRequest,
@@ -32,163 +35,174 @@ from kafkaproto.messages import (
     metadata_request,
 )
 from kafkaproto.messages.base import ZERO_UUID, Message
+from kafkaproto.protocol.api_keys import ApiKey
+from tests.differential.config_steps import (
+    BROKER,
+    GROUP,
+    LOGGER,
+    METRICS,
+    TOPIC,
+    TOPICS,
+    UNKNOWN_TOPIC_ID,
+    draw_topic_name,
+)
+from tests.differential.steps import GENERATORS, NODE_ID, RequestGenerator, Step, View
+from tests.differential.steps import random_step as random_api_step
+from tests.interop.kafka_frames import BROKER_ENDPOINT, CONTROLLER_ENDPOINT
 from tests.property.random_acls import random_acl
 
-from .config_steps import BAD_TOPICS, TOPICS
-from .steps import MAKERS, NODE_ID, Maker, Step, View
-from .steps import random_step as step_of
-
 _TIMEOUTS_MS = (30_000, 30_000, 30_000, 0, -1)
-_WITH_IDS = 12
-_CREATION_IS_ASKED = 4
+_FIRST_WITH_TOPIC_IDS = 12
+_FIRST_WITH_AUTO_CREATION = 4
+_UNKNOWN_BROKER = 7
+# All ACL enums share these two codes.
+_UNKNOWN = 0
+_ANY = 1
 
 
-def random_step(source: random.Random) -> Step:
-    """A request of any api that is compared."""
-    (api_key,) = source.choices(list(WEIGHTS), list(WEIGHTS.values()))
-    return step_of(source, api_key, _MAKERS)
+def random_step(rng: random.Random) -> Step:
+    """Draw a request for any of the compared APIs."""
+    (api_key,) = rng.choices(list(WEIGHTS), list(WEIGHTS.values()))
+    return random_api_step(rng, api_key, _BROKER_GENERATORS)
 
 
-def _names(source: random.Random) -> list[str]:
-    """Of topics, most of them such as there may be."""
-    count = source.choice([0, 1, 1, 1, 2, 3])
-    return [source.choice(TOPICS if source.random() < 0.85 else BAD_TOPICS) for _ in range(count)]
+def _draw_topic_names(rng: random.Random) -> list[str]:
+    count = rng.choice([0, 1, 1, 1, 2, 3])
+    return [draw_topic_name(rng) for _ in range(count)]
 
 
-def _metadata(source: random.Random, version: int) -> Callable[[View], Message]:
-    names = None if source.random() < 0.3 and version else _names(source)
-    by_id = [version >= _WITH_IDS and source.random() < 0.3 for _ in names or ()]
-    flags: dict[str, Any] = {
-        name: source.random() < 0.4
-        for name, first, last in (
-            ("include_topic_authorized_operations", 8, 13), ("include_cluster_authorized_operations", 8, 10)
-        )
-        if first <= version <= last
-    }  # fmt: skip
-    if version >= _CREATION_IS_ASKED:
-        flags["allow_auto_topic_creation"] = source.random() < 0.2
+def _metadata(rng: random.Random, version: int) -> Callable[[View], Message]:
+    names = None if rng.random() < 0.3 and version else _draw_topic_names(rng)
+    by_id = [version >= _FIRST_WITH_TOPIC_IDS and rng.random() < 0.3 for _ in names or ()]
+    flags: dict[str, Any] = {}
+    if 8 <= version <= 13:
+        flags["include_topic_authorized_operations"] = rng.random() < 0.4
+    if 8 <= version <= 10:
+        flags["include_cluster_authorized_operations"] = rng.random() < 0.4
+    if version >= _FIRST_WITH_AUTO_CREATION:
+        flags["allow_auto_topic_creation"] = rng.random() < 0.2
 
-    def topic(view: View, name: str, by_id: bool) -> metadata_request.MetadataRequestTopic:
+    def build_topic(view: View, name: str, by_id: bool) -> metadata_request.MetadataRequestTopic:
         if by_id:
-            topic_id = view.topic_ids.get(name, uuid.UUID(int=99 << 70 | 7))
+            topic_id = view.topic_ids.get(name, UNKNOWN_TOPIC_ID)
             return metadata_request.MetadataRequestTopic(name=None, topic_id=topic_id)
         return metadata_request.MetadataRequestTopic(name=name, topic_id=ZERO_UUID)
 
     def make(view: View) -> Message:
-        asked = None if names is None else [topic(view, *one) for one in zip(names, by_id, strict=True)]
-        return MetadataRequest(topics=asked, **flags)
+        if names is None:
+            return MetadataRequest(topics=None, **flags)
+        topics = [build_topic(view, name, use_id) for name, use_id in zip(names, by_id, strict=True)]
+        return MetadataRequest(topics=topics, **flags)
 
     return make
 
 
-def _describe_topic_partitions(source: random.Random, _version: int) -> Message:
+def _describe_topic_partitions(rng: random.Random, _version: int) -> Message:
     cursor = None
-    if source.random() < 0.2:
+    if rng.random() < 0.2:
         cursor = describe_topic_partitions_request.Cursor(
-            topic_name=source.choice(TOPICS), partition_index=source.choice([0, 1, 5, -1])
+            topic_name=rng.choice(TOPICS), partition_index=rng.choice([0, 1, 5, -1])
         )
-    topics = [describe_topic_partitions_request.TopicRequest(name=one) for one in _names(source)]
-    limit = source.choice([2000, 2000, 1, 2, 0, -1, 5000])
+    topics = [describe_topic_partitions_request.TopicRequest(name=name) for name in _draw_topic_names(rng)]
+    limit = rng.choice([2000, 2000, 1, 2, 0, -1, 5000])
     return DescribeTopicPartitionsRequest(topics=topics, response_partition_limit=limit, cursor=cursor)
 
 
-def _describe_cluster(source: random.Random, version: int) -> Message:
+def _describe_cluster(rng: random.Random, version: int) -> Message:
+    endpoint_types = [BROKER_ENDPOINT] * 4 + [CONTROLLER_ENDPOINT, 0, 3, -1]
     return DescribeClusterRequest(
-        include_cluster_authorized_operations=source.random() < 0.4,
-        endpoint_type=source.choice([1, 1, 1, 1, 2, 0, 3, -1]) if version >= 1 else 1,
-        include_fenced_brokers=version >= 2 and source.random() < 0.5,
+        include_cluster_authorized_operations=rng.random() < 0.4,
+        endpoint_type=rng.choice(endpoint_types) if version >= 1 else BROKER_ENDPOINT,
+        include_fenced_brokers=version >= 2 and rng.random() < 0.5,
     )
 
 
-def _list_config_resources(source: random.Random, version: int) -> Message:
-    kinds = [2, 4, 8, 16, 32, 2, 4, 8, 16, 32, 1, 0]
-    return ListConfigResourcesRequest(
-        resource_types=source.sample(kinds, source.choice([0, 1, 1, 2, 3])) if version else []
-    )
+def _list_config_resources(rng: random.Random, version: int) -> Message:
+    kinds = [TOPIC, BROKER, LOGGER, METRICS, GROUP] * 2 + [1, 0]
+    return ListConfigResourcesRequest(resource_types=rng.sample(kinds, rng.choice([0, 1, 1, 2, 3])) if version else [])
 
 
-def _describe_client_quotas(source: random.Random, _version: int) -> Message:
+def _describe_client_quotas(rng: random.Random, _version: int) -> Message:
     components = [
         describe_client_quotas_request.ComponentData(
-            entity_type=source.choice(["user", "user", "client-id", "ip", "", "nope"]),
-            match_type=source.choice([0, 0, 1, 2, 2, 3]),
-            match=source.choice([None, None, "alice", "c", "127.0.0.1"]),
+            entity_type=rng.choice(["user", "user", "client-id", "ip", "", "nope"]),
+            match_type=rng.choice([0, 0, 1, 2, 2, 3]),
+            match=rng.choice([None, None, "alice", "c", "127.0.0.1"]),
         )
-        for _ in range(source.choice([0, 1, 1, 2]))
+        for _ in range(rng.choice([0, 1, 1, 2]))
     ]
-    return DescribeClientQuotasRequest(components=components, strict=source.random() < 0.3)
+    return DescribeClientQuotasRequest(components=components, strict=rng.random() < 0.3)
 
 
-def _create_partitions(source: random.Random, _version: int) -> Message:
+def _create_partitions(rng: random.Random, _version: int) -> Message:
+    def draw_assignments() -> list[create_partitions_request.CreatePartitionsAssignment] | None:
+        if rng.random() < 0.7:
+            return None
+        return [
+            create_partitions_request.CreatePartitionsAssignment(broker_ids=[rng.choice([NODE_ID, _UNKNOWN_BROKER])])
+            for _ in range(rng.choice([0, 1, 1, 2]))
+        ]
+
     topics = [
         create_partitions_request.CreatePartitionsTopic(
             name=name,
-            count=source.choice([1, 2, 3, 4, 5, 0, -1]),
-            assignments=None
-            if source.random() < 0.7
-            else [
-                create_partitions_request.CreatePartitionsAssignment(broker_ids=[source.choice([NODE_ID, 7])])
-                for _ in range(source.choice([0, 1, 1, 2]))
-            ],
+            count=rng.choice([1, 2, 3, 4, 5, 0, -1]),
+            assignments=draw_assignments(),
         )
-        for name in _names(source)
+        for name in _draw_topic_names(rng)
     ]
-    return CreatePartitionsRequest(
-        topics=topics, timeout_ms=source.choice(_TIMEOUTS_MS), validate_only=source.random() < 0.3
-    )
+    return CreatePartitionsRequest(topics=topics, timeout_ms=rng.choice(_TIMEOUTS_MS), validate_only=rng.random() < 0.3)
 
 
-def _places(source: random.Random) -> list[tuple[str, list[int]]]:
-    """Topics with some of their partitions."""
-    return [(name, source.choice([[0], [0], [0, 1], [7], []])) for name in dict.fromkeys(_names(source))]
+def _draw_partitions(rng: random.Random) -> list[tuple[str, list[int]]]:
+    """Draw distinct topic names, each with some partition indexes."""
+    return [(name, rng.choice([[0], [0], [0, 1], [7], []])) for name in dict.fromkeys(_draw_topic_names(rng))]
 
 
-def _elect_leaders(source: random.Random, version: int) -> Message:
-    asked = [elect_leaders_request.TopicPartitions(topic=one, partitions=them) for one, them in _places(source)]
+def _elect_leaders(rng: random.Random, version: int) -> Message:
+    topics = [
+        elect_leaders_request.TopicPartitions(topic=name, partitions=indexes) for name, indexes in _draw_partitions(rng)
+    ]
     return ElectLeadersRequest(
-        topic_partitions=None if source.random() < 0.2 else asked,
-        timeout_ms=source.choice(_TIMEOUTS_MS),
-        election_type=source.choice([0, 1]) if version else 0,
+        topic_partitions=None if rng.random() < 0.2 else topics,
+        timeout_ms=rng.choice(_TIMEOUTS_MS),
+        election_type=rng.choice([0, 1]) if version else 0,
     )
 
 
-def _alter_partition_reassignments(source: random.Random, version: int) -> Message:
-    def target() -> list[int] | None:
-        return source.choice([None, [NODE_ID], [NODE_ID], [7], [], [NODE_ID, NODE_ID], [-1]])
+def _alter_partition_reassignments(rng: random.Random, version: int) -> Message:
+    def draw_replicas() -> list[int] | None:
+        return rng.choice([None, [NODE_ID], [NODE_ID], [_UNKNOWN_BROKER], [], [NODE_ID, NODE_ID], [-1]])
 
-    request = AlterPartitionReassignmentsRequest(
-        timeout_ms=source.choice(_TIMEOUTS_MS),
-        topics=[
-            alter_partition_reassignments_request.ReassignableTopic(
-                name=name,
-                partitions=[
-                    alter_partition_reassignments_request.ReassignablePartition(partition_index=one, replicas=target())
-                    for one in them
-                ],
-            )
-            for name, them in _places(source)
-        ],
-    )
+    timeout_ms = rng.choice(_TIMEOUTS_MS)
+    topics = []
+    for name, indexes in _draw_partitions(rng):
+        partitions = [
+            alter_partition_reassignments_request.ReassignablePartition(partition_index=index, replicas=draw_replicas())
+            for index in indexes
+        ]
+        topics.append(alter_partition_reassignments_request.ReassignableTopic(name=name, partitions=partitions))
+    request = AlterPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=topics)
     if version:
-        request.allow_replication_factor_change = source.random() < 0.5
+        request.allow_replication_factor_change = rng.random() < 0.5
     return request
 
 
-def _list_partition_reassignments(source: random.Random, _version: int) -> Message:
-    asked = [
-        list_partition_reassignments_request.ListPartitionReassignmentsTopics(name=one, partition_indexes=them)
-        for one, them in _places(source)
+def _list_partition_reassignments(rng: random.Random, _version: int) -> Message:
+    topics = [
+        list_partition_reassignments_request.ListPartitionReassignmentsTopics(name=name, partition_indexes=indexes)
+        for name, indexes in _draw_partitions(rng)
     ]
     return ListPartitionReassignmentsRequest(
-        topics=None if source.random() < 0.5 else asked, timeout_ms=source.choice(_TIMEOUTS_MS)
+        topics=None if rng.random() < 0.5 else topics, timeout_ms=rng.choice(_TIMEOUTS_MS)
     )
 
 
-def _create_acls(source: random.Random, _version: int) -> Message:
+def _create_acls(rng: random.Random, _version: int) -> Message:
     creations = []
-    for _ in range(source.choice([0, 1, 1, 1, 2, 3])):
-        acl = random_acl(source)
-        made = create_acls_request.AclCreation(
+    for _ in range(rng.choice([0, 1, 1, 1, 2, 3])):
+        acl = random_acl(rng)
+        creation = create_acls_request.AclCreation(
             resource_type=acl.pattern.resource_type,
             resource_name=acl.pattern.name,
             resource_pattern_type=acl.pattern.type,
@@ -197,73 +211,125 @@ def _create_acls(source: random.Random, _version: int) -> Message:
             operation=acl.operation,
             permission_type=acl.permission,
         )
-        if source.random() < 0.1:
-            name, value = source.choice(_ODD)
-            setattr(made, name, value)
-        creations.append(made)
+        if rng.random() < 0.1:
+            name, value = rng.choice(_INVALID_ACL_FIELDS)
+            setattr(creation, name, value)
+        creations.append(creation)
     return CreateAclsRequest(creations=creations)
 
 
-_ODD: Sequence[tuple[str, object]] = (
-    ("resource_type", 0), ("resource_type", 1), ("resource_type", 99), ("resource_name", ""), ("principal", "alice"),
-    ("principal", ""), ("resource_pattern_type", 1), ("resource_pattern_type", 2), ("operation", 0), ("operation", 1),
-    ("permission_type", 1), ("host", ""),
-)  # fmt: skip
-"""What an ACL can't have."""
+_INVALID_ACL_FIELDS: Sequence[tuple[str, object]] = (
+    ("resource_type", _UNKNOWN),
+    ("resource_type", _ANY),
+    ("resource_type", 99),
+    ("resource_name", ""),
+    ("principal", "alice"),
+    ("principal", ""),
+    ("resource_pattern_type", _ANY),
+    ("resource_pattern_type", PatternType.MATCH),
+    ("operation", _UNKNOWN),
+    ("operation", _ANY),
+    ("permission_type", _ANY),
+    ("host", ""),
+)
 
 
-def _acl_filter(source: random.Random) -> dict[str, Any]:
-    """The fields that a filter of DescribeAcls and one of DeleteAcls have in common; most match something."""
-    acl = random_acl(source)
+def _draw_acl_filter(rng: random.Random) -> dict[str, Any]:
+    """Draw the filter fields that DescribeAcls and DeleteAcls share. Most filters match some ACL."""
+    acl = random_acl(rng)
     return {
-        "resource_type_filter": source.choice([1, 1, 1, acl.pattern.resource_type, 0]),
-        "resource_name_filter": source.choice([None, None, acl.pattern.name, ""]),
-        "pattern_type_filter": source.choice([1, 1, 2, 3, 4, 0]),
-        "principal_filter": source.choice([None, None, acl.principal, "alice"]),
-        "host_filter": source.choice([None, None, acl.host, ""]),
-        "operation": source.choice([1, 1, acl.operation, 0]),
-        "permission_type": source.choice([1, 1, 2, 3, 0]),
+        "resource_type_filter": rng.choice([_ANY, _ANY, _ANY, acl.pattern.resource_type, _UNKNOWN]),
+        "resource_name_filter": rng.choice([None, None, acl.pattern.name, ""]),
+        "pattern_type_filter": rng.choice(
+            [_ANY, _ANY, PatternType.MATCH, PatternType.LITERAL, PatternType.PREFIXED, _UNKNOWN]
+        ),
+        "principal_filter": rng.choice([None, None, acl.principal, "alice"]),
+        "host_filter": rng.choice([None, None, acl.host, ""]),
+        "operation": rng.choice([_ANY, _ANY, acl.operation, _UNKNOWN]),
+        "permission_type": rng.choice([_ANY, _ANY, AclPermission.DENY, AclPermission.ALLOW, _UNKNOWN]),
     }
 
 
-def _describe_acls(source: random.Random, _version: int) -> Message:
-    return DescribeAclsRequest(**_acl_filter(source))
+def _describe_acls(rng: random.Random, _version: int) -> Message:
+    return DescribeAclsRequest(**_draw_acl_filter(rng))
 
 
-def _delete_acls(source: random.Random, _version: int) -> Message:
+def _delete_acls(rng: random.Random, _version: int) -> Message:
     return DeleteAclsRequest(
-        filters=[
-            delete_acls_request.DeleteAclsFilter(**_acl_filter(source)) for _ in range(source.choice([0, 1, 1, 2]))
-        ]
+        filters=[delete_acls_request.DeleteAclsFilter(**_draw_acl_filter(rng)) for _ in range(rng.choice([0, 1, 1, 2]))]
     )
 
 
-def _always(message: Callable[[], Message]) -> Maker:
-    return lambda _source, _version: message()
+def _list_groups(_rng: random.Random, _version: int) -> Message:
+    return ListGroupsRequest()
 
 
-_MAKERS: Mapping[int, Maker] = {
-    **MAKERS,
-    3: _metadata,
-    16: _always(ListGroupsRequest),
-    29: _describe_acls,
-    30: _create_acls,
-    31: _delete_acls,
-    37: _create_partitions,
-    43: _elect_leaders,
-    45: _alter_partition_reassignments,
-    46: _list_partition_reassignments,
-    48: _describe_client_quotas,
-    60: _describe_cluster,
-    74: _list_config_resources,
-    75: _describe_topic_partitions,
+_BROKER_GENERATORS: Mapping[int, RequestGenerator] = {
+    **GENERATORS,
+    ApiKey.METADATA: _metadata,
+    ApiKey.LIST_GROUPS: _list_groups,
+    ApiKey.DESCRIBE_ACLS: _describe_acls,
+    ApiKey.CREATE_ACLS: _create_acls,
+    ApiKey.DELETE_ACLS: _delete_acls,
+    ApiKey.CREATE_PARTITIONS: _create_partitions,
+    ApiKey.ELECT_LEADERS: _elect_leaders,
+    ApiKey.ALTER_PARTITION_REASSIGNMENTS: _alter_partition_reassignments,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS: _list_partition_reassignments,
+    ApiKey.DESCRIBE_CLIENT_QUOTAS: _describe_client_quotas,
+    ApiKey.DESCRIBE_CLUSTER: _describe_cluster,
+    ApiKey.LIST_CONFIG_RESOURCES: _list_config_resources,
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS: _describe_topic_partitions,
 }
 
 WEIGHTS: Mapping[int, int] = {
-    3: 16, 16: 1, 18: 4, 19: 12, 20: 4, 29: 6, 30: 10, 31: 3, 32: 10, 33: 8, 37: 6, 38: 1, 39: 1, 40: 1, 41: 1, 43: 4,
-    44: 16, 45: 4, 46: 3, 48: 4, 49: 6, 50: 2, 51: 6, 55: 3, 57: 6, 60: 5, 64: 1, 74: 4, 75: 8, 80: 1, 81: 1, 94: 2,
-}  # fmt: skip
-"""How often each api is asked, relative to the others."""
+    ApiKey.METADATA: 16,
+    ApiKey.LIST_GROUPS: 1,
+    ApiKey.API_VERSIONS: 4,
+    ApiKey.CREATE_TOPICS: 12,
+    ApiKey.DELETE_TOPICS: 4,
+    ApiKey.DESCRIBE_ACLS: 6,
+    ApiKey.CREATE_ACLS: 10,
+    ApiKey.DELETE_ACLS: 3,
+    ApiKey.DESCRIBE_CONFIGS: 10,
+    ApiKey.ALTER_CONFIGS: 8,
+    ApiKey.CREATE_PARTITIONS: 6,
+    ApiKey.CREATE_DELEGATION_TOKEN: 1,
+    ApiKey.RENEW_DELEGATION_TOKEN: 1,
+    ApiKey.EXPIRE_DELEGATION_TOKEN: 1,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN: 1,
+    ApiKey.ELECT_LEADERS: 4,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS: 16,
+    ApiKey.ALTER_PARTITION_REASSIGNMENTS: 4,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS: 3,
+    ApiKey.DESCRIBE_CLIENT_QUOTAS: 4,
+    ApiKey.ALTER_CLIENT_QUOTAS: 6,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS: 2,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS: 6,
+    ApiKey.DESCRIBE_QUORUM: 3,
+    ApiKey.UPDATE_FEATURES: 6,
+    ApiKey.DESCRIBE_CLUSTER: 5,
+    ApiKey.UNREGISTER_BROKER: 1,
+    ApiKey.LIST_CONFIG_RESOURCES: 4,
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS: 8,
+    ApiKey.ADD_RAFT_VOTER: 1,
+    ApiKey.REMOVE_RAFT_VOTER: 1,
+    ApiKey.UNREGISTER_CONTROLLER: 2,
+}
+"""The relative frequency of each API."""
 
-READS: Sequence[int] = (3, 16, 18, 29, 32, 41, 46, 48, 50, 55, 60, 74, 75)
-"""Those that change nothing. A Metadata request may have topics created, which then are waited for."""
+READS: Sequence[ApiKey] = (
+    ApiKey.METADATA,
+    ApiKey.LIST_GROUPS,
+    ApiKey.API_VERSIONS,
+    ApiKey.DESCRIBE_ACLS,
+    ApiKey.DESCRIBE_CONFIGS,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN,
+    ApiKey.LIST_PARTITION_REASSIGNMENTS,
+    ApiKey.DESCRIBE_CLIENT_QUOTAS,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+    ApiKey.DESCRIBE_QUORUM,
+    ApiKey.DESCRIBE_CLUSTER,
+    ApiKey.LIST_CONFIG_RESOURCES,
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS,
+)
+"""The APIs that are safe to repeat. Metadata may create topics, which the test then waits for."""

@@ -1,9 +1,10 @@
-"""Generates command lines for the five tools, valid and mistaken.
+"""Generates valid and invalid command lines for the five tools.
 
 ``{controller}``, ``{broker}`` and ``{dir}`` stand for the addresses and the directory of each side.
 """
 
 import shlex
+from itertools import chain, cycle, islice
 
 DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
 STALE_IDS = range(9000, 9010)
@@ -17,6 +18,7 @@ SCRAM = (
     "SCRAM-SHA-256=[password=a=b]", "SCRAM-SHA-512=[iterations=8192,password=x]", "SCRAM-SHA-512=[password=]",
     "SCRAM-SHA-256=[iterations=1,password=x]", "SCRAM-SHA-256=x",
 )  # fmt: skip
+# For each entity type: its names, where "" is the default entity, and its config entries.
 ENTITIES = {
     "topic": (("t", "t", "-t", "nosuch", "a b"),
               ("retention.ms=1000", "retention.bytes = 5", "cleanup.policy=[compact,delete]", "segment.ms=x", "a=1")),
@@ -35,101 +37,146 @@ CREDENTIALS = (
 )  # fmt: skip
 
 
-def _bootstrap(random, routes=("controller", "broker")):
-    route = random.choice(routes)
-    scheme = random.choice(("", "", "", "SASL_SSL://", "PLAINTEXT://"))
-    return [f"--bootstrap-{'server' if route == 'broker' else route}", f"{scheme}{{{route}}}"]
+def _draw_bootstrap(rng, routes=("controller", "broker")):
+    route = rng.choice(routes)
+    scheme = rng.choice(("", "", "", "SASL_SSL://", "PLAINTEXT://"))
+    option = "--bootstrap-server" if route == "broker" else "--bootstrap-controller"
+    return [option, scheme + "{" + route + "}"]
 
 
-def _options(text):
-    """Split into options with their values, so that mistakes can be made option by option."""
+def _split_options(text):
+    """Split at ``|`` into options with their values, so that a mutation can apply to a whole option."""
     return [shlex.split(part) for part in text.split("|")]
 
 
-def _level(random):
-    return f"--feature {random.choice(FEATURES)}={random.choice('001112x')}"
+def _draw_feature_option(rng):
+    return f"--feature {rng.choice(FEATURES)}={rng.choice('001112x')}"
 
 
-def cluster(random):
-    command = random.choice((
-        "cluster-id", "list-endpoints", "list-endpoints|--include-fenced-brokers", "cluster", "unreg|--id 5",
-        f"unregister|--id {random.choice((5, 'x', 2**31))}", "api-versions",
-        *(f"unregister-controller|{flag} {random.choice((*STALE_IDS, 1, 5))}" for flag in ("--id", "-i", "--i")),
-    ))  # fmt: skip
-    return [*_options(command), _bootstrap(random, ["broker"]) if command == "api-versions" else _bootstrap(random)]
+def _draw_cluster(rng):
+    commands = ["cluster-id", "list-endpoints", "list-endpoints|--include-fenced-brokers", "cluster", "unreg|--id 5"]
+    broker_id = rng.choice((5, "x", 2**31))
+    commands += [f"unregister|--id {broker_id}", "api-versions"]
+    for flag in ("--id", "-i", "--i"):
+        controller_id = rng.choice((*STALE_IDS, 1, 5))
+        commands.append(f"unregister-controller|{flag} {controller_id}")
+    command = rng.choice(commands)
+    routes = ["broker"] if command == "api-versions" else ["controller", "broker"]
+    return [*_split_options(command), _draw_bootstrap(rng, routes)]
 
 
-def features(random):
-    release = f"--release-version {random.choice(RELEASES)}"
-    change = random.choice((release, _level(random), f"{_level(random)}|{_level(random)}", "--metadata 4.3"))
-    flag = random.choice(("", "", "", "|--dry-run", "|--dry", "|--unsafe"))
-    command = random.choice((
-        "describe", f"describe|--node-id {random.choice((1, -1, 'x'))}", f"upgrade|{change}{flag}",
-        f"upgrade|{release}", f"downgrade|{change}{flag}", f"disable|--feature {random.choice(FEATURES)}{flag}",
-        f"version-mapping|{release}", f"feature-dependencies|{_level(random)}", f"up|{release}|{_level(random)}",
-    ))  # fmt: skip
-    return [_bootstrap(random), *_options(command)]
+def _draw_features(rng):
+    release = f"--release-version {rng.choice(RELEASES)}"
+    change = rng.choice(
+        (
+            release,
+            _draw_feature_option(rng),
+            f"{_draw_feature_option(rng)}|{_draw_feature_option(rng)}",
+            "--metadata 4.3",
+        )
+    )
+    flag = rng.choice(("", "", "", "|--dry-run", "|--dry", "|--unsafe"))
+    command = rng.choice(
+        (
+            "describe",
+            f"describe|--node-id {rng.choice((1, -1, 'x'))}",
+            f"upgrade|{change}{flag}",
+            f"upgrade|{release}",
+            f"downgrade|{change}{flag}",
+            f"disable|--feature {rng.choice(FEATURES)}{flag}",
+            f"version-mapping|{release}",
+            f"feature-dependencies|{_draw_feature_option(rng)}",
+            f"up|{release}|{_draw_feature_option(rng)}",
+        )
+    )
+    return [_draw_bootstrap(rng), *_split_options(command)]
 
 
-def metadata_quorum(random):
-    voter = f"-i {random.choice((1, 5, 9000, -1))}|-d {random.choice((DIRECTORY_ID, DIRECTORY_ID, 'x'))}"
-    file = f"--command-config {{dir}}/{random.choice(('voter', 'voter', 'lacks-listener', 'nosuch'))}"
-    command = random.choice((
-        "describe|--status", "describe|--replication", "desc|--repl|--human-readable", "describe|--status|--human",
-        *(f"remove-controller|{voter}{flag}" for flag in ("", "|--dry-run", "|--unregister", "|--unregister|--dry")),
-        f"{file}|add-controller", f"{file}|add|--dry-run",
-    ))  # fmt: skip
-    return [_bootstrap(random), *_options(command)]
+def _draw_metadata_quorum(rng):
+    voter = f"-i {rng.choice((1, 5, 9000, -1))}|-d {rng.choice((DIRECTORY_ID, DIRECTORY_ID, 'x'))}"
+    file = f"--command-config {{dir}}/{rng.choice(('voter', 'voter', 'lacks-listener', 'nosuch'))}"
+    command = rng.choice(
+        (
+            "describe|--status",
+            "describe|--replication",
+            "desc|--repl|--human-readable",
+            "describe|--status|--human",
+            *(
+                f"remove-controller|{voter}{flag}"
+                for flag in ("", "|--dry-run", "|--unregister", "|--unregister|--dry")
+            ),
+            f"{file}|add-controller",
+            f"{file}|add|--dry-run",
+        )
+    )
+    return [_draw_bootstrap(rng), *_split_options(command)]
 
 
-def configs(random):
-    kinds = random.choice([*([kind] for kind in ENTITIES), ["user"], ["user", "client"], ["client", "user"]])
-    alter = random.random() < 0.65
-    short = random.random() < 0.5
-    at_controller = alter and random.random() < 0.15
+def _draw_configs(rng):
+    single_kinds = [[kind] for kind in ENTITIES]
+    kinds = rng.choice([*single_kinds, ["user"], ["user", "client"], ["client", "user"]])
+    alter = rng.random() < 0.65
+    short = rng.random() < 0.5
+    at_controller = alter and rng.random() < 0.15
     options = [
-        _bootstrap(random, ["controller" if at_controller else "broker"]),
+        _draw_bootstrap(rng, ["controller" if at_controller else "broker"]),
         ["--alter" if alter else "--describe"],
     ]
     for kind in kinds:
-        name = random.choice(ENTITIES[kind][0])
+        names, _ = ENTITIES[kind]
+        name = rng.choice(names)
         if short:
             options.append([f"--{kind}", name] if name else [f"--{kind}-defaults"])
         else:
             options.append(["--entity-type", f"{kind.removesuffix('s')}s"])
-            if alter or random.random() < 0.5:
+            if alter or rng.random() < 0.5:
                 options.append(["--entity-name", name] if name else ["--entity-default"])
-    entries = random.sample(ENTITIES[kinds[0]][1], random.choice((1, 1, 2)))
-    if alter and random.random() < 0.7:
-        options.append(["--add-config", ",".join(entries) + random.choice(("", "", ","))])
+    _, possible_entries = ENTITIES[kinds[0]]
+    entries = rng.sample(possible_entries, rng.choice((1, 1, 2)))
+    if alter and rng.random() < 0.7:
+        options.append(["--add-config", ",".join(entries) + rng.choice(("", "", ","))])
     elif alter:
         options += [["--delete-config", entry.partition("=")[0]] for entry in entries]
     return options
 
 
-def storage(random):
-    file = f"--config {{dir}}/{random.choice(('node', 'node', 'any-address', 'failed-disk'))}"
-    scram = f"--add-scram 'SCRAM-SHA-{random.choice((256, 512, 512, 1))}=[{random.choice(CREDENTIALS)}]'"
-    extra = random.choice((scram, scram, f"{scram}|-r 3.4", f"-r {random.choice(RELEASES)}", _level(random), "-g"))
-    quorum = random.choice(("-s", "--stand", "-N", f"-I 1@127.0.0.1:1:{DIRECTORY_ID}", "@{dir}/arguments"))
+def _draw_storage(rng):
+    file = f"--config {{dir}}/{rng.choice(('node', 'node', 'any-address', 'failed-disk'))}"
+    scram = f"--add-scram 'SCRAM-SHA-{rng.choice((256, 512, 512, 1))}=[{rng.choice(CREDENTIALS)}]'"
+    extra = rng.choice((scram, scram, f"{scram}|-r 3.4", f"-r {rng.choice(RELEASES)}", _draw_feature_option(rng), "-g"))
+    quorum = rng.choice(("-s", "--stand", "-N", f"-I 1@127.0.0.1:1:{DIRECTORY_ID}", "@{dir}/arguments"))
     formats = [f"format|{file}|--cluster-id {DIRECTORY_ID}|{quorum}|{extra}"] * 8
-    return _options(random.choice((*formats, "info|-c {dir}/node", "version-mapping|-r 4.1", "@{dir}/nosuch")))
+    return _split_options(rng.choice((*formats, "info|-c {dir}/node", "version-mapping|-r 4.1", "@{dir}/nosuch")))
 
 
-def generate(random, count):
-    """Yields lines as the tool's name and its arguments."""
-    tools = (features, cluster, metadata_quorum, storage, configs, configs, configs)
-    for number in range(count):
-        tool = tools[number % len(tools)]
-        options = tool(random)
-        index = random.randrange(len(options))
-        match random.randrange(16):
-            case 0:
-                del options[index]
-            case 1 | 2:
-                options.insert(index, options[index])
-            case 3:
-                options.append(["--nosuch"])
-            case 4 | 5 if options[index][0].startswith("--"):
-                options[index] = ["=".join(options[index])]
-        yield [f"kafka-{tool.__name__.replace('_', '-')}", *(argument for option in options for argument in option)]
+def _mutate(rng, options):
+    """Sometimes drop, repeat or add an option, or write one as ``--name=value``."""
+    index = rng.randrange(len(options))
+    match rng.randrange(16):
+        case 0:
+            del options[index]
+        case 1 | 2:
+            options.insert(index, options[index])
+        case 3:
+            options.append(["--nosuch"])
+        case 4 | 5 if options[index][0].startswith("--"):
+            options[index] = ["=".join(options[index])]
+
+
+_ROTATION = (
+    ("kafka-features", _draw_features),
+    ("kafka-cluster", _draw_cluster),
+    ("kafka-metadata-quorum", _draw_metadata_quorum),
+    ("kafka-storage", _draw_storage),
+    ("kafka-configs", _draw_configs),
+    ("kafka-configs", _draw_configs),
+    ("kafka-configs", _draw_configs),
+)
+
+
+def generate(rng, count):
+    """Yield command lines, each as a list of the tool's name and its arguments."""
+    for tool, draw_options in islice(cycle(_ROTATION), count):
+        options = draw_options(rng)
+        _mutate(rng, options)
+        yield [tool, *chain.from_iterable(options)]

@@ -1,9 +1,8 @@
-"""Random requests about configs and topics: 19, 20, 32, 33, 44.
+"""Generates random requests that create and delete topics, and describe and alter configs.
 
-Names and values are of small pools, so that what one request sets another meets. Left out of them is what would change
-how the real node itself runs: its listeners, its limits on connections, classes to load; and what the node itself takes
-for a value and can't put to work, as it then goes on with all that it had. Never made are two resources of one name
-among those of unknown types: a real controller doesn't answer a 33 with them.
+Names and values come from small pools, so that requests affect each other. The pools omit configs that change how the
+real node runs (listeners, connection limits, classes), and values that it accepts but cannot apply, because it then
+keeps all its previous values.
 """
 
 from __future__ import annotations
@@ -13,6 +12,7 @@ import uuid
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from kafkaproto.constants import ConfigOperation
 from kafkaproto.messages import (
     AlterConfigsRequest,
     CreateTopicsRequest,
@@ -25,10 +25,10 @@ from kafkaproto.messages import (
     describe_configs_request,
     incremental_alter_configs_request,
 )
-from kafkaproto.messages.base import Message
+from kafkaproto.messages.base import ZERO_UUID, Message
 
 if TYPE_CHECKING:
-    from .steps import View
+    from tests.differential.steps import View
 
 TOPIC = 2
 BROKER = 4
@@ -36,15 +36,16 @@ LOGGER = 8
 METRICS = 16
 GROUP = 32
 FIRST_WITH_IDS = 6
+UNKNOWN_TOPIC_ID = uuid.UUID(int=99 << 70 | 7)
 
 TOPICS = ("t0", "t1", "t2", "t3", "a.b", "a_b", "__x")
-BAD_TOPICS = ("", "a b", "..", "é", "x" * 249, "x" * 250, "__cluster_metadata", "nope")
+UNUSUAL_TOPICS = ("", "a b", "..", "é", "x" * 249, "x" * 250, "__cluster_metadata", "nope")
 _BROKERS = ("", "", "3000", "3000", "0", "1", "2", "7", "9990", "-1", "+3000", "03000", "abc", " 3000", "2147483648")
 _GROUPS = ("g0", "g1", "g0", "g1", "", "a b", "é")
-_NO_TYPES = (0, 1, 3, 5, 64, 127, -1)
+_INVALID_TYPES = (0, 1, 3, 5, 64, 127, -1)
 
 Pool = Mapping[str, Sequence[str]]
-_OF_TOPICS: Pool = {
+_TOPIC_VALUES: Pool = {
     "cleanup.policy": ("compact", "compact,delete", "delete,", "compact,compact", "", " delete , compact ", "x", ","),
     "compression.type": ("gzip", "GZIP", "producer", "x"),
     "delete.retention.ms": ("0", "-1", "9223372036854775807", "9223372036854775808"),
@@ -64,7 +65,7 @@ _OF_TOPICS: Pool = {
     "segment.ms": ("1", "0", "604800000"),
     "unclean.leader.election.enable": ("true", "false"),
 }
-_OF_BROKERS: Pool = {
+_BROKER_VALUES: Pool = {
     "background.threads": ("10", "12", "abc", "0"),
     "foo": ("1", ""),
     "group.consumer.assignment.interval.ms": ("2000", "-1"),
@@ -93,13 +94,13 @@ _OF_BROKERS: Pool = {
     "unclean.leader.election.enable": ("true", "x"),
     "unstable.api.versions.enable": ("true",),
 }
-# FATAL alone: the mock's level is that of the whole run, whose other lines nobody needs.
-_OF_LOGGERS: Pool = {
+# FATAL is the only valid root level here, because the mock's level applies to the whole test process.
+_LOGGER_VALUES: Pool = {
     "root": ("FATAL", "fatal", "OFF", "", "ERROR "),
     "no.such": ("ERROR", "x"),
     "": ("ERROR",),
 }
-_OF_METRICS: Pool = {
+_METRICS_VALUES: Pool = {
     "interval.ms": ("100", "99", "3600000", "3600001", "abc", "", " 200 "),
     "match": (
         "client_id=a.*", "client_id", "foo=1", "client_id=[", "client_id=a,client_id=b", "client_id=a=b", "client_id=",
@@ -109,7 +110,7 @@ _OF_METRICS: Pool = {
     "no.such": ("1",),
     "log.cleanup.policy": ("compact",),
 }  # fmt: skip
-_OF_GROUPS: Pool = {
+_GROUP_VALUES: Pool = {
     "consumer.assignment.interval.ms": ("0", "2000", "15001"),
     "consumer.assignor.offload.enable": ("false",),
     "consumer.heartbeat.interval.ms": ("5000", "4999", "15000", "15001", "0", "abc", " 6000 "),
@@ -134,173 +135,190 @@ _OF_GROUPS: Pool = {
     "streams.task.offset.interval.ms": ("15000", "14999"),
 }  # fmt: skip
 _POOLS: Mapping[int, Pool] = {
-    TOPIC: _OF_TOPICS, BROKER: _OF_BROKERS, LOGGER: _OF_LOGGERS, METRICS: _OF_METRICS, GROUP: _OF_GROUPS,
-}  # fmt: skip
+    TOPIC: _TOPIC_VALUES,
+    BROKER: _BROKER_VALUES,
+    LOGGER: _LOGGER_VALUES,
+    METRICS: _METRICS_VALUES,
+    GROUP: _GROUP_VALUES,
+}
 
 
-def pool_of(kind: int) -> Pool:
-    """Names of configs and values for them, of resources of that type."""
+def get_value_pool(kind: int) -> Pool:
+    """Return the candidate values of each config of a resource type."""
     return _POOLS[kind]
 
 
-def _resources(source: random.Random) -> list[tuple[int, str]]:
-    """Types and names; at times one of them twice."""
-    found = [_resource(source) for _ in range(source.choice([0, 1, 1, 1, 1, 1, 2, 2, 3, 5]))]
-    known = [one for one in found if one[0] in _POOLS]
-    return [*found, source.choice(known)] if known and source.random() < 0.06 else found
+def draw_topic_name(rng: random.Random) -> str:
+    return rng.choice(TOPICS if rng.random() < 0.85 else UNUSUAL_TOPICS)
 
 
-def _resource(source: random.Random) -> tuple[int, str]:
-    if source.random() < 0.03:
-        # A name of its own: see above.
-        return source.choice(_NO_TYPES), f"odd-{source.randrange(10**9)}"
-    kind = source.choice([TOPIC, TOPIC, TOPIC, BROKER, BROKER, BROKER, GROUP, GROUP, METRICS, METRICS, LOGGER])
-    return kind, _resource_name(source, kind)
+def _draw_resources(rng: random.Random) -> list[tuple[int, str]]:
+    """Draw resource types and names, sometimes with a duplicate."""
+    resources = [_draw_resource(rng) for _ in range(rng.choice([0, 1, 1, 1, 1, 1, 2, 2, 3, 5]))]
+    valid = [(kind, name) for kind, name in resources if kind in _POOLS]
+    if valid and rng.random() < 0.06:
+        resources.append(rng.choice(valid))
+    return resources
 
 
-def _resource_name(source: random.Random, kind: int) -> str:
+def _draw_resource(rng: random.Random) -> tuple[int, str]:
+    if rng.random() < 0.03:
+        # The name is unique: a real controller never responds to AlterConfigs with two unknown types of one name.
+        return rng.choice(_INVALID_TYPES), f"odd-{rng.randrange(10**9)}"
+    kind = rng.choice([TOPIC, TOPIC, TOPIC, BROKER, BROKER, BROKER, GROUP, GROUP, METRICS, METRICS, LOGGER])
+    return kind, _draw_resource_name(rng, kind)
+
+
+def _draw_resource_name(rng: random.Random, kind: int) -> str:
     if kind == TOPIC:
-        return source.choice(TOPICS if source.random() < 0.85 else BAD_TOPICS)
-    return source.choice(_BROKERS if kind == BROKER else ("3000",) * 5 + _BROKERS if kind == LOGGER else _GROUPS)
+        return draw_topic_name(rng)
+    if kind == BROKER:
+        return rng.choice(_BROKERS)
+    if kind == LOGGER:
+        return rng.choice(("3000",) * 5 + _BROKERS)
+    return rng.choice(_GROUPS)
 
 
-def _configs(source: random.Random, kind: int) -> list[tuple[str, str | None]]:
-    """Names and values, most of them of that type of resource; at times null, or a name twice."""
-    pool = _POOLS.get(kind, _OF_TOPICS)
-    if source.random() < 0.04:
-        pool = source.choice(list(_POOLS.values()))
-    names = source.sample(list(pool), min(len(pool), source.choice([0, 1, 1, 1, 1, 2, 3])))
-    if names and source.random() < 0.05:
+def _draw_configs(rng: random.Random, kind: int) -> list[tuple[str, str | None]]:
+    """Draw config names and values, sometimes with another type's configs, a null or a duplicate."""
+    pool = _POOLS.get(kind, _TOPIC_VALUES)
+    if rng.random() < 0.04:
+        pool = rng.choice(list(_POOLS.values()))
+    names = rng.sample(list(pool), min(len(pool), rng.choice([0, 1, 1, 1, 1, 2, 3])))
+    if names and rng.random() < 0.05:
         names.append(names[0])
-    return [(name, None if source.random() < 0.05 else source.choice(pool[name])) for name in names]
+    return [(name, None if rng.random() < 0.05 else rng.choice(pool[name])) for name in names]
 
 
-def describe_configs(source: random.Random, _version: int) -> Message:
-    asked = []
-    for kind, name in _resources(source):
-        pool = list(_POOLS.get(kind, _OF_TOPICS))
-        keys: list[str] | None = source.sample(pool, source.choice([0, 1, 2, 3])) if source.random() < 0.6 else None
-        # Which loggers there are is each side's own.
-        asked.append(
+def describe_configs(rng: random.Random, version: int) -> Message:
+    resources = []
+    for kind, name in _draw_resources(rng):
+        pool = list(_POOLS.get(kind, _TOPIC_VALUES))
+        keys: list[str] | None = rng.sample(pool, rng.choice([0, 1, 2, 3])) if rng.random() < 0.6 else None
+        # The two sides have different loggers.
+        resources.append(
             describe_configs_request.DescribeConfigsResource(
                 resource_type=kind, resource_name=name, configuration_keys=["root", "x"] if kind == LOGGER else keys
             )
         )
-    request = DescribeConfigsRequest(resources=asked, include_synonyms=source.random() < 0.7)
-    if _version >= 3:
-        request.include_documentation = source.random() < 0.2
+    request = DescribeConfigsRequest(resources=resources, include_synonyms=rng.random() < 0.7)
+    if version >= 3:
+        request.include_documentation = rng.random() < 0.2
     return request
 
 
-def alter_configs(source: random.Random, _version: int) -> Message:
-    return AlterConfigsRequest(
-        resources=[
-            alter_configs_request.AlterConfigsResource(
-                resource_type=kind,
-                resource_name=name,
-                configs=[
-                    alter_configs_request.AlterableConfig(name=key, value=value)
-                    for key, value in _kept(source, kind, name) + _configs(source, kind)
-                ],
+def alter_configs(rng: random.Random, _version: int) -> Message:
+    resources = []
+    for kind, name in _draw_resources(rng):
+        entries = _draw_required_configs(rng, kind, name) + _draw_configs(rng, kind)
+        configs = [alter_configs_request.AlterableConfig(name=key, value=value) for key, value in entries]
+        resources.append(
+            alter_configs_request.AlterConfigsResource(resource_type=kind, resource_name=name, configs=configs)
+        )
+    return AlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.3)
+
+
+def _draw_required_configs(rng: random.Random, kind: int, name: str) -> list[tuple[str, str | None]]:
+    """Usually keep the cluster's min.insync.replicas, which cannot be removed with eligible leader replicas."""
+    is_cluster_default = kind == BROKER and name == ""
+    if is_cluster_default and rng.random() < 0.8:
+        return [("min.insync.replicas", "1")]
+    return []
+
+
+def incremental_alter_configs(rng: random.Random, _version: int) -> Message:
+    resources = []
+    for kind, name in _draw_resources(rng):
+        configs = [
+            incremental_alter_configs_request.AlterableConfig(
+                name=key, value=value, config_operation=_draw_operation(rng, value)
             )
-            for kind, name in _resources(source)
-        ],
-        validate_only=source.random() < 0.3,
-    )
-
-
-def _kept(source: random.Random, kind: int, name: str) -> list[tuple[str, str | None]]:
-    """With eligible leader replicas the cluster's min.insync.replicas may not go, and mostly it doesn't."""
-    return [("min.insync.replicas", "1")] if (kind, name) == (BROKER, "") and source.random() < 0.8 else []
-
-
-def incremental_alter_configs(source: random.Random, _version: int) -> Message:
-    return IncrementalAlterConfigsRequest(
-        resources=[
+            for key, value in _draw_configs(rng, kind)
+        ]
+        resources.append(
             incremental_alter_configs_request.AlterConfigsResource(
-                resource_type=kind,
-                resource_name=name,
-                configs=[
-                    incremental_alter_configs_request.AlterableConfig(
-                        name=key, value=value, config_operation=_operation(source, value)
-                    )
-                    for key, value in _configs(source, kind)
-                ],
+                resource_type=kind, resource_name=name, configs=configs
             )
-            for kind, name in _resources(source)
-        ],
-        validate_only=source.random() < 0.2,
-    )
+        )
+    return IncrementalAlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.2)
 
 
-def _operation(source: random.Random, value: str | None) -> int:
-    # To append or subtract null makes a real controller resign, and so does an operation that is none.
-    return source.choice([0, 0, 0, 0, 1, 1] if value is None else [0, 0, 0, 0, 1, 1, 2, 3])
+def _draw_operation(rng: random.Random, value: str | None) -> int:
+    # A real controller resigns on an invalid operation, and on appending or subtracting null.
+    operations = [ConfigOperation.SET] * 4 + [ConfigOperation.DELETE] * 2
+    if value is not None:
+        operations += [ConfigOperation.APPEND, ConfigOperation.SUBTRACT]
+    return rng.choice(operations)
 
 
-def create_topics(source: random.Random, version: int) -> Message:
-    topics = [_topic(source, version) for _ in range(source.choice([0, 1, 1, 1, 2, 3]))]
-    if topics and source.random() < 0.05:
+def create_topics(rng: random.Random, version: int) -> Message:
+    topics = [_draw_topic(rng, version) for _ in range(rng.choice([0, 1, 1, 1, 2, 3]))]
+    if topics and rng.random() < 0.05:
         topics.append(topics[0])
-    return CreateTopicsRequest(topics=topics, timeout_ms=30_000, validate_only=source.random() < 0.2)
+    return CreateTopicsRequest(topics=topics, timeout_ms=30_000, validate_only=rng.random() < 0.2)
 
 
-def _topic(source: random.Random, version: int) -> create_topics_request.CreatableTopic:
-    # -1 is for the node to say, from version 4 on.
+def _draw_topic(rng: random.Random, version: int) -> create_topics_request.CreatableTopic:
+    # From version 4, -1 selects the node's default.
     counts = [1, 1, 1, 2, 3, 0, -1, -2, 10_001] if version >= 4 else [1, 1, 1, 2, 3, 0, -2]
-    assigned = source.random() < 0.25
-    made = create_topics_request.CreatableTopic(
-        name=source.choice(TOPICS if source.random() < 0.85 else BAD_TOPICS),
-        num_partitions=-1 if assigned and source.random() < 0.9 else source.choice(counts),
-        replication_factor=-1 if assigned and source.random() < 0.9 else source.choice([1, 1, 1, 2, 0, -1, 3, -2, 4]),
+    assigned = rng.random() < 0.25
+    topic = create_topics_request.CreatableTopic(
+        name=draw_topic_name(rng),
+        num_partitions=-1 if assigned and rng.random() < 0.9 else rng.choice(counts),
+        replication_factor=-1 if assigned and rng.random() < 0.9 else rng.choice([1, 1, 1, 2, 0, -1, 3, -2, 4]),
     )
     if assigned:
-        indexes = source.choice([[0], [0], [0, 1], [1, 0], [1], [0, 0], [0, 2], [-1]])
-        width = source.choice([1, 1, 1, 2, 0, 3])
-        made.assignments = [
+        indexes = rng.choice([[0], [0], [0, 1], [1, 0], [1], [0, 0], [0, 2], [-1]])
+        width = rng.choice([1, 1, 1, 2, 0, 3])
+        topic.assignments = [
             create_topics_request.CreatableReplicaAssignment(
                 partition_index=index,
-                broker_ids=[source.choice([0, 1, 2, 7, -1]) for _ in range(max(0, width - (source.random() < 0.05)))],
+                broker_ids=_draw_replicas(rng, width),
             )
             for index in indexes
         ]
-    if source.random() < 0.4:
-        made.configs = [
+    if rng.random() < 0.4:
+        topic.configs = [
             create_topics_request.CreatableTopicConfig(name=name, value=value)
-            for name, value in _configs(source, TOPIC)
+            for name, value in _draw_configs(rng, TOPIC)
         ]
-    return made
+    return topic
 
 
-def delete_topics(source: random.Random, version: int) -> Message | Callable[[View], Message]:
-    names = [
-        source.choice(TOPICS if source.random() < 0.85 else BAD_TOPICS)
-        for _ in range(source.choice([0, 1, 1, 1, 2, 3]))
-    ]
+def _draw_replicas(rng: random.Random, count: int) -> list[int]:
+    """Draw broker ids, sometimes one too few."""
+    if rng.random() < 0.05:
+        count -= 1
+    return [rng.choice([0, 1, 2, 7, -1]) for _ in range(count)]
+
+
+def delete_topics(rng: random.Random, version: int) -> Message | Callable[[View], Message]:
+    names = [draw_topic_name(rng) for _ in range(rng.choice([0, 1, 1, 1, 2, 3]))]
     if version < FIRST_WITH_IDS:
         return DeleteTopicsRequest(topic_names=names, timeout_ms=30_000)
-    forms = [source.choice(["name", "name", "id", "id", "both", "none", "unknown"]) for _ in names]
+    forms = [rng.choice(["name", "name", "id", "id", "both", "none", "unknown"]) for _ in names]
 
     def make(view: View) -> Message:
-        ids = [uuid.UUID(int=99 << 70 | 7) if form == "unknown" else view.topic_ids.get(name) for name, form in
-               zip(names, forms, strict=True)]  # fmt: skip
-        return DeleteTopicsRequest(
-            timeout_ms=30_000,
-            topics=[
-                delete_topics_request.DeleteTopicState(
-                    name=name if form in ("name", "both") else None,
-                    topic_id=uuid.UUID(int=0) if form in ("name", "none") or topic_id is None else topic_id,
-                )
-                for name, form, topic_id in zip(names, forms, ids, strict=True)
-            ],
-        )
+        topics = []
+        for name, form in zip(names, forms, strict=True):
+            topic = delete_topics_request.DeleteTopicState(name=None, topic_id=ZERO_UUID)
+            if form in ("name", "both"):
+                topic.name = name
+            if form in ("id", "both"):
+                topic.topic_id = view.topic_ids.get(name, ZERO_UUID)
+            if form == "unknown":
+                topic.topic_id = UNKNOWN_TOPIC_ID
+            topics.append(topic)
+        return DeleteTopicsRequest(topics=topics, timeout_ms=30_000)
 
     return make
 
 
-def quiet_logger(_view: View) -> Message:
-    """Both sides' root loggers at one level."""
-    change = incremental_alter_configs_request.AlterableConfig(name="root", value="FATAL", config_operation=0)
+def silence_root_logger(_view: View) -> Message:
+    """Build the request that gives both sides the same root log level."""
+    change = incremental_alter_configs_request.AlterableConfig(
+        name="root", value="FATAL", config_operation=ConfigOperation.SET
+    )
     resource = incremental_alter_configs_request.AlterConfigsResource(
         resource_type=LOGGER, resource_name="3000", configs=[change]
     )

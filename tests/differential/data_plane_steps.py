@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from kafkaproto import messages
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.schema.model import ArrayType
-
-from .steps import Step, View
+from tests.differential.steps import Step, View, fixed_step
 
 TOPICS = ("plain", "other", "compacted", "hidden", "visible")
 """The client has no permission on "hidden", and only DESCRIBE on "visible". That also holds for such groups."""
 
 _GROUPS = ["g0", "g0", "g1", "g1", "g2", "", "hidden", "visible"]
+# The candidate values for each space-separated group of field names.
 _POOLS = {
     "name topic topic_id": [*TOPICS, "plain", "plain", "unknown", "a b"],
     "partition partitions partition_index partition_indexes": [0, 0, 0, 1, 1, 7, -1],
@@ -56,41 +56,46 @@ class BrokerView(View):
     log_dir: str = ""
 
 
-def list_steps(source, served):
+def list_steps(rng, served):
     """One request for every served version of every API, in random order."""
     steps = []
     for name in APIS:
         request_type = getattr(messages, f"{name}Request")
         schema = request_type.schema()
         versions = [version for version in served.get(schema.api_key, ()) if version in schema.valid_versions]
-        steps += [_build_step(request_type, version, source.random()) for version in versions]
-    source.shuffle(steps)
+        steps += [_build_step(request_type, version, rng.random()) for version in versions]
+    rng.shuffle(steps)
     return steps
 
 
 def _build_step(request_type, version, seed):
+    """Build a step that fills the request from the pools. The seed makes both sides draw the same values."""
     schema = request_type.schema()
 
-    def build_value(source, view, field):
+    def build_value(rng, view, field):
         if child := schema.struct_of(field):
-            return fill(source, view, request_type.STRUCTS[child.name](), child.name)
-        value = source.choice(_VALUES[field.attribute])
+            return fill(rng, view, request_type.STRUCTS[child.name](), child.name)
+        value = rng.choice(_VALUES[field.attribute])
         if field.attribute == "topic_id":
             return view.topic_ids.get(value, uuid.UUID(int=99 << 70))
-        return value or view.log_dir if field.attribute == "path" else value
+        if field.attribute == "path" and value is None:
+            return view.log_dir
+        return value
 
-    def fill(source, view, struct, name):
+    def fill(rng, view, struct, name):
         for field in schema.struct(name).fields:
             if version not in field.versions or not (field.attribute in _VALUES or schema.struct_of(field)):
                 continue
             if not isinstance(field.type, ArrayType):
-                value = build_value(source, view, field)
-            elif version in field.nullable and source.random() < 0.3:
+                value = build_value(rng, view, field)
+            elif version in field.nullable and rng.random() < 0.3:
                 value = None
             else:
-                items = [build_value(source, view, field) for _ in range(source.choice([0, 1, 1, 1, 2, 2, 3]))]
+                items = [build_value(rng, view, field) for _ in range(rng.choice([0, 1, 1, 1, 2, 2, 3]))]
                 # Real brokers merge duplicates in ways that depend on their hash maps.
-                value = list({_identify(item): item for item in items}.values())[: 1 if field.name == "Dirs" else None]
+                value = list({_identify(item): item for item in items}.values())
+                if field.name == "Dirs":
+                    value = value[:1]
             setattr(struct, field.attribute, value)
         return struct
 
@@ -98,11 +103,10 @@ def _build_step(request_type, version, seed):
 
 
 def _identify(item):
-    return (getattr(item, item.FIELDS[0]), getattr(item, "topic_id", None)) if hasattr(item, "FIELDS") else item
-
-
-def constant(version, request):
-    return Step(version, lambda _: request)
+    """Return the key by which two array items count as duplicates."""
+    if not hasattr(item, "FIELDS"):
+        return item
+    return getattr(item, item.FIELDS[0]), getattr(item, "topic_id", None)
 
 
 def create_topics(*names, partitions=2):
@@ -123,11 +127,11 @@ def create_topics(*names, partitions=2):
         )
         for name in names
     ]
-    return constant(7, messages.CreateTopicsRequest(topics=topics, timeout_ms=30_000))
+    return fixed_step(7, messages.CreateTopicsRequest(topics=topics, timeout_ms=30_000))
 
 
 def delete_topics(*names):
-    return constant(5, messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
+    return fixed_step(5, messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
 
 
 def await_followers():
@@ -135,25 +139,30 @@ def await_followers():
     structs = messages.DeleteRecordsRequest.STRUCTS
     partitions = [structs["DeleteRecordsPartition"](partition_index=index, offset=0) for index in (0, 1)]
     topics = [structs["DeleteRecordsTopic"](name=name, partitions=partitions) for name in TOPICS]
-    return constant(2, messages.DeleteRecordsRequest(topics=topics, timeout_ms=10_000))
+    return fixed_step(2, messages.DeleteRecordsRequest(topics=topics, timeout_ms=10_000))
 
 
 def _remove_follower(name):
     """This increments the leader epoch of partition 0."""
     structs = messages.AlterPartitionReassignmentsRequest.STRUCTS
     topic = structs["ReassignableTopic"](name=name, partitions=[structs["ReassignablePartition"](replicas=[3000])])
-    return constant(0, messages.AlterPartitionReassignmentsRequest(topics=[topic]))
+    return fixed_step(0, messages.AlterPartitionReassignmentsRequest(topics=[topic]))
 
 
 def _allow(*acls):
     creations = [
         messages.CreateAclsRequest.STRUCTS["AclCreation"](
-            resource_type=kind, resource_name=name, resource_pattern_type=PatternType.LITERAL, principal=principal,
-            host="*", operation=operation, permission_type=AclPermission.ALLOW,
+            resource_type=kind,
+            resource_name=name,
+            resource_pattern_type=PatternType.LITERAL,
+            principal=principal,
+            host="*",
+            operation=operation,
+            permission_type=AclPermission.ALLOW,
         )
         for kind, name, principal, operation in acls
-    ]  # fmt: skip
-    return constant(3, messages.CreateAclsRequest(creations=creations))
+    ]
+    return fixed_step(3, messages.CreateAclsRequest(creations=creations))
 
 
 RESTRICT_RESOURCES = _allow(

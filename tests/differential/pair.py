@@ -1,4 +1,4 @@
-"""A real controller and a mock in the same state, asked the same step by step, and the report of a difference."""
+"""Sends the same steps to a real controller and a mock, and reports the first difference in their responses."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 import kafkaproto
 from kafkaproto.messages import (
@@ -27,34 +27,34 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import peek, with_length
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller import MockController, running
 from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
 from mockcontroller.handlers.update_features import build_feature_context
+from tests.differential.answers import CLOSED, Response, extract_mentions, normalize
+from tests.differential.exceptions import ALLOWED_DIFFERENCES, AVOIDED, AllowedDifference, AvoidedRequest, Difference
+from tests.differential.steps import NO_DIRECTORY, NODE_ID, Step, View
 from tests.interop.kafka_frames import exchange, receive_exactly
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until
 
-from .answers import CLOSED, Answer, named, plain
-from .exceptions import AVOIDED, DIFFERING, Avoided, Difference, Differing
-from .steps import NO_DIRECTORY, NODE_ID, Step, View
-
-SETTLES_S = 5.0
-"""A real node's answers to reads come from what it has published, a moment after the write was answered."""
+PUBLISH_TIMEOUT_S = 5.0
+"""How long a read is retried, since a real node publishes a write shortly after it responds."""
 PAUSE_S = 0.005
-ANSWER_TIMEOUT_S = 30.0
-SESSIONS_S = 24 * 3600
-"""Sessions of brokers outlast a run: on two clocks they would not end between the same two requests."""
-_UPDATE_FEATURES = 57
-_API_VERSIONS = 18
-_UNSUPPORTED_VERSION = 35
-_NOT_CONTROLLER = 41
-_BEFORE_THE_FIRST = NO_EPOCH = -1
+RESPONSE_TIMEOUT_S = 30.0
+SESSION_TIMEOUT_S = 24 * 3600
+"""Longer than any run, because the two sides would not expire a broker session between the same two requests."""
+CORRELATION_ID = 7
+NO_EPOCH = -1
+_REQUEST_VERSION_BYTES = slice(6, 8)
+_API_VERSIONS_ERROR_BYTES = slice(8, 10)
 
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """The state that both start in; ``metadata_version`` is a release name, and ``release`` that of the node."""
+    """The initial state of both sides. ``metadata_version`` is a release name, and ``release`` the node's version."""
 
     metadata_version: str
     quorum: Literal["dynamic", "static"] = "dynamic"
@@ -64,8 +64,15 @@ class Scenario:
         return f"{self.quorum} at metadata.version {self.metadata_version} of {self.release}"
 
 
+class Leadership(NamedTuple):
+    """The epoch is NO_EPOCH if the node is not the leader. The directory id is zero at kraft.version 0."""
+
+    epoch: int
+    directory_id: uuid.UUID
+
+
 class Side:
-    """One of the two: its connection, and what it was seen to have."""
+    """The connection to the real node or the mock, and the state that its responses have shown."""
 
     def __init__(self, name: str, host: str, port: int, *other_ports: int) -> None:
         self.name = name
@@ -73,83 +80,88 @@ class Side:
         self.port = port
         self._ports = port, *other_ports
         self.view = View(CLUSTER_ID)
-        self.features_epoch = _BEFORE_THE_FIRST
-        self.answer_timeout_s = ANSWER_TIMEOUT_S
+        self.features_epoch = NO_EPOCH
+        self.response_timeout_s = RESPONSE_TIMEOUT_S
         self._connection: socket.socket | None = None
         self.last_frame = b""
-        self.view.directory = self.leadership()[1]
+        self.view.directory = self.read_leadership().directory_id
 
-    def leadership(self) -> tuple[int, uuid.UUID]:
-        """The epoch in which it leads, -1 if it doesn't, and the directory of its voter, zero at kraft.version 0."""
-        asked = TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])
-        frame = kafkaproto.encode_request(DescribeQuorumRequest(topics=[asked]), 2, correlation_id=0, client_id="test")
-        answer = exchange(self.host, self.port, frame)
-        body = kafkaproto.decode_response(struct.pack(">i", len(answer)) + answer, 55, 2).body
+    def read_leadership(self) -> Leadership:
+        topic = TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])
+        frame = kafkaproto.encode_request(DescribeQuorumRequest(topics=[topic]), 2, correlation_id=0, client_id="test")
+        payload = exchange(self.host, self.port, frame)
+        body = kafkaproto.decode_response(with_length(payload), ApiKey.DESCRIBE_QUORUM, 2).body
         assert isinstance(body, DescribeQuorumResponse)
         partition = body.topics[0].partitions[0]
         if partition.leader_id != NODE_ID:
-            return NO_EPOCH, NO_DIRECTORY
-        return partition.leader_epoch, partition.current_voters[0].replica_directory_id
+            return Leadership(NO_EPOCH, NO_DIRECTORY)
+        return Leadership(partition.leader_epoch, partition.current_voters[0].replica_directory_id)
 
-    def ask(self, step: Step) -> Answer:
-        """The answer to the step, or `CLOSED`; the next one then has a connection of its own."""
+    def ask(self, step: Step) -> Response:
+        """Send a step and return its response. After `CLOSED`, the next step opens a new connection."""
         message = step.message(self.view)
-        frame = kafkaproto.encode_request(message, step.version, correlation_id=7, client_id="test")
+        frame = bytearray(
+            kafkaproto.encode_request(message, step.version, correlation_id=CORRELATION_ID, client_id="test")
+        )
         if step.sent_as is not None:
-            frame = frame[:6] + struct.pack(">h", step.sent_as) + frame[8:]
-        self.last_frame = frame
+            frame[_REQUEST_VERSION_BYTES] = struct.pack(">h", step.sent_as)
+        self.last_frame = bytes(frame)
         if self._connection is None:
-            self._connection = socket.create_connection((self.host, self.port), timeout=self.answer_timeout_s)
+            self._connection = socket.create_connection((self.host, self.port), timeout=self.response_timeout_s)
         try:
             self._connection.sendall(frame)
-            head = receive_exactly(self._connection, 4)
-            answer = head + receive_exactly(self._connection, *struct.unpack(">i", head))
+            size_prefix = receive_exactly(self._connection, 4)
+            response_frame = size_prefix + receive_exactly(self._connection, *struct.unpack(">i", size_prefix))
         except (EOFError, ConnectionError):
             self.close()
             return CLOSED
         key = message.schema().api_key
         assert key is not None
         version = step.version
-        if key == _API_VERSIONS and int.from_bytes(answer[8:10]) == _UNSUPPORTED_VERSION:
-            version = 0
-        response = kafkaproto.decode_response(answer, key, version)
+        if key == ApiKey.API_VERSIONS:
+            error_code = int.from_bytes(response_frame[_API_VERSIONS_ERROR_BYTES])
+            if error_code == ErrorCode.UNSUPPORTED_VERSION:
+                version = 0
+        response = kafkaproto.decode_response(response_frame, key, version)
         assert response.trailing == 0
-        assert response.correlation_id == 7
+        assert response.correlation_id == CORRELATION_ID
         value = kafkaproto.to_json(response.body, version)
         assert isinstance(value, dict)
         if isinstance(message, EnvelopeRequest) and isinstance(response.body, EnvelopeResponse):
-            value["responseData"] = _inner(message, response.body)
+            value["responseData"] = _decode_enveloped(message, response.body)
         return value
 
-    def plain(self, step: Step, answer: Answer) -> Any:
-        """The answer without what may differ."""
+    def normalize(self, step: Step, response: Response) -> Any:
+        """Mask the values that may differ between the sides."""
         message = step.message(self.view)
         broker = message.broker_id if isinstance(message, BrokerRegistrationRequest) else -1
         epochs = {
-            "brokerEpoch": self.view.brokers.get(broker, _BEFORE_THE_FIRST),
+            "brokerEpoch": self.view.brokers.get(broker, NO_EPOCH),
             "finalizedFeaturesEpoch": self.features_epoch,
         }
-        return plain(answer, self._ports, epochs)
+        return normalize(response, self._ports, epochs)
 
-    def learn(self, step: Step, answer: Answer) -> None:
-        """Remember what the answer says about this side."""
-        if isinstance(answer, str):
+    def learn(self, step: Step, response: Response) -> None:
+        """Update this side's view from a response."""
+        if isinstance(response, str):
             return
         message = step.message(self.view)
-        if isinstance(message, BrokerRegistrationRequest) and answer["errorCode"] == 0:
-            self.view.brokers[message.broker_id] = answer["brokerEpoch"]
+        if isinstance(message, BrokerRegistrationRequest) and response["errorCode"] == ErrorCode.NONE:
+            self.view.brokers[message.broker_id] = response["brokerEpoch"]
         if isinstance(message, CreateTopicsRequest) and not message.validate_only:
-            created = [one for one in answer["topics"] if one["errorCode"] == 0]
-            self.view.topics |= {one["name"] for one in created}
-            self.view.topic_ids |= {one["name"]: uuid_from_text(one["topicId"]) for one in created if "topicId" in one}
+            created = [topic for topic in response["topics"] if topic["errorCode"] == ErrorCode.NONE]
+            self.view.topics |= {topic["name"] for topic in created}
+            self.view.topic_ids |= {
+                topic["name"]: uuid_from_text(topic["topicId"]) for topic in created if "topicId" in topic
+            }
         if isinstance(message, DeleteTopicsRequest):
-            gone = {one["name"] for one in answer["responses"] if one["errorCode"] == 0}
-            self.view.topics -= gone
-            self.view.has_deleted |= bool(gone)
-        if isinstance(message, UpdateFeaturesRequest) and answer["errorCode"] == 0:
+            deleted = {topic["name"] for topic in response["responses"] if topic["errorCode"] == ErrorCode.NONE}
+            self.view.topics -= deleted
+            self.view.has_deleted |= bool(deleted)
+        if isinstance(message, UpdateFeaturesRequest) and response["errorCode"] == ErrorCode.NONE:
             # It may have made a static quorum dynamic: then the voter has a directory.
-            self.view.directory = self.leadership()[1]
-        self.features_epoch = answer.get("finalizedFeaturesEpoch", self.features_epoch)
+            self.view.directory = self.read_leadership().directory_id
+        self.features_epoch = response.get("finalizedFeaturesEpoch", self.features_epoch)
 
     def close(self) -> None:
         if self._connection is not None:
@@ -158,145 +170,156 @@ class Side:
 
 
 class DifferenceError(AssertionError):
-    """The two answered one step differently. The text has the request, both answers, and everything before."""
+    """The sides responded differently. The message has the request, both responses and all earlier steps."""
 
 
 @dataclass(slots=True)
 class Tally:
-    """What a run compared: steps by api name, and entries of the two tables by name."""
+    """Counts the compared steps by API, and the excluded steps by the name of their exception."""
 
     compared: Counter[str] = field(default_factory=Counter)
-    left_out: Counter[str] = field(default_factory=Counter)
+    excluded: Counter[str] = field(default_factory=Counter)
 
     def add(self, other: Tally) -> None:
-        """Count what another run compared, too."""
         self.compared.update(other.compared)
-        self.left_out.update(other.left_out)
+        self.excluded.update(other.excluded)
 
     def __str__(self) -> str:
         parts = [f"{sum(self.compared.values())} requests compared:"]
         parts += [f"  {count:6} {name}" for name, count in sorted(self.compared.items())]
-        parts += [f"  {count:6} left out: {name}" for name, count in sorted(self.left_out.items())]
+        parts += [f"  {count:6} excluded: {name}" for name, count in sorted(self.excluded.items())]
         return "\n".join(parts)
 
 
 class Pair:
-    """Both sides, and what they were asked so far."""
+    """A real controller and a mock, with the history of their steps."""
 
-    reads = frozenset({18, 32, 55, 60})
-    avoided: Sequence[Avoided] = AVOIDED
-    differing: Sequence[Differing] = DIFFERING
+    reads = frozenset({ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CONFIGS, ApiKey.DESCRIBE_QUORUM, ApiKey.DESCRIBE_CLUSTER})
+    avoided: Sequence[AvoidedRequest] = AVOIDED
+    allowed_differences: Sequence[AllowedDifference] = ALLOWED_DIFFERENCES
 
     def __init__(self, scenario: Scenario, real: RealController, mock: MockController, tally: Tally) -> None:
         self.scenario = scenario
         self.node = real
         self.tally = tally
         self.mock_node = mock
-        self.sides = self.real, self.mock = self.connect()
-        self.note_the_epoch()
+        self.sides = self.connect()
+        self.real, self.mock = self.sides
+        self.remember_epoch()
         self.history: list[str] = []
 
     def connect(self) -> tuple[Side, Side]:
-        """The real one and the mock, at the listeners that are compared."""
+        """Return the real side and the mock side, at the listeners to compare."""
         real = self.node
         mock = self.mock_node
         return Side("real", real.host, real.port), Side("mock", mock.host, mock.port)
 
-    def note_the_epoch(self) -> None:
-        """Remember in which the real controller leads, for what asks whether it has changed."""
-        self._epoch = self.real.leadership()[0]
+    def remember_epoch(self) -> None:
+        """Record the real leader's epoch, to detect a later resignation."""
+        self._epoch = self.real.read_leadership().epoch
 
-    def take(self, step: Step) -> Answer:
-        """The real answer. DifferenceError unless the mock's is the same, or the difference is in the table."""
+    def compare(self, step: Step) -> Response:
+        """Send a step to both sides, and return the real response. Raises DifferenceError on an unlisted difference."""
         message = step.message(self.real.view)
-        for one in self.avoided:
-            if one.matches(message, self.real.view):
-                self.tally.left_out[one.name] += 1
+        for avoided in self.avoided:
+            if avoided.matches(message, self.real.view):
+                self.tally.excluded[avoided.name] += 1
                 return CLOSED
-        replaced = self._registrations_of_itself() if _is_own(message) else 0
-        answers = [side.ask(step) for side in self.sides]
-        deadline = time.monotonic() + SETTLES_S
-        while self._differ(step, answers) and self.is_read(step) and time.monotonic() < deadline:
+        replaces_registration = _replaces_own_registration(message)
+        registration_count = self._count_self_registrations() if replaces_registration else 0
+
+        responses = [side.ask(step) for side in self.sides]
+        deadline = time.monotonic() + PUBLISH_TIMEOUT_S
+        while self._differ(step, responses) and self.is_read(step) and time.monotonic() < deadline:
             time.sleep(PAUSE_S)
-            answers = [side.ask(step) for side in self.sides]
-        self._judge(step, message, answers)
-        for side, answer in zip(self.sides, answers, strict=True):
-            side.learn(step, answer)
-        if _is_own(message) and _code(answers[0]) == 0:
-            wait_until(lambda: self._registrations_of_itself() > replaced, "the real node registers itself anew")
-        return answers[0]
+            responses = [side.ask(step) for side in self.sides]
+        self._check(step, message, responses)
+        for side, response in zip(self.sides, responses, strict=True):
+            side.learn(step, response)
 
-    def _registrations_of_itself(self) -> int:
-        """How often the real node has registered itself, once none of that is on its way.
+        real_response, _ = responses
+        if replaces_registration and _get_error_code(real_response) == ErrorCode.NONE:
+            wait_until(lambda: self._count_self_registrations() > registration_count, "the real node registers again")
+        return real_response
 
-        One that is told of another registration of its id meanwhile would never correct it.
+    def _count_self_registrations(self) -> int:
+        """Wait until the real node has no registration in flight, and return how many it has sent.
+
+        If its registration is replaced while one is in flight, the node never corrects it.
         """
         sent = acknowledged = 0
 
-        def settled() -> bool:
+        def is_settled() -> bool:
             nonlocal sent, acknowledged
             log = self.node.log()
             sent = log.count("sendControllerRegistration: attempting")
             acknowledged = log.count("acknowledged ControllerRegistrationRequest")
             return sent == acknowledged
 
-        wait_until(settled, "the real node's registration of itself is acknowledged")
+        wait_until(is_settled, "the real node's registration of itself is acknowledged")
         return acknowledged
 
     def has_resigned(self) -> bool:
-        """Whether the real controller leads in a later epoch now, and takes writes again."""
-        if self.real.leadership()[0] <= self._epoch:
+        """Return whether the real controller now leads in a later epoch, and accepts writes again."""
+        if self.real.read_leadership().epoch <= self._epoch:
             return False
-        answer = self.real.ask(Step(2, lambda _view: UpdateFeaturesRequest(validate_only=True)))
-        return bool(_code(answer) != _NOT_CONTROLLER)
+        response = self.real.ask(Step(2, lambda _view: UpdateFeaturesRequest(validate_only=True)))
+        return bool(_get_error_code(response) != ErrorCode.NOT_CONTROLLER)
 
-    def check_the_leader(self) -> None:
-        """Neither has lost its leadership on the way: it would be another state."""
-        assert self.real.leadership()[0] == self._epoch, f"the real leader resigned\n{self._told()}"
+    def assert_leader_unchanged(self) -> None:
+        """Check that the real leader has not resigned, which would invalidate the comparison."""
+        assert self.real.read_leadership().epoch == self._epoch, f"the real leader resigned\n{self._format_history()}"
 
     def is_read(self, step: Step) -> bool:
-        """Whether it changes nothing, so that it may be asked again."""
+        """Return whether the step changes nothing, and can therefore be repeated."""
         return step.message(self.real.view).schema().api_key in self.reads
 
-    def _differ(self, step: Step, answers: Sequence[Answer]) -> bool:
-        shown = [side.plain(step, answer) for side, answer in zip(self.sides, answers, strict=True)]
-        return bool(shown[0] != shown[1])
+    def _differ(self, step: Step, responses: Sequence[Response]) -> bool:
+        real_response, mock_response = responses
+        return bool(self.real.normalize(step, real_response) != self.mock.normalize(step, mock_response))
 
-    def _judge(self, step: Step, message: Message, answers: Sequence[Answer]) -> None:
-        self.history.append(_line(len(self.history), step, message, answers[0]))
-        differs = self._differ(step, answers)
-        if message.schema().api_key == _UPDATE_FEATURES and not named(answers[0]) <= named(answers[1]):
-            differs = True
+    def _check(self, step: Step, message: Message, responses: Sequence[Response]) -> None:
+        real_response, mock_response = responses
+        self.history.append(_format_step(len(self.history), step, message, real_response))
+        differs = self._differ(step, responses)
+        if isinstance(message, UpdateFeaturesRequest):
+            # The mock's error message must mention every feature and number that Kafka's does (F2).
+            missing_mentions = extract_mentions(real_response) - extract_mentions(mock_response)
+            differs |= bool(missing_mentions)
         if differs:
-            found = Difference(message, answers[0], answers[1], self._obstacles(message))
-            for one in self.differing:
-                if one.allowed(found):
-                    self.tally.left_out[one.name] += 1
+            difference = Difference(message, real_response, mock_response, self._find_obstacles(message))
+            for exception in self.allowed_differences:
+                if exception.allowed(difference):
+                    self.tally.excluded[exception.name] += 1
                     return
-            raise DifferenceError(self._difference(answers))
+            raise DifferenceError(self._format_difference(responses))
         self.tally.compared[f"{message.NAME.removesuffix('Request')} v{step.version}"] += 1
 
-    def _obstacles(self, message: Message) -> Sequence[Rejection]:
+    def _find_obstacles(self, message: Message) -> Sequence[Rejection]:
         if not isinstance(message, UpdateFeaturesRequest):
             return ()
-        updates = [Update(one.feature, one.max_version_level, one.upgrade_type) for one in message.feature_updates]
+        updates = [
+            Update(update.feature, update.max_version_level, update.upgrade_type) for update in message.feature_updates
+        ]
         state = self.mock_node._node.controller.state
-        return self.mock_node._in_its_run(lambda: list(find_rejections(build_feature_context(state), updates)))
+        return self.mock_node._portal(lambda: list(find_rejections(build_feature_context(state), updates)))
 
-    def _difference(self, answers: Sequence[Answer]) -> str:
-        return "\n".join([
-            f"{self.scenario}, request {len(self.history) - 1}",
-            str(kafkaproto.explain_request(self.real.last_frame)),
-            *(f"{side.name}: {answer}" for side, answer in zip(self.sides, answers, strict=True)),
-            self._told(),
-        ])  # fmt: skip
+    def _format_difference(self, responses: Sequence[Response]) -> str:
+        return "\n".join(
+            [
+                f"{self.scenario}, request {len(self.history) - 1}",
+                str(kafkaproto.explain_request(self.real.last_frame)),
+                *(f"{side.name}: {response}" for side, response in zip(self.sides, responses, strict=True)),
+                self._format_history(),
+            ]
+        )
 
-    def _told(self) -> str:
+    def _format_history(self) -> str:
         return "\n".join(["everything so far:", *self.history, "end of the real node's log:", self.node.log_tail()])
 
 
-def _inner(message: EnvelopeRequest, response: EnvelopeResponse) -> Any:
-    """The answer inside."""
+def _decode_enveloped(message: EnvelopeRequest, response: EnvelopeResponse) -> Any:
+    """Return the correlation id and the body of the response inside an envelope."""
     if response.response_data is None:
         return None
     key, version = peek(with_length(message.request_data))
@@ -304,36 +327,47 @@ def _inner(message: EnvelopeRequest, response: EnvelopeResponse) -> Any:
     return [inner.correlation_id, kafkaproto.to_json(inner.body, version)]
 
 
-def _is_own(message: Message) -> bool:
+def _replaces_own_registration(message: Message) -> bool:
     return isinstance(message, ControllerRegistrationRequest) and message.controller_id == NODE_ID
 
 
-def _code(answer: Answer) -> Any:
-    return None if isinstance(answer, str) else answer.get("errorCode")
+def _get_error_code(response: Response) -> Any:
+    return None if isinstance(response, str) else response.get("errorCode")
 
 
-def _line(number: int, step: Step, message: Message, answer: Answer) -> str:
+def _format_step(number: int, step: Step, message: Message, response: Response) -> str:
     sent = "" if step.sent_as is None else f", sent as v{step.sent_as}"
-    asked = kafkaproto.to_json(message, step.version)
-    return f"{number:5} {message.NAME} v{step.version}{sent}: {asked} -> {_code(answer)}"
+    request = kafkaproto.to_json(message, step.version)
+    return f"{number:5} {message.NAME} v{step.version}{sent}: {request} -> {_get_error_code(response)}"
 
 
 @contextmanager
-def pair(scenario: Scenario, folder: Path, tally: Tally, *, session_ms: int = SESSIONS_S * 1000) -> Iterator[Pair]:
-    """Boot both in that state."""
+def running_pair(
+    scenario: Scenario, directory: Path, tally: Tally, *, session_ms: int = SESSION_TIMEOUT_S * 1000
+) -> Iterator[Pair]:
+    """Start a real controller and a mock in the scenario's state."""
     with (
         RealController(
-            scenario.release, NODE_ID, scenario.quorum, metadata_version=scenario.metadata_version, folder=folder,
+            scenario.release,
+            NODE_ID,
+            scenario.quorum,
+            metadata_version=scenario.metadata_version,
+            folder=directory,
             properties={"broker.session.timeout.ms": str(session_ms)},
         ) as real,
         running(
-            release=scenario.release.rpartition(".")[0], behaviour="vanilla", node_id=NODE_ID, cluster_id=CLUSTER_ID,
-            quorum=scenario.quorum, metadata_version=scenario.metadata_version, broker_session_timeout_ms=session_ms,
+            release=scenario.release.rpartition(".")[0],
+            behaviour="vanilla",
+            node_id=NODE_ID,
+            cluster_id=CLUSTER_ID,
+            quorum=scenario.quorum,
+            metadata_version=scenario.metadata_version,
+            broker_session_timeout_ms=session_ms,
         ) as mock,
-    ):  # fmt: skip
-        both = Pair(scenario, real, mock, tally)
+    ):
+        pair = Pair(scenario, real, mock, tally)
         try:
-            yield both
+            yield pair
         finally:
-            for side in both.sides:
+            for side in pair.sides:
                 side.close()

@@ -1,6 +1,6 @@
-"""Where the codec and Kafka's serializers are known to differ, and why: one table.
+"""The known differences between the codec and Kafka's serializers, with their reasons.
 
-Each example is asked in every run and has to differ, so that no entry outlives its reason.
+Every run checks that each example still differs, so that no entry becomes obsolete.
 """
 
 from __future__ import annotations
@@ -15,53 +15,59 @@ from typing import Any
 import kafkaproto
 from kafkaproto import JsonFormError
 from kafkaproto.messages import RequestHeader
-from tests.golden.corpora import structs
+from tests.differential.asking import REJECTED, Case, KnownDifference, normalize_result
+from tests.differential.serializers import (
+    SCHEMA_NAMES,
+    build_read_case,
+    build_record_case,
+    build_request_case,
+    build_write_case,
+)
+from tests.golden.corpora import walk_structs
 
-from .asking import REFUSED, Known, Question, comparable
-from .serializers import NAMES, read, record, request, write
 
-
-def _of_null_client_id(question: Question, theirs: str) -> bool:
-    if question.words[0] != "request" or question.refused:
+def _is_null_client_id(case: Case, kafka_result: str) -> bool:
+    if case.operation != "request" or case.is_rejected:
         return False
-    version, header, *rest = question.ours.split(" ")
-    found = kafkaproto.decode(RequestHeader, int(version), bytes.fromhex(header))
-    if found.client_id is not None:
+    version, header, *rest = case.our_result.split(" ")
+    decoded = kafkaproto.decode(RequestHeader, int(version), bytes.fromhex(header))
+    if decoded.client_id is not None:
         return False
-    found.client_id = ""
-    return theirs == " ".join([version, kafkaproto.encode(found, int(version)).hex(), *rest])
+    decoded.client_id = ""
+    return kafka_result == " ".join([version, kafkaproto.encode(decoded, int(version)).hex(), *rest])
 
 
-def _of_float(question: Question, theirs: str) -> bool:
-    """Read here alone, a message with a float64, and Kafka complains of a number."""
-    if question.words[0] != "write" or question.refused:
+def _is_unreadable_float(case: Case, kafka_result: str) -> bool:
+    """Match JSON with a float64 that we accept and that Kafka rejects as an invalid number."""
+    if case.operation != "write" or case.is_rejected:
         return False
-    message = kafkaproto.decode(NAMES[question.words[1]], int(question.words[2]), bytes.fromhex(question.ours))
-    values = (getattr(struct, name) for _, struct in structs(message) for name in struct.FIELDS)
-    return theirs.startswith(f"{REFUSED} java.lang.NumberFormatException") and any(
-        isinstance(value, float) for value in values
-    )
+    _, java_class, version, _ = case.command
+    message = kafkaproto.decode(SCHEMA_NAMES[java_class], int(version), bytes.fromhex(case.our_result))
+    values = (getattr(struct, name) for _, struct in walk_structs(message) for name in struct.FIELDS)
+    has_float = any(isinstance(value, float) for value in values)
+    return has_float and kafka_result.startswith(f"{REJECTED} java.lang.NumberFormatException")
 
 
-def _once(repaired: Callable[[Any, Any], None], complaint: str) -> Callable[[Question, str], bool]:
-    """The same as Kafka's once all of which we complain so is repaired, each by its container and its key there."""
+def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Callable[[Case, str], bool]:
+    """Match results that agree once ``repair(container, key)`` has fixed each value that we reject for ``reason``."""
 
-    def allowed(question: Question, theirs: str) -> bool:
-        if question.words[0] != "write" or complaint not in question.ours:
+    def allowed(case: Case, kafka_result: str) -> bool:
+        if case.operation != "write" or reason not in case.our_result:
             return False
-        name = NAMES[question.words[1]]
-        version = int(question.words[2])
-        value = json.loads(question.words[3])
-        while (fault := _fault(name, version, value)) is not None and complaint in fault.reason:
-            *path, last = (int(part) if part.isdigit() else part for part in re.findall(r"[^.\[\]]+", fault.path))
+        _, java_class, version_text, json_text = case.command
+        name = SCHEMA_NAMES[java_class]
+        version = int(version_text)
+        value = json.loads(json_text)
+        while (error := _find_json_error(name, version, value)) is not None and reason in error.reason:
+            *path, last = (int(part) if part.isdigit() else part for part in re.findall(r"[^.\[\]]+", error.path))
             container = functools.reduce(operator.getitem, path, value)
-            repaired(container, last)
-        return comparable(write("", name, version, value).ours) == comparable(theirs)
+            repair(container, last)
+        return normalize_result(build_write_case("", name, version, value).our_result) == normalize_result(kafka_result)
 
     return allowed
 
 
-def _fault(name: str, version: int, value: object) -> JsonFormError | None:
+def _find_json_error(name: str, version: int, value: object) -> JsonFormError | None:
     try:
         kafkaproto.from_json(name, version, value)
     except JsonFormError as error:
@@ -69,79 +75,90 @@ def _fault(name: str, version: int, value: object) -> JsonFormError | None:
     return None
 
 
-def _less_128(container: Any, key: Any) -> None:
-    # Any other number stays a fault: null is one too.
+def _subtract_128(container: Any, key: Any) -> None:
+    # Any other number must stay invalid, so it becomes null.
     container[key] = container[key] - 128 if container[key] in range(128, 256) else None
 
 
-def _of_version(question: Question, theirs: str) -> bool:
-    """Read by Kafka alone, in a version that is not the message's."""
-    if not question.refused or comparable(theirs) == REFUSED:
+def _is_unknown_version(case: Case, kafka_result: str) -> bool:
+    """Match input that only Kafka accepts, at a version that the message does not have."""
+    if not case.is_rejected or normalize_result(kafka_result) == REJECTED:
         return False
-    name, version = (theirs.split(" ") if question.words[0] == "record" else question.words[1:])[:2]
-    return name in NAMES and int(version) not in kafkaproto.SchemaSet.bundled().schema(NAMES[name]).valid_versions
+    if case.operation == "record":
+        name, version, *_ = kafka_result.split(" ")
+    else:
+        _, name, version, *_ = case.command
+    return (
+        name in SCHEMA_NAMES
+        and int(version) not in kafkaproto.SchemaSet.bundled().schema(SCHEMA_NAMES[name]).valid_versions
+    )
 
 
-def _of_bits_above_32(question: Question, theirs: str) -> bool:
-    """The same as Kafka's once the bits are cleared in the three numbers before a record."""
-    if question.words[0] != "record":
+def _has_bits_above_32(case: Case, kafka_result: str) -> bool:
+    """Match results that agree once the excess bits are cleared in the three varints of a record's prefix."""
+    if case.operation != "record":
         return False
-    data = bytes.fromhex(question.words[1])
+    _, hex_data = case.command
+    data = bytes.fromhex(hex_data)
     numbers = re.match(rb"(?:[\x80-\xff]{0,4}[\x00-\x7f]){3}", data)
     if numbers is None:
         return False
-    cleared = re.sub(
-        rb"([\x80-\xff]{4})([\x10-\x7f])", lambda found: found[1] + bytes([found[2][0] & 0x0F]), numbers[0]
-    )
-    again = record("", cleared + data[numbers.end() :])
-    return cleared != numbers[0] and comparable(again.ours) == comparable(theirs)
+    # Only the low four bits of a varint's fifth byte fit into 32 bits.
+    fifth_byte = re.compile(rb"(?<=[\x80-\xff]{4})[\x10-\x7f]")
+    cleared = fifth_byte.sub(lambda match: bytes([ord(match[0]) & 0x0F]), numbers[0])
+    cleared_case = build_record_case("", cleared + data[numbers.end() :])
+    return cleared != numbers[0] and normalize_result(cleared_case.our_result) == normalize_result(kafka_result)
 
 
-def _quota(value: object) -> object:
+def _build_quota_json(value: object) -> object:
     entry = {"entity": [], "ops": [{"key": "k", "value": value, "remove": False}]}
     return {"entries": [entry], "validateOnly": False}
 
 
-NULL_CLIENT_ID = Known(
+NULL_CLIENT_ID = KnownDifference(
     "null for a client id",
-    "Kafka's RequestHeader has the empty text instead; here a header is written again as it was",
-    _of_null_client_id,
-    [request("", bytes.fromhex("0012000000000007ffff"))],
+    "Kafka's RequestHeader replaces it with an empty string, while we preserve it",
+    _is_null_client_id,
+    [build_request_case("", bytes.fromhex("0012000000000007ffff"))],
 )
 
-SERIALIZERS: Sequence[Known] = (
+KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     NULL_CLIENT_ID,
-    Known(
-        "a float64 as a text or an integer in JSON",
-        "Kafka reads neither, though it writes NaN and the infinities as texts; here the form goes both ways",
-        _of_float,
-        [write("", "AlterClientQuotasRequest", 0, _quota(value)) for value in ("-Infinity", 2)],
+    KnownDifference(
+        "a float64 as a string or an integer in JSON",
+        "Kafka reads neither, although it writes NaN and the infinities as strings, while our JSON round-trips",
+        _is_unreadable_float,
+        [build_write_case("", "AlterClientQuotasRequest", 0, _build_quota_json(value)) for value in ("-Infinity", 2)],
     ),
-    Known(
+    KnownDifference(
         "a JSON key that the version lacks",
-        "Kafka passes over it; here a misspelt field is not lost",
-        _once(operator.delitem, "has no such field"),
-        [write("", "UnregisterControllerRequest", 0, {"controllerId": 5, "controllerld": 6})],
+        "Kafka ignores it, while we reject it so that a misspelt field is not lost",
+        _match_after_repair(operator.delitem, "has no such field"),
+        [build_write_case("", "UnregisterControllerRequest", 0, {"controllerId": 5, "controllerld": 6})],
     ),
-    Known(
+    KnownDifference(
         "a JSON number above an int8",
-        "Kafka takes 128 from one up to 255, so that 128 is read as 0; here it is out of range",
-        _once(_less_128, "outside int8"),
-        [write("", "ElectLeadersRequest", 2, {"electionType": 130, "topicPartitions": None, "timeoutMs": 1})],
-    ),
-    Known(
-        "a version that the message lacks",
-        "Kafka checks structs inside a message only; here it is refused, as there is no form for it",
-        _of_version,
+        "Kafka subtracts 128 from values up to 255, while we reject them as out of range",
+        _match_after_repair(_subtract_128, "outside int8"),
         [
-            read("", "UnregisterControllerRequest", 1, bytes.fromhex("0000000500")),
-            record("", bytes.fromhex("011d010000000500")),
+            build_write_case(
+                "", "ElectLeadersRequest", 2, {"electionType": 130, "topicPartitions": None, "timeoutMs": 1}
+            )
         ],
     ),
-    Known(
+    KnownDifference(
+        "a version that the message lacks",
+        "Kafka checks the version only for nested structs, while we reject it because it has no layout",
+        _is_unknown_version,
+        [
+            build_read_case("", "UnregisterControllerRequest", 1, bytes.fromhex("0000000500")),
+            build_record_case("", bytes.fromhex("011d010000000500")),
+        ],
+    ),
+    KnownDifference(
         "bits above 32 before a metadata record",
-        "Kafka drops them and reads another number; here nothing large reads as something small",
-        _of_bits_above_32,
-        [record("", bytes.fromhex("8180808010140000"))],
+        "Kafka drops them and reads a smaller number, while we reject the overflow",
+        _has_bits_above_32,
+        [build_record_case("", bytes.fromhex("8180808010140000"))],
     ),
 )

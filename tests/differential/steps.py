@@ -1,7 +1,8 @@
-"""Random admin requests: versions, valid and odd values, small pools of ids so that one request meets another.
+"""Generates random admin requests for a controller.
 
-A step is what both sides are asked. What only one side can know – a broker's epoch, the directory of its voter, its
-port – is filled in from that side's `View`, so that the two requests mean the same.
+Each generator is named after its API. Value lists mix valid and invalid values, and repeat the more likely ones. Ids
+come from small pools, so that requests affect each other. Values that differ between the sides, such as broker epochs
+and directory ids, are filled in from each side's `View`, so that the two requests have the same meaning.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from kafkaproto import UnknownTag
+from kafkaproto.constants import SecurityProtocol, UpgradeType
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     ApiVersionsRequest,
@@ -31,35 +33,40 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, METADATA_VERSION, release_facts
-
-from . import config_steps, user_steps
+from tests.differential import config_steps, user_steps
+from tests.interop.kafka_frames import BROKER_ENDPOINT, CONTROLLER_ENDPOINT
 
 FACTS = release_facts("4.4")
 RANGES: Mapping[str, Mapping[str, tuple[int, int]]] = {
     release: release_facts(release).feature_ranges() for release in ("4.0", "4.2", "4.4")
 }
-NAMES = (*RANGES["4.4"], "nope.version", DECOMMISSION_MARKER)
+FEATURE_NAMES = (*RANGES["4.4"], "nope.version", DECOMMISSION_MARKER)
 NODE_ID = 3000
 INT32_MAX = 2**31 - 1
 NO_DIRECTORY = uuid.UUID(int=0)
 FAR_AHEAD = 2**40
-UNKNOWN = (-1, -1)
 
 _LISTENERS = ("CONTROLLER",) * 8 + ("PLAINTEXT", "controller", "é", "")
 _HOSTS = ("127.0.0.1",) * 8 + ("localhost", "::1", "kein.host", "日本", "")
 _PORTS = (1,) * 8 + (9092, 65535, 0)
-_SOFTWARE = ("test", "a-1.0", "4.4.0", "", "-a", "a b", "é", "a" * 300)
+_VALID_SOFTWARE = ("test", "a-1.0", "4.4.0")
+_SOFTWARE = (*_VALID_SOFTWARE, "", "-a", "a b", "é", "a" * 300)
 _CLUSTERS = ("", "other", "a" * 40)
+_PROTOCOLS = (SecurityProtocol.PLAINTEXT, SecurityProtocol.PLAINTEXT, *SecurityProtocol)
+_ENDPOINT_TYPES = (CONTROLLER_ENDPOINT,) * 4 + (BROKER_ENDPOINT, 0, 3, -1)
+_UPGRADE_TYPES = (
+    (UpgradeType.UPGRADE,) * 4 + (UpgradeType.SAFE_DOWNGRADE,) * 2 + (UpgradeType.UNSAFE_DOWNGRADE,) * 2 + (0, 4, -1)
+)
 
 
 @dataclass(slots=True)
 class View:
-    """What one side is known to have: filled in from its answers.
+    """The state of one side, as learned from its responses.
 
-    ``brokers``: broker id → its epoch. ``directory``: that of the node's own voter, zero in a static quorum.
-    ``topics``: names of those that are there. ``topic_ids``: of each name, the id of the topic that was created last.
-    ``has_deleted``: whether one is gone again.
+    ``directory`` is the node's voter directory id, which is zero in a static quorum. ``brokers`` maps broker ids to
+    epochs. ``topics`` has the existing topics, and ``topic_ids`` the latest id of every name, even if it was deleted.
     """
 
     cluster_id: str
@@ -72,41 +79,49 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One request, at a version that its message has; ``sent_as``: the version that its header claims instead."""
+    """One request. If ``sent_as`` is set, the header claims that version instead of the encoded one."""
 
     version: int
     message: Callable[[View], Message]
     sent_as: int | None = None
 
 
-Maker = Callable[[random.Random, int], Message | Callable[[View], Message]]
-"""Makes a request of one api at a version."""
+RequestGenerator = Callable[[random.Random, int], Message | Callable[[View], Message]]
+"""Draws a request at a version, or a function that completes the request from a view."""
+
+
+def fixed_step(version: int, message: Message) -> Step:
+    """Build a step whose request is the same for both sides."""
+    return Step(version, _ignore_view(message))
 
 
 def random_step(
-    source: random.Random, api_key: int, makers: Mapping[int, Maker] | None = None, release: str = "4.4"
+    rng: random.Random, api_key: int, generators: Mapping[int, RequestGenerator] | None = None, release: str = "4.4"
 ) -> Step:
-    """A request of that API, at any of its versions; now and then at one that the node doesn't take."""
+    """Draw a request for an API, sometimes with an unsupported version or with unknown tagged fields."""
     facts = release_facts(release).apis[api_key]
-    version = source.randint(FACTS.apis[api_key].min, facts.max)
-    made = (MAKERS if makers is None else makers)[api_key](source, version)
-    message = made if callable(made) else _same(made)
-    if source.random() < 0.03:
-        return Step(version, message, source.choice([facts.max + 1, -1, 99]))
-    return Step(version, _with_unknown_tags(source, message, version) if source.random() < 0.03 else message)
+    version = rng.randint(FACTS.apis[api_key].min, facts.max)
+    generate = (generators or GENERATORS)[api_key]
+    request = generate(rng, version)
+    message = request if callable(request) else _ignore_view(request)
+    if rng.random() < 0.03:
+        return Step(version, message, sent_as=rng.choice([facts.max + 1, -1, 99]))
+    if rng.random() < 0.03:
+        message = _with_unknown_tags(rng, message, version)
+    return Step(version, message)
 
 
-def _same(message: Message) -> Callable[[View], Message]:
+def _ignore_view(message: Message) -> Callable[[View], Message]:
     return lambda _view: message
 
 
 def _with_unknown_tags(
-    source: random.Random, made: Callable[[View], Message], version: int
+    rng: random.Random, build_message: Callable[[View], Message], version: int
 ) -> Callable[[View], Message]:
-    tags = [UnknownTag(tag, bytes(source.randrange(4))) for tag in sorted(source.sample(range(40, 90), 2))]
+    tags = [UnknownTag(tag, bytes(rng.randrange(4))) for tag in sorted(rng.sample(range(40, 90), 2))]
 
     def make(view: View) -> Message:
-        message = made(view)
+        message = build_message(view)
         if version in message.schema().flexible_versions:
             message.unknown_tagged_fields = tags
         return message
@@ -114,32 +129,32 @@ def _with_unknown_tags(
     return make
 
 
-def some_uuid(number: int) -> uuid.UUID:
-    """The same one for the same number, and none of those that Kafka keeps for itself."""
+def build_uuid(number: int) -> uuid.UUID:
+    """Build a reproducible UUID outside the range that Kafka reserves."""
     return uuid.UUID(int=(4 << 76) | (1 << 127) | number)
 
 
-def registered(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
-    """A broker's registration with nothing odd in it."""
+def register_broker(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
+    """Build a valid broker registration."""
 
     def make(view: View) -> Message:
         return BrokerRegistrationRequest(
             broker_id=broker_id,
             cluster_id=view.cluster_id,
-            incarnation_id=some_uuid(broker_id % 100),
+            incarnation_id=build_uuid(broker_id % 100),
             listeners=[broker_registration_request.Listener(name=listener, host="127.0.0.1", port=1)],
             features=[
                 broker_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
-                for name, low, high in _full_ranges()
+                for name, low, high in _list_full_ranges()
             ],
-            log_dirs=[some_uuid(1000 + broker_id % 100)],
+            log_dirs=[build_uuid(1000 + broker_id % 100)],
         )
 
     return Step(4, make)
 
 
-def unfenced(broker_id: int, *, fence: bool = False) -> Step:
-    """The heartbeat by which that broker begins to serve, or ends it."""
+def send_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
+    """Build the heartbeat that unfences a broker, or fences it with ``fence``."""
 
     def make(view: View) -> Message:
         epoch = view.brokers.get(broker_id, -1)
@@ -150,127 +165,132 @@ def unfenced(broker_id: int, *, fence: bool = False) -> Step:
     return Step(1, make)
 
 
-def _broker_id(source: random.Random) -> int:
-    return source.choice([0, 1, 2, 0, 1, 2, 0, 1, 2, 7, 9990, -1, INT32_MAX, NODE_ID])
+def _draw_broker_id(rng: random.Random) -> int:
+    return rng.choice([0, 1, 2, 0, 1, 2, 0, 1, 2, 7, 9990, -1, INT32_MAX, NODE_ID])
 
 
-def _controller_id(source: random.Random) -> int:
-    return source.choice([9990, 9991, 9992, 9990, 9991, 9992, 0, 1, -1, INT32_MAX, NODE_ID])
+def _draw_controller_id(rng: random.Random) -> int:
+    return rng.choice([9990, 9991, 9992, 9990, 9991, 9992, 0, 1, -1, INT32_MAX, NODE_ID])
 
 
-def _ranges(source: random.Random) -> list[tuple[str, int, int]]:
-    """What a node says it can run: mostly a release's ranges, at times with one missing, odd or twice."""
-    ranges = dict(source.choice([RANGES["4.4"], RANGES["4.4"], RANGES["4.2"], RANGES["4.0"], {}]))
-    if source.random() < 0.25:
-        low, high = source.choice([(0, 1), (1, 1), (0, 32767), (2, 1), (-1, 3), (7, 33), (7, 21), (0, 0)])
-        ranges[source.choice(NAMES)] = (low, high)
-    if ranges and source.random() < 0.1:
-        ranges.pop(source.choice(list(ranges)))
-    found = [(name, low, high) for name, (low, high) in ranges.items()]
-    if found and source.random() < 0.05:
-        name, low, high = source.choice(found)
-        found.append((name, low, max(low, high - 1)))
-    return found
+def _draw_ranges(rng: random.Random) -> list[tuple[str, int, int]]:
+    """Draw a release's feature ranges, sometimes with one that is missing, unusual or duplicated."""
+    ranges = dict(rng.choice([RANGES["4.4"], RANGES["4.4"], RANGES["4.2"], RANGES["4.0"], {}]))
+    if rng.random() < 0.25:
+        low, high = rng.choice([(0, 1), (1, 1), (0, 32767), (2, 1), (-1, 3), (7, 33), (7, 21), (0, 0)])
+        ranges[rng.choice(FEATURE_NAMES)] = (low, high)
+    if ranges and rng.random() < 0.1:
+        ranges.pop(rng.choice(list(ranges)))
+    features = [(name, low, high) for name, (low, high) in ranges.items()]
+    if features and rng.random() < 0.05:
+        name, low, high = rng.choice(features)
+        features.append((name, low, max(low, high - 1)))
+    return features
 
 
-def _endpoints(source: random.Random) -> list[tuple[str, str, int]]:
+def _draw_endpoints(rng: random.Random) -> list[tuple[str, str, int]]:
     return [
-        (source.choice(_LISTENERS), source.choice(_HOSTS), source.choice(_PORTS))
-        for _ in range(source.choice([0, 1, 1, 1, 1, 2, 3]))
+        (rng.choice(_LISTENERS), rng.choice(_HOSTS), rng.choice(_PORTS))
+        for _ in range(rng.choice([0, 1, 1, 1, 1, 2, 3]))
     ]
 
 
-def _api_versions(source: random.Random, version: int) -> Message | Callable[[View], Message]:
+def _draw_software(rng: random.Random) -> str:
+    return rng.choice(_VALID_SOFTWARE if rng.random() < 0.7 else _SOFTWARE)
+
+
+def _resolve_cluster_id(view: View, choice: str) -> str | None:
+    return {"own": view.cluster_id, "null": None}.get(choice, choice)
+
+
+def _api_versions(rng: random.Random, version: int) -> Message | Callable[[View], Message]:
     request = ApiVersionsRequest()
     if version >= 3:
-        name, software = (source.choice(_SOFTWARE[:3] if source.random() < 0.7 else _SOFTWARE) for _ in range(2))
-        request.client_software_name = name
-        request.client_software_version = software
-    if version < 5 or source.random() < 0.4:
+        request.client_software_name = _draw_software(rng)
+        request.client_software_version = _draw_software(rng)
+    if version < 5 or rng.random() < 0.4:
         return request
-    node_id = source.choice([NODE_ID, NODE_ID, -1, 5, -2])
-    kind = source.choice(["own", "own", "null", "", "other"])
+    node_id = rng.choice([NODE_ID, NODE_ID, -1, 5, -2])
+    kind = rng.choice(["own", "own", "null", "", "other"])
 
     def make(view: View) -> Message:
         request.node_id = node_id
-        request.cluster_id = {"own": view.cluster_id, "null": None}.get(kind, kind)
+        request.cluster_id = _resolve_cluster_id(view, kind)
         return request
 
     return make
 
 
-def _describe_quorum(source: random.Random, _version: int) -> Message:
-    asked = [("__cluster_metadata", [0])]
-    if source.random() < 0.4:
-        asked = [
-            (source.choice(["__cluster_metadata", "foo", ""]), [source.choice([0, 0, 1, -1]) for _ in range(count)])
-            for count in source.choice([[], [0], [1], [2], [1, 1]])
-        ]
-    return DescribeQuorumRequest(
-        topics=[
-            describe_quorum_request.TopicData(
-                topic_name=name,
-                partitions=[describe_quorum_request.PartitionData(partition_index=one) for one in indexes],
-            )
-            for name, indexes in asked
-        ]
-    )
+def _describe_quorum(rng: random.Random, _version: int) -> Message:
+    def build_topic(name: str, indexes: list[int]) -> describe_quorum_request.TopicData:
+        partitions = [describe_quorum_request.PartitionData(partition_index=index) for index in indexes]
+        return describe_quorum_request.TopicData(topic_name=name, partitions=partitions)
+
+    if rng.random() >= 0.4:
+        return DescribeQuorumRequest(topics=[build_topic("__cluster_metadata", [0])])
+    topics = []
+    for partition_count in rng.choice([[], [0], [1], [2], [1, 1]]):
+        name = rng.choice(["__cluster_metadata", "foo", ""])
+        indexes = [rng.choice([0, 0, 1, -1]) for _ in range(partition_count)]
+        topics.append(build_topic(name, indexes))
+    return DescribeQuorumRequest(topics=topics)
 
 
-def _update_features(source: random.Random, version: int) -> Message:
-    names = source.sample(NAMES, source.choice([0, 1, 1, 1, 1, 2, 3, len(NAMES)]))
-    if names and source.random() < 0.05:
-        names.append(source.choice(names))
-    updates = [FeatureUpdateKey(feature=name, max_version_level=_level(source, name)) for name in names]
-    for one in updates:
+def _update_features(rng: random.Random, version: int) -> Message:
+    names = rng.sample(FEATURE_NAMES, rng.choice([0, 1, 1, 1, 1, 2, 3, len(FEATURE_NAMES)]))
+    if names and rng.random() < 0.05:
+        names.append(rng.choice(names))
+    updates = [FeatureUpdateKey(feature=name, max_version_level=_draw_level(rng, name)) for name in names]
+    for update in updates:
         if version == 0:
-            one.allow_downgrade = source.random() < 0.3
+            update.allow_downgrade = rng.random() < 0.3
         else:
-            one.upgrade_type = source.choice([1, 1, 1, 1, 2, 2, 3, 3, 0, 4, -1])
-    return UpdateFeaturesRequest(feature_updates=updates, validate_only=version > 0 and source.random() < 0.4)
+            update.upgrade_type = rng.choice(_UPGRADE_TYPES)
+    return UpdateFeaturesRequest(feature_updates=updates, validate_only=version > 0 and rng.random() < 0.4)
 
 
-def _level(source: random.Random, name: str) -> int:
+def _draw_level(rng: random.Random, name: str) -> int:
     if name == METADATA_VERSION:
-        return source.choice([30, 31, 32, 33, 30, 31, 32, 33, 34, 29, 25, 21, 20, 14, 7, 6, 0, -1, 32767])
-    return source.choice([-1, 0, 0, 0, 1, 1, 1, 2, 2, 3, 32767])
+        return rng.choice([30, 31, 32, 33, 30, 31, 32, 33, 34, 29, 25, 21, 20, 14, 7, 6, 0, -1, 32767])
+    return rng.choice([-1, 0, 0, 0, 1, 1, 1, 2, 2, 3, 32767])
 
 
-def _describe_cluster(source: random.Random, version: int) -> Message:
+def _describe_cluster(rng: random.Random, version: int) -> Message:
     return DescribeClusterRequest(
-        include_cluster_authorized_operations=source.random() < 0.4,
-        endpoint_type=source.choice([2, 2, 2, 2, 1, 0, 3, -1]) if version >= 1 else 1,
-        include_fenced_brokers=version >= 2 and source.random() < 0.5,
+        include_cluster_authorized_operations=rng.random() < 0.4,
+        endpoint_type=rng.choice(_ENDPOINT_TYPES) if version >= 1 else BROKER_ENDPOINT,
+        include_fenced_brokers=version >= 2 and rng.random() < 0.5,
     )
 
 
-def _broker_registration(source: random.Random, version: int) -> Callable[[View], Message]:
-    broker_id = _broker_id(source)
-    incarnation = some_uuid(source.choice([0, 0, 0, 1, 2]) * 100 + broker_id % 100)
-    previous = source.choice([None, None, -1, 0, 5])
-    cluster = source.choice(_CLUSTERS) if source.random() < 0.05 else None
+def _broker_registration(rng: random.Random, version: int) -> Callable[[View], Message]:
+    broker_id = _draw_broker_id(rng)
+    incarnation = build_uuid(rng.choice([0, 0, 0, 1, 2]) * 100 + broker_id % 100)
+    previous = rng.choice([None, None, -1, 0, 5])
+    cluster = rng.choice(_CLUSTERS) if rng.random() < 0.05 else None
     request = BrokerRegistrationRequest(
         broker_id=broker_id,
         incarnation_id=incarnation,
         listeners=[
             broker_registration_request.Listener(
-                name=name, host=host, port=port, security_protocol=source.choice([0, 0, 0, 1, 2, 3])
+                name=name, host=host, port=port, security_protocol=rng.choice(_PROTOCOLS)
             )
-            for name, host, port in _endpoints(source)
+            for name, host, port in _draw_endpoints(rng)
         ],
         features=[
             broker_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, low, high in (_ranges(source) if source.random() < 0.4 else _full_ranges())
+            for name, low, high in (_draw_ranges(rng) if rng.random() < 0.4 else _list_full_ranges())
         ],
-        rack=source.choice([None, "", "rack"]),
-        is_migrating_zk_broker=version >= 1 and source.random() < 0.05,
+        rack=rng.choice([None, "", "rack"]),
+        is_migrating_zk_broker=version >= 1 and rng.random() < 0.05,
     )
     if version >= 2:
-        numbers = [1000 + source.choice([broker_id % 100] * 6 + [0, 5]) for _ in range(source.choice([1, 1, 1, 2]))]
-        request.log_dirs = [some_uuid(number) for number in numbers]
-        if source.random() < 0.1:
-            odd = [some_uuid(2000 + source.randrange(3)), uuid.UUID(int=source.choice([0, 1, 99, 100]))]
-            request.log_dirs = source.sample([*odd, *request.log_dirs], source.randrange(3))
+        # Usually the broker's own directory, and sometimes that of broker 0 or 5.
+        numbers = [1000 + rng.choice([broker_id % 100] * 6 + [0, 5]) for _ in range(rng.choice([1, 1, 1, 2]))]
+        request.log_dirs = [build_uuid(number) for number in numbers]
+        if rng.random() < 0.1:
+            unusual = [build_uuid(2000 + rng.randrange(3)), uuid.UUID(int=rng.choice([0, 1, 99, 100]))]
+            request.log_dirs = rng.sample([*unusual, *request.log_dirs], rng.randrange(3))
 
     def make(view: View) -> Message:
         request.cluster_id = view.cluster_id if cluster is None else cluster
@@ -281,130 +301,153 @@ def _broker_registration(source: random.Random, version: int) -> Callable[[View]
     return make
 
 
-def _full_ranges() -> list[tuple[str, int, int]]:
+def _list_full_ranges() -> list[tuple[str, int, int]]:
     return [(name, low, high) for name, (low, high) in RANGES["4.4"].items()]
 
 
-def _broker_heartbeat(source: random.Random, version: int) -> Callable[[View], Message]:
-    broker_id = _broker_id(source)
-    off = source.choice([0] * 8 + [1, -1])
-    ahead = source.choice([-1, 0, None, None, None])
-    request = BrokerHeartbeatRequest(broker_id=broker_id, want_fence=source.random() < 0.3)
-    shut_down = source.random() < 0.15
-    directories = [some_uuid(1000 + broker_id % 100), some_uuid(1000), some_uuid(1005), NO_DIRECTORY]
-    if version >= 1 and source.random() < 0.2:
-        request.offline_log_dirs = source.sample(directories, source.randrange(3))
-    if version >= 2 and source.random() < 0.3:
-        request.cordoned_log_dirs = source.choice([None, source.sample(directories, source.randrange(3))])
+def _broker_heartbeat(rng: random.Random, version: int) -> Callable[[View], Message]:
+    broker_id = _draw_broker_id(rng)
+    epoch_error = rng.choice([0] * 8 + [1, -1])
+    offset_from_epoch = rng.choice([-1, 0, None, None, None])
+    request = BrokerHeartbeatRequest(broker_id=broker_id, want_fence=rng.random() < 0.3)
+    shut_down = rng.random() < 0.15
+    directories = [build_uuid(1000 + broker_id % 100), build_uuid(1000), build_uuid(1005), NO_DIRECTORY]
+    if version >= 1 and rng.random() < 0.2:
+        request.offline_log_dirs = rng.sample(directories, rng.randrange(3))
+    if version >= 2 and rng.random() < 0.3:
+        request.cordoned_log_dirs = rng.choice([None, rng.sample(directories, rng.randrange(3))])
 
     def make(view: View) -> Message:
         epoch = view.brokers.get(broker_id, -1)
-        # A broker that leads has to wait, and which one leads a topic is each side's own choice.
+        # A partition leader must wait before it shuts down, and the two sides may choose different leaders.
         request.want_shut_down = shut_down and not view.topics
-        request.broker_epoch = epoch + off
-        request.current_metadata_offset = FAR_AHEAD if ahead is None else epoch + ahead
+        request.broker_epoch = epoch + epoch_error
+        request.current_metadata_offset = FAR_AHEAD if offset_from_epoch is None else epoch + offset_from_epoch
         return request
 
     return make
 
 
-def _unregister_broker(source: random.Random, _version: int) -> Message:
-    return UnregisterBrokerRequest(broker_id=_broker_id(source))
+def _unregister_broker(rng: random.Random, _version: int) -> Message:
+    return UnregisterBrokerRequest(broker_id=_draw_broker_id(rng))
 
 
-def _controller_registration(source: random.Random, _version: int) -> Message:
-    controller_id = _controller_id(source)
+def _controller_registration(rng: random.Random, _version: int) -> Message:
+    controller_id = _draw_controller_id(rng)
     return ControllerRegistrationRequest(
         controller_id=controller_id,
-        incarnation_id=source.choice([some_uuid(controller_id % 10000), some_uuid(20000), NO_DIRECTORY]),
-        zk_migration_ready=source.random() < 0.2,
+        incarnation_id=rng.choice([build_uuid(controller_id % 10000), build_uuid(20000), NO_DIRECTORY]),
+        zk_migration_ready=rng.random() < 0.2,
         listeners=[
             controller_registration_request.Listener(
-                name=name, host=host, port=port, security_protocol=source.choice([0, 0, 0, 1, 2, 3])
+                name=name, host=host, port=port, security_protocol=rng.choice(_PROTOCOLS)
             )
-            for name, host, port in _endpoints(source)
+            for name, host, port in _draw_endpoints(rng)
         ],
         features=[
             controller_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, low, high in (_ranges(source) if source.random() < 0.7 else _full_ranges())
+            for name, low, high in (_draw_ranges(rng) if rng.random() < 0.7 else _list_full_ranges())
         ],
     )
 
 
-def _voter(source: random.Random, view: View, kind: str) -> uuid.UUID:
-    return {"own": view.directory, "none": NO_DIRECTORY}.get(kind, some_uuid(77))
+def _resolve_directory_id(view: View, kind: str) -> uuid.UUID:
+    return {"own": view.directory, "none": NO_DIRECTORY}.get(kind, build_uuid(77))
 
 
-def _add_raft_voter(source: random.Random, version: int) -> Callable[[View], Message]:
-    cluster = source.choice(["own", "own", "null", "null", "other", ""])
-    directory = source.choice(["own", "none", "x", "x"])
+def _add_raft_voter(rng: random.Random, version: int) -> Callable[[View], Message]:
+    cluster = rng.choice(["own", "own", "null", "null", "other", ""])
+    directory = rng.choice(["own", "none", "x", "x"])
     request = AddRaftVoterRequest(
-        timeout_ms=source.choice([100, 50, 300, 0, -1]),
-        voter_id=_controller_id(source),
-        # Nobody is there, or the answer would have to come from a node that then is to follow.
+        timeout_ms=rng.choice([100, 50, 300, 0, -1]),
+        voter_id=_draw_controller_id(rng),
+        # The endpoint is unreachable, because a voter that is really added would have to replicate the log.
         listeners=[
-            add_raft_voter_request.Listener(name=name, host="127.0.0.1", port=1) for name, _, _ in _endpoints(source)
+            add_raft_voter_request.Listener(name=name, host="127.0.0.1", port=1) for name, _, _ in _draw_endpoints(rng)
         ],
-        ack_when_committed=version == 0 or source.random() < 0.5,
+        ack_when_committed=version == 0 or rng.random() < 0.5,
     )
 
     def make(view: View) -> Message:
-        request.cluster_id = {"own": view.cluster_id, "null": None}.get(cluster, cluster)
-        request.voter_directory_id = _voter(source, view, directory)
+        request.cluster_id = _resolve_cluster_id(view, cluster)
+        request.voter_directory_id = _resolve_directory_id(view, directory)
         return request
 
     return make
 
 
-def _remove_raft_voter(source: random.Random, _version: int) -> Callable[[View], Message]:
-    cluster = source.choice(["own", "null", "null", "other", ""])
-    directory = source.choice(["own", "own", "none", "x"])
-    voter_id = source.choice([NODE_ID, _controller_id(source)])
+def _remove_raft_voter(rng: random.Random, _version: int) -> Callable[[View], Message]:
+    cluster = rng.choice(["own", "null", "null", "other", ""])
+    directory = rng.choice(["own", "own", "none", "x"])
+    voter_id = rng.choice([NODE_ID, _draw_controller_id(rng)])
 
     def make(view: View) -> Message:
         return RemoveRaftVoterRequest(
-            cluster_id={"own": view.cluster_id, "null": None}.get(cluster, cluster),
+            cluster_id=_resolve_cluster_id(view, cluster),
             voter_id=voter_id,
-            voter_directory_id=_voter(source, view, directory),
+            voter_directory_id=_resolve_directory_id(view, directory),
         )
 
     return make
 
 
-def _unregister_controller(source: random.Random, _version: int) -> Message:
-    return UnregisterControllerRequest(controller_id=_controller_id(source))
+def _unregister_controller(rng: random.Random, _version: int) -> Message:
+    return UnregisterControllerRequest(controller_id=_draw_controller_id(rng))
 
 
-MAKERS: Mapping[int, Maker] = {
-    19: config_steps.create_topics,
-    20: config_steps.delete_topics,
-    32: config_steps.describe_configs,
-    33: config_steps.alter_configs,
-    36: user_steps.sasl_authenticate,
-    38: user_steps.create_delegation_token,
-    39: user_steps.renew_delegation_token,
-    40: user_steps.expire_delegation_token,
-    41: user_steps.describe_delegation_token,
-    44: config_steps.incremental_alter_configs,
-    49: user_steps.alter_client_quotas,
-    50: user_steps.describe_user_scram_credentials,
-    51: user_steps.alter_user_scram_credentials,
-    58: user_steps.envelope,
-    18: _api_versions,
-    55: _describe_quorum,
-    57: _update_features,
-    60: _describe_cluster,
-    62: _broker_registration,
-    63: _broker_heartbeat,
-    64: _unregister_broker,
-    70: _controller_registration,
-    80: _add_raft_voter,
-    81: _remove_raft_voter,
-    94: _unregister_controller,
+GENERATORS: Mapping[int, RequestGenerator] = {
+    ApiKey.CREATE_TOPICS: config_steps.create_topics,
+    ApiKey.DELETE_TOPICS: config_steps.delete_topics,
+    ApiKey.DESCRIBE_CONFIGS: config_steps.describe_configs,
+    ApiKey.ALTER_CONFIGS: config_steps.alter_configs,
+    ApiKey.SASL_AUTHENTICATE: user_steps.sasl_authenticate,
+    ApiKey.CREATE_DELEGATION_TOKEN: user_steps.create_delegation_token,
+    ApiKey.RENEW_DELEGATION_TOKEN: user_steps.renew_delegation_token,
+    ApiKey.EXPIRE_DELEGATION_TOKEN: user_steps.expire_delegation_token,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN: user_steps.describe_delegation_token,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS: config_steps.incremental_alter_configs,
+    ApiKey.ALTER_CLIENT_QUOTAS: user_steps.alter_client_quotas,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS: user_steps.describe_user_scram_credentials,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS: user_steps.alter_user_scram_credentials,
+    ApiKey.ENVELOPE: user_steps.envelope,
+    ApiKey.API_VERSIONS: _api_versions,
+    ApiKey.DESCRIBE_QUORUM: _describe_quorum,
+    ApiKey.UPDATE_FEATURES: _update_features,
+    ApiKey.DESCRIBE_CLUSTER: _describe_cluster,
+    ApiKey.BROKER_REGISTRATION: _broker_registration,
+    ApiKey.BROKER_HEARTBEAT: _broker_heartbeat,
+    ApiKey.UNREGISTER_BROKER: _unregister_broker,
+    ApiKey.CONTROLLER_REGISTRATION: _controller_registration,
+    ApiKey.ADD_RAFT_VOTER: _add_raft_voter,
+    ApiKey.REMOVE_RAFT_VOTER: _remove_raft_voter,
+    ApiKey.UNREGISTER_CONTROLLER: _unregister_controller,
 }
 
 WEIGHTS: Mapping[int, int] = {
-    18: 5, 19: 8, 20: 4, 32: 8, 33: 6, 44: 12, 55: 4, 57: 12, 60: 6, 62: 8, 63: 8, 64: 3, 70: 6, 80: 2, 81: 2, 94: 7,
-    36: 1, 38: 1, 39: 1, 40: 1, 41: 1, 49: 6, 50: 1, 51: 6, 58: 8,
-}  # fmt: skip
-"""How often each api is asked, relative to the others: what changes the state more than what only shows it."""
+    ApiKey.API_VERSIONS: 5,
+    ApiKey.CREATE_TOPICS: 8,
+    ApiKey.DELETE_TOPICS: 4,
+    ApiKey.DESCRIBE_CONFIGS: 8,
+    ApiKey.ALTER_CONFIGS: 6,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS: 12,
+    ApiKey.DESCRIBE_QUORUM: 4,
+    ApiKey.UPDATE_FEATURES: 12,
+    ApiKey.DESCRIBE_CLUSTER: 6,
+    ApiKey.BROKER_REGISTRATION: 8,
+    ApiKey.BROKER_HEARTBEAT: 8,
+    ApiKey.UNREGISTER_BROKER: 3,
+    ApiKey.CONTROLLER_REGISTRATION: 6,
+    ApiKey.ADD_RAFT_VOTER: 2,
+    ApiKey.REMOVE_RAFT_VOTER: 2,
+    ApiKey.UNREGISTER_CONTROLLER: 7,
+    ApiKey.SASL_AUTHENTICATE: 1,
+    ApiKey.CREATE_DELEGATION_TOKEN: 1,
+    ApiKey.RENEW_DELEGATION_TOKEN: 1,
+    ApiKey.EXPIRE_DELEGATION_TOKEN: 1,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN: 1,
+    ApiKey.ALTER_CLIENT_QUOTAS: 6,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS: 1,
+    ApiKey.ALTER_USER_SCRAM_CREDENTIALS: 6,
+    ApiKey.ENVELOPE: 8,
+}
+"""The relative frequency of each API. Writes are more frequent than reads."""

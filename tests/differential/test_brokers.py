@@ -15,65 +15,63 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.messages import MetadataRequest
+from kafkaproto.protocol.addresses import Address
 from mockcontroller import running
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.differential.answers import CLOSED, Response
+from tests.differential.broker_exceptions import AVOIDED
 from tests.differential.broker_side import BrokerSide
+from tests.differential.broker_steps import READS, random_step
+from tests.differential.config_steps import silence_root_logger
+from tests.differential.exceptions import Effect
+from tests.differential.pair import RESPONSE_TIMEOUT_S, Pair, Scenario, Side, Tally
+from tests.differential.steps import NODE_ID, Step
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
-
-from .answers import CLOSED, Answer
-from .broker_exceptions import AVOIDED
-from .broker_steps import READS, random_step
-from .config_steps import quiet_logger
-from .exceptions import Effect
-from .pair import ANSWER_TIMEOUT_S, Pair, Scenario, Side, Tally
-from .steps import NODE_ID, Step
 
 pytestmark = pytest.mark.interop
 
 STEPS = 300
 METADATA_VERSIONS = "4.4", "4.0", "3.9"
-NO_ANSWER_S = 5.0
+HANG_TIMEOUT_S = 5.0
 
 
-class AtBrokers(Pair):
-    """Both are asked at their broker's listener."""
+class BrokerPair(Pair):
+    """A pair that is compared at its broker listeners."""
 
     reads = frozenset(READS)
     avoided = AVOIDED
-    differing = ()
+    allowed_differences = ()
 
     real: BrokerSide
     mock: BrokerSide
 
     def connect(self) -> tuple[Side, Side]:
         assert isinstance(self.node, RealCombined)
-        addresses = self.node.bootstrap_server, self.mock_node.bootstrap_server
-        real, mock = (int(one.rpartition(":")[2]) for one in addresses)
+        mock_port = Address.parse(self.mock_node.bootstrap_server).port
         return (
-            BrokerSide("real", self.node.host, real, self.node.port),
-            BrokerSide("mock", self.mock_node.host, mock, self.mock_node.port),
+            BrokerSide("real", self.node.host, self.node.broker_port, self.node.port),
+            BrokerSide("mock", self.mock_node.host, mock_port, self.mock_node.port),
         )
 
     def wait_for_the_broker(self) -> None:
         """Return once the real broker has read what is committed."""
-        end = self.real.committed()
-        wait_until(lambda: self.real.read() + 1 >= end, "the broker has read the change")
+        end = self.real.read_high_watermark()
+        wait_until(lambda: self.real.read_applied_offset() + 1 >= end, "the broker has read the change")
 
-    def take(self, step: Step) -> Answer:
-        answer = super().take(step)
+    def compare(self, step: Step) -> Response:
+        response = super().compare(step)
         if not self.is_read(step):
             self.wait_for_the_broker()
         message = step.message(self.real.view)
         if isinstance(message, MetadataRequest) and message.allow_auto_topic_creation:
-            wait_until(lambda: self.real.topics() == self.mock.topics(), "both have created the same topics")
-        return answer
+            wait_until(lambda: self.real.list_topics() == self.mock.list_topics(), "both have created the same topics")
+        return response
 
 
 @contextmanager
-def _pair(metadata_version: str, folder: Path, tally: Tally) -> Iterator[AtBrokers]:
-    """Boot both."""
+def running_broker_pair(metadata_version: str, directory: Path, tally: Tally) -> Iterator[BrokerPair]:
     scenario = Scenario(metadata_version)
     authorizer = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -81,68 +79,72 @@ def _pair(metadata_version: str, folder: Path, tally: Tally) -> Iterator[AtBroke
     }
     with (
         RealCombined(
-            scenario.release, NODE_ID, metadata_version=metadata_version, folder=folder, properties=authorizer
+            scenario.release, NODE_ID, metadata_version=metadata_version, folder=directory, properties=authorizer
         ) as real,
         running(
-            authorizer="standard", super_users="User:ANONYMOUS",
-            release="4.4", behaviour="vanilla", node_id=NODE_ID, cluster_id=CLUSTER_ID,
-            metadata_version=metadata_version, broker_listen="127.0.0.1:0",
+            authorizer="standard",
+            super_users="User:ANONYMOUS",
+            release="4.4",
+            behaviour="vanilla",
+            node_id=NODE_ID,
+            cluster_id=CLUSTER_ID,
+            metadata_version=metadata_version,
+            broker_listen="127.0.0.1:0",
         ) as mock,
-    ):  # fmt: skip
-        both = AtBrokers(scenario, real, mock, tally)
+    ):
+        pair = BrokerPair(scenario, real, mock, tally)
         try:
-            yield both
+            yield pair
         finally:
-            for side in both.sides:
+            for side in pair.sides:
                 side.close()
 
 
 @pytest.fixture(autouse=True)
-def _without_the_mocks_log(caplog: pytest.LogCaptureFixture) -> None:
-    # A failure's own text tells what was asked and answered.
+def _silence_mock_log(caplog: pytest.LogCaptureFixture) -> None:
+    # A failure message already has the requests and responses.
     caplog.set_level(logging.CRITICAL, "mockcontroller")
 
 
-def test_l1_the_same_requests_get_the_same_answers(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """Each entry of the table of exceptions is met."""
+def test_l1_mock_broker_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     kafka_tools("4.4.0")
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
     for number in range(ROUNDS):
-        source = random.Random(f"{SEED + number} at brokers")
-        with _pair(METADATA_VERSIONS[number % len(METADATA_VERSIONS)], tmp_path / str(number), tally) as both:
-            both.take(Step(1, quiet_logger))
+        rng = random.Random(f"{SEED + number} at brokers")
+        metadata_version = METADATA_VERSIONS[number % len(METADATA_VERSIONS)]
+        with running_broker_pair(metadata_version, tmp_path / str(number), tally) as pair:
+            pair.compare(Step(1, silence_root_logger))
             for avoided in AVOIDED:
-                both.take(avoided.example)
+                pair.compare(avoided.example)
             for _ in range(STEPS):
-                both.take(random_step(source))
+                pair.compare(random_step(rng))
     print(tally)
     assert sum(tally.compared.values()) > 250 * ROUNDS
-    assert tally.left_out.keys() == {one.name for one in AVOIDED}
+    assert tally.excluded.keys() == {avoided.name for avoided in AVOIDED}
 
 
 @pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make differential")
-def test_what_is_avoided_has_its_effect(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """At the real broker, and not at the mock."""
+def test_avoided_requests_affect_only_the_real_broker(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     kafka_tools("4.4.0")
-    with _pair("4.4", tmp_path, Tally()) as both:
+    with running_broker_pair("4.4", tmp_path, Tally()) as pair:
         for avoided in AVOIDED:
-            if avoided.effect is Effect.ENDS:
-                # That is a controller's end, and is tried there.
+            if avoided.effect is Effect.CRASHES:
+                # This crashes the controller, which test_same_answers.py covers.
                 continue
             print(avoided.name)
             for step in avoided.before:
-                both.take(step)
-            assert both.mock.ask(avoided.example) != CLOSED
-            both.real.answer_timeout_s = NO_ANSWER_S if avoided.effect is Effect.HANGS else ANSWER_TIMEOUT_S
-            both.real.close()
+                pair.compare(step)
+            assert pair.mock.ask(avoided.example) != CLOSED
+            pair.real.response_timeout_s = HANG_TIMEOUT_S if avoided.effect is Effect.HANGS else RESPONSE_TIMEOUT_S
+            pair.real.close()
             if avoided.effect is Effect.HANGS:
                 with pytest.raises(TimeoutError):
-                    both.real.ask(avoided.example)
-                both.real.close()
+                    pair.real.ask(avoided.example)
+                pair.real.close()
                 continue
-            both.real.ask(avoided.example)
-            both.wait_for_the_broker()
+            pair.real.ask(avoided.example)
+            pair.wait_for_the_broker()
             for step in avoided.then:
-                real, mock = (side.plain(step, side.ask(step)) for side in both.sides)
+                real, mock = (side.normalize(step, side.ask(step)) for side in pair.sides)
                 assert real != mock, avoided.name

@@ -20,7 +20,7 @@ from kafkaproto.records.entries import read_entries
 from kafkaproto.records.snapshot import SnapshotReader
 from kafkaproto.sets import SchemaSet
 from tests.differential.command_lines import CREDENTIALS, DIRECTORY_ID, STALE_IDS, generate
-from tests.interop.real_kafka import RealCombined, stale_registration, wait_until
+from tests.interop.real_kafka import RealCombined, add_stale_registration, wait_until
 from tests.interop.resident_tools import resident_tools
 from tests.seeding import SEED
 from tests.unit.tools import in_process
@@ -38,6 +38,7 @@ REGRESSIONS = (
     "-describe -user alice",
     "--alter --user alice --delete-config SCRAM-SHA-256",
 )
+# Patterns for output that varies between runs or differs by design, with their replacements.
 VOLATILE = (
     (r"(?m)^(Could not|Can not) (\w+ \S+( to \d+)?\.)( .*)?$", r"\1 \2"),
     (r"(?m)^The reason for each.*\n", ""),
@@ -52,11 +53,12 @@ VOLATILE = (
 )
 
 
-def run_ours(tool, *arguments):
+def run_our_tool(tool, *arguments):
     return in_process.run(import_module(f"kafkaproto.tools.kafka.{tool.replace('-', '_')}").main, *arguments)
 
 
-def record_text(record, ignored):
+def format_record(record, ignored):
+    """Format a record without the string fields whose names match ``ignored``."""
     fields = SchemaSet.bundled().to_json(record, 0)
     return re.sub(rf"'({ignored})': '[^']*'", "", f"{record.NAME} {fields}")
 
@@ -87,11 +89,11 @@ class Side:
         for name, text in files.items():
             (self.dir / name).write_text(text)
         for stale_id in STALE_IDS:
-            stale_registration(node, stale_id, features=admin.describe_features().supported_features)
+            add_stale_registration(node, stale_id, features=admin.describe_features().supported_features)
         self.position = 0
-        self.appended()
+        self.read_appended_records()
 
-    def appended(self):
+    def read_appended_records(self):
         """The new records of the metadata log, once the broker has published them."""
         (segment,) = self.node.data_folder.glob("__cluster_metadata-0/*.log")
         data = segment.read_bytes()[self.position :]
@@ -102,7 +104,8 @@ class Side:
         # The broker updates its registration by itself after an upgrade.
         return [entry.message for entry in entries if not re.match("RegisterBroker|BrokerReg", entry.message.NAME)]
 
-    def formatted(self):
+    def take_formatted_records(self):
+        """Return the records in the newly formatted directory, and delete it."""
         records = []
         for path in self.dir.glob("new/**/*.checkpoint"):
             with SnapshotReader(path) as reader:
@@ -119,9 +122,9 @@ class Side:
         lines = (line.partition(" are ") for line in out.splitlines())
         return sorted((head, sorted(values.split(", "))) for head, _, values in lines)
 
-    def outcome(self, line):
-        places = {"controller": self.node.bootstrap, "broker": self.node.bootstrap_server, "dir": self.dir}
-        code, out, self.err = self.run(*(argument.format(**places) for argument in line))
+    def run_line(self, line):
+        placeholders = {"controller": self.node.bootstrap, "broker": self.node.bootstrap_server, "dir": self.dir}
+        code, out, self.err = self.run(*(argument.format(**placeholders) for argument in line))
         output = self.parse(out)
         # Only kafka-features reports its failures on stdout.
         if code and line[0] != "kafka-features":
@@ -129,40 +132,52 @@ class Side:
         return {
             "code": code,
             "output": output,
-            "log": sorted(record_text(record, "salt|storedKey|serverKey") for record in self.appended()),
-            "disk": sorted(record_text(record, "voterDirectoryId") for record in self.formatted()),
+            "log": sorted(format_record(record, "salt|storedKey|serverKey") for record in self.read_appended_records()),
+            "disk": sorted(format_record(record, "voterDirectoryId") for record in self.take_formatted_records()),
         }
 
 
+def classify(outcome):
+    if outcome["code"]:
+        return "rejected"
+    return "changed" if outcome["log"] or outcome["disk"] else "read"
+
+
 @pytest.mark.timeout(300 + LINES)
-def test_command_lines_mean_the_same(kafka_tools):
+def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
     options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
     lines = [["kafka-configs", "--bootstrap-server", "{broker}", *line.split()] for line in REGRESSIONS]
-    format_ = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
-    lines += [[*format_, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
+    format_command = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
+    lines += [[*format_command, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
     lines += generate(random.Random(SEED), LINES)
     counts = Counter()
     differences = []
     with (
         resident_tools(kafka_tools("4.4.0")) as run_java,
-        RealCombined("4.4.0", 1, **options) as first,
-        RealCombined("4.4.0", 1, **options) as second,
-        AdminClient(bootstrap_servers=first.bootstrap_server) as first_admin,
-        AdminClient(bootstrap_servers=second.bootstrap_server) as second_admin,
+        RealCombined("4.4.0", 1, **options) as java_node,
+        RealCombined("4.4.0", 1, **options) as python_node,
+        AdminClient(bootstrap_servers=java_node.bootstrap_server) as java_admin,
+        AdminClient(bootstrap_servers=python_node.bootstrap_server) as python_admin,
     ):
-        for node in (first, second):
+        for node in (java_node, python_node):
             for topic in ("--topic=t", "--topic=-t"):
-                assert run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)[0] == 0
-        java = Side(run_java, first, first_admin)
-        python = Side(run_ours, second, second_admin)
+                code, _, _ = run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)
+                assert code == 0
+        java = Side(run_java, java_node, java_admin)
+        python = Side(run_our_tool, python_node, python_admin)
         for line in lines:
-            theirs = java.outcome(line)
-            ours = python.outcome(line)
-            counts["rejected" if theirs["code"] else "changed" if theirs["log"] or theirs["disk"] else "read"] += 1
-            if key := next((key for key in theirs if theirs[key] != ours[key]), None):
-                differences.append(
-                    f"{shlex.join(line)}\n  Kafka: {theirs[key]} {java.err[:400]!r}\n  ours: {ours[key]} {python.err!r}"
-                )
+            expected = java.run_line(line)
+            actual = python.run_line(line)
+            counts[classify(expected)] += 1
+            differing_keys = [key for key in expected if actual[key] != expected[key]]
+            if differing_keys:
+                key = differing_keys[0]
+                differences += [
+                    shlex.join(line),
+                    f"  Kafka: {expected[key]} {java.err[:400]!r}",
+                    f"  ours: {actual[key]} {python.err!r}",
+                ]
+
     print(f"\nseed {SEED}: {len(lines)} lines, {dict(counts)}")
     assert not differences, "\n".join(differences)
-    assert len(counts) == 3
+    assert counts.keys() == {"rejected", "changed", "read"}

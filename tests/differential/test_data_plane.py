@@ -10,23 +10,23 @@ import pytest
 
 from kafkaproto import messages
 from kafkaproto.protocol.error_codes import ErrorCode
+from tests.differential import data_plane_steps as steps
+from tests.differential.broker_side import BrokerSide
+from tests.differential.steps import fixed_step
 from tests.interop.real_kafka import wait_until
 from tests.interop.three_brokers import mock_brokers, real_brokers
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
-from . import data_plane_steps as steps
-from .broker_side import BrokerSide
-
 pytestmark = pytest.mark.interop
 
-_OWN_VALUES = {"errorMessage", "logDir", "port", "topicId", "totalBytes", "usableBytes"}
+_IGNORED_FIELDS = {"errorMessage", "logDir", "port", "topicId", "totalBytes", "usableBytes"}
 
 
 def normalize(value):
     """Ignore order, the grouping of partitions by topic, and the values that each cluster chooses."""
     if isinstance(value, dict):
-        return {key: normalize(item) for key, item in value.items() if key not in _OWN_VALUES}
+        return {key: normalize(item) for key, item in value.items() if key not in _IGNORED_FIELDS}
     if isinstance(value, list):
         if value and isinstance(value[0], dict) and "partitions" in value[0]:
             # The real offsets topic is not empty.
@@ -37,11 +37,13 @@ def normalize(value):
 
 
 class Cluster:
+    """The connections to the three brokers of one side."""
+
     def __init__(self, stack, addresses):
         ports = [int(address.rpartition(":")[2]) for address in addresses]
         self.brokers = [stack.enter_context(closing(BrokerSide("broker", "127.0.0.1", port))) for port in ports]
         for broker in self.brokers:
-            response = broker.ask(steps.constant(2, messages.DescribeLogDirsRequest(topics=None)))
+            response = broker.ask(fixed_step(2, messages.DescribeLogDirsRequest(topics=None)))
             broker.view = steps.BrokerView(broker.view.cluster_id, log_dir=response["results"][0]["logDir"])
 
     def change(self, step):
@@ -52,9 +54,11 @@ class Cluster:
         # A broker reports an offset before it has applied it, so wait for the next one too.
         for _ in range(2):
             self.brokers[0].ask(steps.create_topics("marker"))
-            wait_until(lambda: all("marker" in broker.topics() for broker in self.brokers), "the marker exists")
+            wait_until(lambda: all("marker" in broker.list_topics() for broker in self.brokers), "the marker exists")
             self.brokers[0].ask(steps.delete_topics("marker"))
-            wait_until(lambda: all("marker" not in broker.topics() for broker in self.brokers), "the marker is gone")
+            wait_until(
+                lambda: all("marker" not in broker.list_topics() for broker in self.brokers), "the marker is gone"
+            )
         # Until its followers have fetched, a new leader lets a DeleteRecords request with a short timeout expire.
         for broker in self.brokers:
             topics = broker.ask(steps.await_followers())["topics"]
@@ -63,27 +67,29 @@ class Cluster:
 
 
 def compare(real, mock, phases, rounds):
-    """Yields each request with both responses."""
-    source = random.Random(SEED)
-    apis = real.brokers[0].ask(steps.constant(0, messages.ApiVersionsRequest()))["apiKeys"]
+    """Check that both clusters respond alike, and return the names of the compared APIs."""
+    compared = set()
+    rng = random.Random(SEED)
+    apis = real.brokers[0].ask(fixed_step(0, messages.ApiVersionsRequest()))["apiKeys"]
     served = {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in apis}
     for changes in phases:
         for change in changes:
             real.change(change)
             mock.change(change)
         for _ in range(rounds):
-            for step in steps.list_steps(source, served):
-                index = source.choice([0, 0, 0, 1, 2])
-                responses = [normalize(cluster.brokers[index].ask(step)) for cluster in (real, mock)]
-                yield (index, step.version, step.message(real.brokers[index].view)), *responses
+            for step in steps.list_steps(rng, served):
+                index = rng.choice([0, 0, 0, 1, 2])
+                expected = normalize(real.brokers[index].ask(step))
+                actual = normalize(mock.brokers[index].ask(step))
+                request = step.message(real.brokers[index].view)
+                assert actual == expected, (index, step.version, request)
+                compared.add(request.NAME.removesuffix("Request"))
+    return compared
 
 
 def test_every_version_of_every_api_gets_the_same_response(kafka_tools, tmp_path):
     kafka_tools("4.4.0")
     print(f"KAFKAPROTO_SEED={SEED}")
     with real_brokers(tmp_path) as real, mock_brokers() as mock, ExitStack() as stack:
-        compared = set()
-        for request, expected, actual in compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, 8 * ROUNDS):
-            assert actual == expected, request
-            compared.add(request[-1].NAME.removesuffix("Request"))
+        compared = compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, rounds=8 * ROUNDS)
     assert compared == set(steps.APIS)

@@ -14,19 +14,41 @@ import pytest
 from kafkaproto.messages import AlterClientQuotasRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages import alter_client_quotas_request as quotas
 from kafkaproto.messages import incremental_alter_configs_request as configs
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, release_facts
+from tests.differential.config_steps import BROKER, LOGGER, METRICS, TOPICS, silence_root_logger
+from tests.differential.exceptions import (
+    ALLOWED_DIFFERENCES,
+    AllowedDifference,
+    collect_error_codes,
+    create_topic,
+    update_features,
+)
+from tests.differential.pair import Scenario, Tally, running_pair
+from tests.differential.steps import WEIGHTS, Step, random_step, register_broker, send_heartbeat
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
-
-from .config_steps import BROKER, LOGGER, METRICS, TOPICS, quiet_logger
-from .exceptions import DIFFERING, Differing, _codes, _created, _update
-from .pair import Scenario, Tally, pair
-from .steps import WEIGHTS, Step, random_step, registered, unfenced
 
 pytestmark = pytest.mark.interop
 
 STEPS = 150
-APIS = (18, 32, 33, 44, 49, 55, 57, 60, 62, 64, 70, 80, 81, 94)
+APIS = (
+    ApiKey.API_VERSIONS,
+    ApiKey.DESCRIBE_CONFIGS,
+    ApiKey.ALTER_CONFIGS,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS,
+    ApiKey.ALTER_CLIENT_QUOTAS,
+    ApiKey.DESCRIBE_QUORUM,
+    ApiKey.UPDATE_FEATURES,
+    ApiKey.DESCRIBE_CLUSTER,
+    ApiKey.BROKER_REGISTRATION,
+    ApiKey.UNREGISTER_BROKER,
+    ApiKey.CONTROLLER_REGISTRATION,
+    ApiKey.ADD_RAFT_VOTER,
+    ApiKey.REMOVE_RAFT_VOTER,
+    ApiKey.UNREGISTER_CONTROLLER,
+)
 
 NOT_SENT = {
     # Its Maven dependencies lack Log4j, so the real node fails on loggers.
@@ -37,34 +59,45 @@ NOT_SENT = {
 """By release, the type of config resource that is not compared."""
 
 
-def _without_removed_versions(difference):
-    def kept(response):
-        apis = [(api["apiKey"], api["maxVersion"]) for api in response["apiKeys"] if api["apiKey"] != 7]
+def _differs_only_in_removed_versions(difference):
+    def summarize(response):
+        apis = [
+            (api["apiKey"], api["maxVersion"])
+            for api in response["apiKeys"]
+            if api["apiKey"] != ApiKey.CONTROLLED_SHUTDOWN
+        ]
         features = (sorted(map(str, response.get(name, ()))) for name in ("supportedFeatures", "finalizedFeatures"))
         return response["errorCode"], apis, *features
 
-    return "apiKeys" in difference.real and kept(difference.real) == kept(difference.mock)
+    return "apiKeys" in difference.real and summarize(difference.real) == summarize(difference.mock)
 
 
-REMOVED_VERSIONS = Differing(
-    "removed API versions", "the mock serves only what 4.0 kept", _without_removed_versions, ()
+def _differs_only_in_unregister_message(difference):
+    return difference.message.NAME == "UnregisterBrokerRequest" and len(collect_error_codes(difference)) == 1
+
+
+def _rejects_several_features(difference):
+    rejected_updates = {obstacle.update for obstacle in difference.obstacles}
+    return collect_error_codes(difference) == {ErrorCode.INVALID_UPDATE_VERSION} and len(rejected_updates) > 1
+
+
+REMOVED_VERSIONS = AllowedDifference(
+    "removed API versions", "the mock serves only what 4.0 kept", _differs_only_in_removed_versions, example=()
 )
-NO_MESSAGE = Differing(
-    "UnregisterBroker's error message",
-    "it is empty before 4.1",
-    lambda difference: difference.message.NAME == "UnregisterBrokerRequest" and len(_codes(difference)) == 1,
-    (),
+NO_MESSAGE = AllowedDifference(
+    "UnregisterBroker's error message", "it is empty before 4.1", _differs_only_in_unregister_message, example=()
 )
-FIRST_REJECTION = Differing(
+FIRST_REJECTION = AllowedDifference(
     "which of several rejected features is named",
     "4.0 may check them in another order",
-    lambda difference: _codes(difference) == {95} and len({found.update for found in difference.obstacles}) > 1,
-    (),
+    _rejects_several_features,
+    example=(),
 )
-ALSO_DIFFERING = {"3.9": (REMOVED_VERSIONS, NO_MESSAGE), "4.0": (NO_MESSAGE, FIRST_REJECTION)}
+RELEASE_DIFFERENCES = {"3.9": (REMOVED_VERSIONS, NO_MESSAGE), "4.0": (NO_MESSAGE, FIRST_REJECTION)}
 
 
-def _too_many_records():
+def _generate_oversized_steps():
+    """Yield requests that exceed the limit of 10,000 records per operation."""
     names = [f"n{number}" for number in range(10_001)]
     changes = [configs.AlterableConfig(name=name, value="1") for name in names]
     resource = configs.AlterConfigsResource(resource_type=BROKER, configs=changes)
@@ -75,16 +108,16 @@ def _too_many_records():
     yield Step(1, lambda _: AlterClientQuotasRequest(entries=entries))
 
 
-def _steps(release, source):
-    yield Step(1, quiet_logger)
+def _generate_steps(release, rng):
+    yield Step(1, silence_root_logger)
     for broker_id in (0, 1):
-        yield from (registered(broker_id), unfenced(broker_id))
-    yield from (_created(topic, 0) for topic in TOPICS[:3])
+        yield from (register_broker(broker_id), send_heartbeat(broker_id))
+    yield from (create_topic(topic, 0) for topic in TOPICS[:3])
     apis = [key for key in APIS if key in release_facts(release).apis]
-    for index, key in enumerate(source.choices(apis, [WEIGHTS[key] for key in apis], k=STEPS)):
+    for index, key in enumerate(rng.choices(apis, [WEIGHTS[key] for key in apis], k=STEPS)):
         if index == STEPS // 10:
-            yield _update(("kraft.version", 1))
-        yield random_step(source, key, release=release)
+            yield update_features(("kraft.version", 1))
+        yield random_step(rng, key, release=release)
 
 
 @pytest.mark.timeout(300 * ROUNDS)
@@ -96,13 +129,18 @@ def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, c
     kafka_tools(facts.full)
     scenarios = Scenario("3.7", "static", facts.full), Scenario(release, "dynamic", facts.full)
     for number in range(ROUNDS):
-        with pair(scenarios[number % 2], tmp_path / str(number), tally) as both:
-            both.differing = (*DIFFERING, *ALSO_DIFFERING.get(release, ()))
-            steps = [*_steps(release, random.Random(f"{SEED + number} {release}"))]
-            for step in (*steps, *(() if number else _too_many_records())):
-                request = step.message(both.real.view)
-                if NOT_SENT.get(release) not in (each.resource_type for each in getattr(request, "resources", ())):
-                    both.take(replace(step, version=min(step.version, facts.apis[request.schema().api_key].max)))
-            both.check_the_leader()
-    print(f"{release}: {sum(tally.compared.values())} requests compared; left out: {dict(tally.left_out)}")
+        with running_pair(scenarios[number % 2], tmp_path / str(number), tally) as pair:
+            pair.allowed_differences = (*ALLOWED_DIFFERENCES, *RELEASE_DIFFERENCES.get(release, ()))
+            steps = [*_generate_steps(release, random.Random(f"{SEED + number} {release}"))]
+            if number == 0:
+                steps += _generate_oversized_steps()
+            for step in steps:
+                request = step.message(pair.real.view)
+                resource_types = {resource.resource_type for resource in getattr(request, "resources", ())}
+                if NOT_SENT.get(release) in resource_types:
+                    continue
+                max_version = facts.apis[request.schema().api_key].max
+                pair.compare(replace(step, version=min(step.version, max_version)))
+            pair.assert_leader_unchanged()
+    print(f"{release}: {sum(tally.compared.values())} requests compared; left out: {dict(tally.excluded)}")
     assert sum(tally.compared.values()) > STEPS * ROUNDS / 2

@@ -22,30 +22,29 @@ CONFIGS = 250 * ROUNDS
 
 
 def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accepts(kafka_tools, seed):
-    source = random.Random(seed)
-    configs = [mutate(source, draw_config(source)) for _ in range(CONFIGS)]
+    rng = random.Random(seed)
+    configs = [mutate(rng, draw_config(rng)) for _ in range(CONFIGS)]
     accepted_earlier = set()
     failures = []
     for release in REGISTERING_RELEASES:
-        with InputValidator(kafka_tools(get_measured_version(release)).distribution.jars) as kafka:
-            rejections = dict(enumerate(map(kafka.validate_node, configs)))
-        accepted = {index for index, found in rejections.items() if not found}
-        # Only the node knows whether it has a plugin.
-        reasons = {
-            index: each.reason for index, found in rejections.items() for each in found if not each.missing_plugin
-        }
-        ours = {index for index, config in enumerate(configs) if validate_node(config, release).violations}
+        accepted, reasons = _validate_with_kafka(kafka_tools(get_measured_version(release)), configs)
+        rejected_by_us = {index for index, config in enumerate(configs) if validate_node(config, release).violations}
         newly_rejected = reasons.keys() & accepted_earlier
-        missed = newly_rejected - ours
+        missed = newly_rejected - rejected_by_us
+
         print(
-            f"\n{release}: {len(accepted):,} accepted, of which we reject {len(accepted & ours)}; "
+            f"\n{release}: {len(accepted):,} accepted, of which we reject {len(accepted & rejected_by_us)}; "
             f"{len(newly_rejected):,} newly rejected, of which we miss {len(missed)}; "
-            f"{len(reasons):,} rejected, of which we miss {len(reasons.keys() - ours)}; "
+            f"{len(reasons):,} rejected, of which we miss {len(reasons.keys() - rejected_by_us)}; "
             f"{CONFIGS - len(accepted) - len(reasons)} lack only a plugin"
         )
-        for kind, count in Counter(_name_kind(reasons[index]) for index in reasons.keys() - ours).most_common():
+        for kind, count in Counter(
+            _categorize(reasons[index]) for index in reasons.keys() - rejected_by_us
+        ).most_common():
             print(f"{count:>6}  {kind}")
-        failures += [f"{release} accepts {configs[index]}" for index in accepted & ours]
+
+        # We may never reject a valid config, and may miss 1% of the newly rejected ones.
+        failures += [f"{release} accepts {configs[index]}" for index in accepted & rejected_by_us]
         if release in RELEASES and len(missed) > len(newly_rejected) // 100:
             failures += [f"{release} rejects {configs[index]}: {reasons[index]}" for index in missed]
         accepted_earlier |= accepted
@@ -53,5 +52,21 @@ def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accep
     assert min(len(accepted), len(newly_rejected)) > CONFIGS // 20, "the edits are too harmless or too harmful"
 
 
-def _name_kind(reason):
+def _validate_with_kafka(tools, configs):
+    """Return the indexes of the accepted configs, and a reason for each rejected index."""
+    accepted = set()
+    reasons = {}
+    with InputValidator(tools.distribution.jars) as kafka:
+        for index, config in enumerate(configs):
+            rejections = kafka.validate_node(config)
+            if not rejections:
+                accepted.add(index)
+            for rejection in rejections:
+                # Only the node knows whether it has a plugin.
+                if not rejection.missing_plugin:
+                    reasons[index] = rejection.reason
+    return accepted, reasons
+
+
+def _categorize(reason):
     return re.sub(r"Invalid value .* for configuration (\S+):.*", r"invalid \1", reason)[:120]

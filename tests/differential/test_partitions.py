@@ -1,4 +1,4 @@
-"""N2: the same history of brokers makes the same records about partitions at a real controller and at the mock."""
+"""Compares the partition records that a real controller and the mock write for the same broker history (N2)."""
 
 from __future__ import annotations
 
@@ -9,45 +9,58 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.differential.pair import Scenario, Tally, running_pair
+from tests.differential.partition_histories import SESSION_MS, History
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
-
-from .pair import Scenario, Tally, pair
-from .partition_histories import SESSION_MS, History
 
 pytestmark = pytest.mark.interop
 
 STEPS = 60
 SCENARIOS = (Scenario("4.4"),)
-FURTHER = (
-    Scenario("4.0"), Scenario("3.9"), Scenario("3.5"),
-    Scenario("4.0", release="4.0.2"), Scenario("4.2", release="4.2.1"),
-)  # fmt: skip
-"""Of the long form alone: without eligible leader replicas, without directories, and older releases."""
+LONG_RUN_SCENARIOS = (
+    Scenario("4.0"),
+    Scenario("3.9"),
+    Scenario("3.5"),
+    Scenario("4.0", release="4.0.2"),
+    Scenario("4.2", release="4.2.1"),
+)
+"""These cover clusters without eligible leader replicas, without directories, and on older releases."""
 
 
-def test_n2_the_same_history_makes_the_same_records(
+def test_n2_random_history_writes_the_same_records_as_kafka(
     kafka_tools: GetKafkaTools, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """Topic ids, epochs of brokers and the order that a hash table gives may differ."""
+    """Topic ids, broker epochs and hash order may differ."""
     caplog.set_level(logging.CRITICAL, "mockcontroller")
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
     for number in range(ROUNDS):
-        scenarios = SCENARIOS if number % 2 == 0 else FURTHER
+        scenarios = SCENARIOS if number % 2 == 0 else LONG_RUN_SCENARIOS
         for scenario in scenarios:
             kafka_tools(scenario.release)
-            folder = tmp_path / f"{number}-{scenario.metadata_version}-{scenario.release}"
-            with pair(scenario, folder, tally, session_ms=SESSION_MS) as both:
-                History(both, both.node, both.mock_node, random.Random(f"{SEED + number} {scenario}")).run(STEPS)
+            directory = tmp_path / f"{number}-{scenario.metadata_version}-{scenario.release}"
+            with running_pair(scenario, directory, tally, session_ms=SESSION_MS) as pair:
+                rng = random.Random(f"{SEED + number} {scenario}")
+                History(pair, pair.node, pair.mock_node, rng).run(STEPS)
     print(tally)
 
 
 @pytest.mark.parametrize("scenario", [Scenario("4.4"), Scenario("4.0", release="4.0.2")], ids=str)
-def test_automatic_placement_in_every_broker_state(kafka_tools, tmp_path, scenario):
+def test_replica_placement_matches_kafka_in_every_broker_state(kafka_tools, tmp_path, scenario):
     kafka_tools(scenario.release)
-    with pair(scenario, tmp_path / "node", Tally()) as both:
-        assert History(both, both.node, both.mock_node, random.Random(SEED)).compare_placement() == {
-            "no broker": 0, "absent": 1, "unfenced": 2, "fenced": 2, "leader": 2, "in controlled shutdown": 1,
-            "shut down": 2, "all fenced": 0, "unregistered": 1,
-        }  # fmt: skip
+    with running_pair(scenario, tmp_path / "node", Tally()) as pair:
+        history = History(pair, pair.node, pair.mock_node, random.Random(SEED))
+        highest_replication_factors = history.compare_placement()
+
+    assert highest_replication_factors == {
+        "no broker": 0,
+        "absent": 1,
+        "unfenced": 2,
+        "fenced": 2,
+        "leader": 2,
+        "in controlled shutdown": 1,
+        "shut down": 2,
+        "all fenced": 0,
+        "unregistered": 1,
+    }

@@ -1,4 +1,4 @@
-"""Random requests about users and clients: quotas, credentials, delegation tokens, and what brokers forward."""
+"""Generates random requests for quotas, SCRAM credentials and delegation tokens, and Envelopes that wrap them."""
 
 from __future__ import annotations
 
@@ -28,6 +28,8 @@ from kafkaproto.protocol.releases import release_facts
 PRINCIPAL = b"\0\0\x05User\x06alice\0\0"
 """DefaultPrincipalData, with its version before it."""
 ADDRESS = bytes([127, 0, 0, 1])
+SCRAM_SHA_256 = 1
+SCRAM_SHA_512 = 2
 
 _ENTITIES: Sequence[Sequence[tuple[str, str | None]]] = (
     *([("user", "alice")], [("user", "alice")], [("user", None)], [("client-id", "c")], [("client-id", None)]) * 2,
@@ -40,66 +42,69 @@ _QUOTAS = (
 )  # fmt: skip
 
 
-def alter_client_quotas(source: random.Random, _version: int) -> Message:
-    def operation() -> quotas.OpData:
-        # Quotas that are met would slow the real controller down.
-        value = source.choice([1e6, 2e6, 1e6, 2e6, 0.0, 1e6 + 0.5, -1.0, 3e9, 1e300])
-        return quotas.OpData(key=source.choice(_QUOTAS), value=value, remove=source.random() < 0.3)
+def alter_client_quotas(rng: random.Random, _version: int) -> Message:
+    def draw_operation() -> quotas.OpData:
+        # The valid quotas are high, so that they never throttle the real controller.
+        value = rng.choice([1e6, 2e6, 1e6, 2e6, 0.0, 1e6 + 0.5, -1.0, 3e9, 1e300])
+        return quotas.OpData(key=rng.choice(_QUOTAS), value=value, remove=rng.random() < 0.3)
 
-    def entry() -> quotas.EntryData:
-        entity = [quotas.EntityData(entity_type=kind, entity_name=name) for kind, name in source.choice(_ENTITIES)]
-        return quotas.EntryData(entity=entity, ops=[operation() for _ in range(source.choice([0, 1, 1, 1, 2]))])
+    def draw_entry() -> quotas.EntryData:
+        entity = [quotas.EntityData(entity_type=kind, entity_name=name) for kind, name in rng.choice(_ENTITIES)]
+        return quotas.EntryData(entity=entity, ops=[draw_operation() for _ in range(rng.choice([0, 1, 1, 1, 2]))])
 
-    entries = [entry() for _ in range(source.choice([0, 1, 1, 1, 2]))]
-    return AlterClientQuotasRequest(entries=entries, validate_only=source.random() < 0.2)
+    entries = [draw_entry() for _ in range(rng.choice([0, 1, 1, 1, 2]))]
+    return AlterClientQuotasRequest(entries=entries, validate_only=rng.random() < 0.2)
 
 
-def alter_user_scram_credentials(source: random.Random, _version: int) -> Message:
-    def name() -> str:
-        return source.choice(["alice", "alice", "bob", "bob", "carol", ""])
+def alter_user_scram_credentials(rng: random.Random, _version: int) -> Message:
+    def draw_name() -> str:
+        return rng.choice(["alice", "alice", "bob", "bob", "carol", ""])
 
-    def mechanism() -> int:
-        return source.choice([1, 1, 1, 2, 2, 0, 3])
+    def draw_mechanism() -> int:
+        return rng.choice([SCRAM_SHA_256] * 3 + [SCRAM_SHA_512] * 2 + [0, 3])
 
-    def deletion() -> scram.ScramCredentialDeletion:
-        return scram.ScramCredentialDeletion(name=name(), mechanism=mechanism())
+    def draw_deletion() -> scram.ScramCredentialDeletion:
+        return scram.ScramCredentialDeletion(name=draw_name(), mechanism=draw_mechanism())
 
     return AlterUserScramCredentialsRequest(
-        deletions=[deletion() for _ in range(source.choice([0, 0, 1, 2]))],
+        deletions=[draw_deletion() for _ in range(rng.choice([0, 0, 1, 2]))],
         upsertions=[
             scram.ScramCredentialUpsertion(
-                name=name(), mechanism=mechanism(), iterations=source.choice([4096, 8192, 16384, 4095, 16385]),
-                salt=b"salt", salted_password=source.randbytes(source.choice([32, 64])),
+                name=draw_name(),
+                mechanism=draw_mechanism(),
+                iterations=rng.choice([4096, 8192, 16384, 4095, 16385]),
+                salt=b"salt",
+                salted_password=rng.randbytes(rng.choice([32, 64])),
             )
-            for _ in range(source.choice([0, 1, 1, 2]))
+            for _ in range(rng.choice([0, 1, 1, 2]))
         ],
-    )  # fmt: skip
+    )
 
 
-def sasl_authenticate(source: random.Random, _version: int) -> Message:
-    return SaslAuthenticateRequest(auth_bytes=source.randbytes(3))
+def sasl_authenticate(rng: random.Random, _version: int) -> Message:
+    return SaslAuthenticateRequest(auth_bytes=rng.randbytes(3))
 
 
-def create_delegation_token(source: random.Random, version: int) -> Message:
-    request = CreateDelegationTokenRequest(max_lifetime_ms=source.choice([-1, 1000]))
+def create_delegation_token(rng: random.Random, version: int) -> Message:
+    request = CreateDelegationTokenRequest(max_lifetime_ms=rng.choice([-1, 1000]))
     if version >= 3:
-        request.owner_principal_type, request.owner_principal_name = source.choice([("User", "bob"), (None, None)])
+        request.owner_principal_type, request.owner_principal_name = rng.choice([("User", "bob"), (None, None)])
     return request
 
 
-def renew_delegation_token(source: random.Random, _version: int) -> Message:
-    return RenewDelegationTokenRequest(hmac=source.randbytes(3))
+def renew_delegation_token(rng: random.Random, _version: int) -> Message:
+    return RenewDelegationTokenRequest(hmac=rng.randbytes(3))
 
 
-def expire_delegation_token(source: random.Random, _version: int) -> Message:
-    return ExpireDelegationTokenRequest(hmac=source.randbytes(3))
+def expire_delegation_token(rng: random.Random, _version: int) -> Message:
+    return ExpireDelegationTokenRequest(hmac=rng.randbytes(3))
 
 
-def describe_delegation_token(_source: random.Random, _version: int) -> Message:
+def describe_delegation_token(_rng: random.Random, _version: int) -> Message:
     return DescribeDelegationTokenRequest()
 
 
-def describe_user_scram_credentials(_source: random.Random, _version: int) -> Message:
+def describe_user_scram_credentials(_rng: random.Random, _version: int) -> Message:
     return DescribeUserScramCredentialsRequest()
 
 
@@ -113,22 +118,22 @@ _FORWARDED = {
 }
 
 
-def envelope(source: random.Random, _version: int) -> Message:
-    """Mostly around a request that brokers forward; else around one of any api, empty, or around anything."""
+def envelope(rng: random.Random, _version: int) -> Message:
+    """Draw an Envelope, usually around a valid request."""
     apis = release_facts("4.4").apis
-    key = source.choice(list(_FORWARDED))
-    version = source.randint(apis[key].min, apis[key].max)
-    data = kafkaproto.encode_request(_FORWARDED[key](source, version), version, correlation_id=3, client_id="inner")
+    key = rng.choice(list(_FORWARDED))
+    version = rng.randint(apis[key].min, apis[key].max)
+    data = kafkaproto.encode_request(_FORWARDED[key](rng, version), version, correlation_id=3, client_id="inner")
     data = data[LENGTH_BYTES:]
-    match source.randrange(12):
-        case 0:
-            data = struct.pack(">hhih", source.choice(list(apis)), 0, 1, -1)
-        case 1:
+    match rng.randrange(12):
+        case 0:  # A header of any API, without a body.
+            data = struct.pack(">hhih", rng.choice(list(apis)), 0, 1, -1)
+        case 1:  # An unsupported version.
             data = data[:2] + struct.pack(">h", 99) + data[4:]
         case 2:
-            data = source.randbytes(source.randrange(12))
+            data = rng.randbytes(rng.randrange(12))
     return EnvelopeRequest(
         request_data=data,
-        request_principal=source.choice([PRINCIPAL] * 8 + [b"", b"\0\x09"]),
-        client_host_address=source.choice([ADDRESS] * 8 + [b"", b"1"]),
+        request_principal=rng.choice([PRINCIPAL] * 8 + [b"", b"\0\x09"]),
+        client_host_address=rng.choice([ADDRESS] * 8 + [b"", b"1"]),
     )
