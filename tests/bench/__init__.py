@@ -1,1 +1,1 @@
-"""Measures the codec and the server: `make bench`.  Figures are ratios within one run; none is a test."""
+"""Benchmarks of the codec, the tools and the server: `make bench`. Results are ratios within one run."""

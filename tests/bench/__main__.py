@@ -1,8 +1,8 @@
-"""``python -m tests.bench [--json FILE] [--only PART]``: every row measured in one run, each beside its yardsticks.
+"""``python -m tests.bench [--json FILE] [--only PART]``: runs the benchmarks, each against a baseline ("yardstick").
 
-Absolute times say little on a shared machine; the ratios are what to compare between two runs.  Part ``codec`` is
-measured beside other codecs where they are installed, ``server`` and ``start`` beside a bare trio listener (imports
-beside a bare interpreter).
+Absolute times mean little on a shared machine, so compare the ratios of two runs. ``codec`` is measured against other
+codecs if they are installed, ``server`` and ``start`` against a bare trio listener, and imports against a bare
+interpreter.
 """
 
 from __future__ import annotations
@@ -52,10 +52,11 @@ def main() -> int:
     options = parser.parse_args()
     rows: list[Row] = []
     print(f"{'what':<72} {'this':>12} {'yardstick':>12} {'ratio':>8}")
-    for row in _measured(options.rounds, options.only or _PARTS):
+    for row in _measure_parts(options.rounds, options.only or _PARTS):
         rows.append(row)
         figures = f"{row.own:>12,.2f} {row.yardstick:>12,.2f} {row.ratio:>7.3f}×"
-        print(f"{row.what:<72} {figures}  {row.unit}{' against ' + row.against if row.against else ''}", flush=True)
+        comparison = f" against {row.against}" if row.against else ""
+        print(f"{row.what:<72} {figures}  {row.unit}{comparison}", flush=True)
     more_targets = (
         *inspection.TARGETS,
         *large_messages.TARGETS,
@@ -66,36 +67,36 @@ def main() -> int:
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
     if options.json:
-        found = {
+        document = {
             "python": platform.python_version(),
             "peers": peers.find(),
             "rows": [row.as_json() for row in rows],
             "targets": verdicts,
         }
-        options.json.write_text(json.dumps(found, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
+        options.json.write_text(json.dumps(document, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
     return 0
 
 
-def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
+def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
     if "codec" in parts:
-        yield from codec.rows(rounds)
+        yield from codec.measure_rows(rounds)
     if "start" in parts:
-        yield from starting.rows()
+        yield from starting.measure_rows()
     if "server" in parts:
-        yield from serving.rows()
+        yield from serving.measure_rows()
     if "clusters" in parts:
-        yield from clusters.rows()
+        yield from clusters.measure_rows()
     if "scale" in parts:
-        yield from scale.rows()
+        yield from scale.measure_rows()
     if inspection.PART in parts:
-        yield from inspection.rows()
+        yield from inspection.measure_rows()
     if large_messages.PART in parts:
-        yield from large_messages.rows()
+        yield from large_messages.measure_rows()
     if planner.PART in parts:
-        yield from planner.rows()
+        yield from planner.measure_rows()
     if real_brokers.PART in parts:
-        yield from real_brokers.rows()
-        yield from proxy.rows()
+        yield from real_brokers.measure_rows()
+        yield from proxy.measure_rows()
 
 
 if __name__ == "__main__":

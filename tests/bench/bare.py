@@ -1,4 +1,4 @@
-"""The yardstick of the server rows: a trio listener that answers each frame with a fixed one, reading none."""
+"""The baseline of the server benchmarks: a trio listener that sends a fixed response to each frame, unparsed."""
 
 from __future__ import annotations
 
@@ -6,27 +6,28 @@ import json
 
 import trio
 
-ANSWER = bytes.fromhex("0000000d00000000000000000000880000")
+RESPONSE = bytes.fromhex("0000000d00000000000000000000880000")
+LENGTH_BYTES = 4
 
 
 async def _serve(stream: trio.SocketStream) -> None:
-    held = b""
+    buffer = b""
     async for data in stream:
-        held += data
+        buffer += data
         start = 0
-        answers = 0
-        while len(held) - start >= 4:
-            end = start + 4 + int.from_bytes(held[start : start + 4], "big")
-            if end > len(held):
+        frame_count = 0
+        while len(buffer) - start >= LENGTH_BYTES:
+            end = start + LENGTH_BYTES + int.from_bytes(buffer[start : start + LENGTH_BYTES], "big")
+            if end > len(buffer):
                 break
             start = end
-            answers = answers + 1
-        held = held[start:]
-        await stream.send_all(ANSWER * answers)
+            frame_count += 1
+        buffer = buffer[start:]
+        await stream.send_all(RESPONSE * frame_count)
 
 
 async def main() -> None:
-    """Listen on a free port, say which, and serve until the process ends."""
+    """Listen on a free port, print a ready line with it, and serve until the process ends."""
     async with trio.open_nursery() as nursery:
         listeners = await trio.open_tcp_listeners(0, host="127.0.0.1")
         nursery.start_soon(trio.serve_listeners, _serve, listeners)

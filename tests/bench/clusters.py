@@ -1,4 +1,4 @@
-"""Clusters that one resident process makes, as many as a large suite of tests has, beside processes of their own."""
+"""Compares creating many clusters in one resident process with starting a process for each."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import sys
 import time
 import urllib.request
 from collections.abc import Iterator
+from http import HTTPStatus
 from pathlib import Path
 
 from tests.bench.rows import Row
@@ -17,48 +18,55 @@ _PROCESSES = 10
 _MOCK = [sys.executable, "-m", "mockcontroller"]
 
 
-def rows() -> Iterator[Row]:
-    """Time by the clock, and memory, of one cluster of one node."""
-    process_ms, process_mb = _processes()
-    with subprocess.Popen([*_MOCK, "serve", "--log-level", "error"], stdout=subprocess.PIPE) as serving:
-        assert serving.stdout is not None
-        url = json.loads(serving.stdout.readline())["control"]
-        _make(url)
-        before = _memory_mb(serving.pid)
-        begin = time.perf_counter()
+def measure_rows() -> Iterator[Row]:
+    """Yield the wall time and the memory per single-node cluster."""
+    process_ms, process_mb = _measure_process()
+    with subprocess.Popen([*_MOCK, "serve", "--log-level", "error"], stdout=subprocess.PIPE) as server:
+        assert server.stdout is not None
+        url = json.loads(server.stdout.readline())["control"]
+        _create_cluster(url)
+        before = _read_memory_mb(server.pid)
+        start = time.perf_counter()
         for _ in range(CLUSTERS):
-            _make(url)
-        each_ms = (time.perf_counter() - begin) * 1000 / CLUSTERS
-        each_mb = (_memory_mb(serving.pid) - before) / CLUSTERS
-        serving.terminate()
+            _create_cluster(url)
+        each_ms = (time.perf_counter() - start) * 1000 / CLUSTERS
+        each_mb = (_read_memory_mb(server.pid) - before) / CLUSTERS
+        server.terminate()
     against = "a process for each"
     yield Row(
-        f"a cluster over HTTP, the average of {CLUSTERS:,}", "ms", each_ms, process_ms, against, "cluster", "make"
+        f"a cluster over HTTP, the average of {CLUSTERS:,}",
+        "ms",
+        each_ms,
+        process_ms,
+        against=against,
+        case="cluster",
+        operation="make",
     )
-    yield Row("its memory", "MB", each_mb, process_mb, against, "cluster", "memory")
+    yield Row("its memory", "MB", each_mb, process_mb, against=against, case="cluster", operation="memory")
 
 
-def _make(url: str) -> None:
+def _create_cluster(url: str) -> None:
     request = urllib.request.Request(f"{url}/clusters", b"{}", {"Content-Type": "application/json"})
-    with urllib.request.urlopen(request) as answer:
-        assert answer.status == 201
+    with urllib.request.urlopen(request) as response:
+        assert response.status == HTTPStatus.CREATED
 
 
-def _processes() -> tuple[float, float]:
-    """Milliseconds to the ready line, and MB; the best of several starts."""
-    found = []
+def _measure_process() -> tuple[float, float]:
+    """Return the milliseconds until the ready line and the memory in MB, for the fastest of several starts."""
+    samples = []
     for _ in range(_PROCESSES):
-        begin = time.perf_counter()
+        start = time.perf_counter()
         with subprocess.Popen(
             [*_MOCK, "--listen", "127.0.0.1:0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
         ) as process:
             assert process.stdout is not None
             process.stdout.readline()
-            found.append(((time.perf_counter() - begin) * 1000, _memory_mb(process.pid)))
+            elapsed_ms = (time.perf_counter() - start) * 1000
+            samples.append((elapsed_ms, _read_memory_mb(process.pid)))
             process.terminate()
-    return min(found)
+    return min(samples)
 
 
-def _memory_mb(pid: int) -> float:
+def _read_memory_mb(pid: int) -> float:
     status = Path(f"/proc/{pid}/status").read_text("utf-8")
     return next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmRSS:")) / 1024

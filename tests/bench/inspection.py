@@ -2,7 +2,6 @@
 
 import json
 import os
-import resource
 import shutil
 import socket
 import statistics
@@ -25,11 +24,22 @@ from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench import loading, programs, traffic
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.bench.timing import microseconds
+from tests.bench.timing import read_child_cpu_seconds, time_calls
+from tests.bench.traffic import build_batch, build_produce_exchange
 
 PART = "inspection"
 TARGETS = tuple(
-    Target(f"{case} against {against}", PART, against, (case,), max, must, aim, most=True, part=PART)
+    Target(
+        f"{case} against {against}",
+        operation=PART,
+        against=against,
+        cases=(case,),
+        aggregate=max,
+        must=must,
+        aim=aim,
+        at_most=True,
+        part=PART,
+    )
     for case, against, must, aim in (
         ("to_json of 10,000 partitions", "json.dumps", 2, 1),
         ("from_json of 10,000 partitions", "json.loads", 3, 1),
@@ -43,25 +53,26 @@ TARGETS = tuple(
 _KAFKAPROTO = str(Path(sys.executable).with_name("kafkaproto"))
 
 
-def rows():
+def measure_rows():
     with tempfile.TemporaryDirectory() as directory:
-        yield from json_rows()
-        for measure in (dump_log_rows, explain_rows, tap_rows):
+        yield from measure_json()
+        for measure in (measure_dump_log, measure_explain, measure_tap):
             yield from measure(Path(directory))
 
 
-def _row(case, unit, own, yardstick):
+def _build_row(case, unit, own, yardstick):
     (target,) = [target for target in TARGETS if case in target.cases]
-    return Row(case, unit, own, yardstick, target.against, case, PART)
+    return Row(case, unit, own, yardstick, against=target.against, case=case, operation=PART)
 
 
-def _cpu_seconds(*command, environment=None):
-    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+def _time_command(*command, environment=None):
+    """Return the CPU seconds that a command takes."""
+    before = read_child_cpu_seconds()
     subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True, env=environment)
-    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+    return read_child_cpu_seconds() - before
 
 
-def json_rows():
+def measure_json():
     nodes = {"replica_nodes": [1, 2, 3], "isr_nodes": [1, 2, 3]}
     partitions = [MetadataResponsePartition(partition_index=index, **nodes) for index in range(10)]
     topics = [MetadataResponseTopic(name=f"t{n}", topic_id=uuid.uuid4(), partitions=partitions) for n in range(1000)]
@@ -74,19 +85,19 @@ def json_rows():
         "from_json": lambda: kafkaproto.from_json(MetadataResponse, 12, form),
         "loads": lambda: json.loads(text),
     }
-    times = microseconds(calls, 10)
-    for ours, theirs in (("to_json", "dumps"), ("from_json", "loads")):
-        yield _row(f"{ours} of 10,000 partitions", "µs", times[ours], times[theirs])
+    times = time_calls(calls, rounds=10)
+    for conversion, baseline in (("to_json", "dumps"), ("from_json", "loads")):
+        yield _build_row(f"{conversion} of 10,000 partitions", "µs", times[conversion], times[baseline])
 
 
-def dump_log_rows(directory):
+def measure_dump_log(directory):
     """A metadata log with ten records per batch. The JVM has the options of Kafka's own script."""
     try:
         tools = KafkaTools("4.4.0")
     except KafkaUnavailable as error:
-        print(f"without the rows that need Kafka: {error}")
+        print(f"skipping the rows that need Kafka: {error}")
         return
-    loading.write(directory, 20_000, 10)
+    loading.write(directory, count=20_000, batch_records=10)
     (segment,) = directory.glob("*/*.log")
     batches = list(iter_batches(segment.read_bytes()))
     java = [tools.java, "-Xmx256M", "-XX:+UseG1GC", "-cp", tools.distribution.classpath]
@@ -94,55 +105,71 @@ def dump_log_rows(directory):
         with segment.open("wb") as file:
             offset = 0
             while file.tell() < megabytes * 10**6:
-                for batch in batches:
-                    file.write(restamp(batch.raw, offset, 1))
-                    offset += batch.count
+                for record_batch in batches:
+                    file.write(restamp(record_batch.raw, offset, 1))
+                    offset += record_batch.count
         options = ["--cluster-metadata-decoder", "--files", segment]
-        theirs = _cpu_seconds(*java, main_class("kafka-dump-log", tools.version), *options)
-        yield _row(f"dump-log of {megabytes} MB", "s of CPU", _cpu_seconds(_KAFKAPROTO, "dump-log", *options), theirs)
+        java_s = _time_command(*java, main_class("kafka-dump-log", tools.version), *options)
+        own_s = _time_command(_KAFKAPROTO, "dump-log", *options)
+        yield _build_row(f"dump-log of {megabytes} MB", "s of CPU", own_s, java_s)
 
 
-def explain_rows(directory):
+def measure_explain(directory):
     """tshark prints its line per packet, with its built-in Kafka dissector."""
     if shutil.which("tshark") is None:
-        print("without the row that needs tshark")
+        print("skipping the row that needs tshark")
         return
     path = directory / "traffic.pcap"
     with path.open("wb") as file:
-        traffic.write_capture(file, 50 * 10**6, traffic.mixed())
-    commands = [_KAFKAPROTO, "explain", "--file", path], ["tshark", "-n", "-d", "tcp.port==9092,kafka", "-r", path]
+        traffic.write_capture(file, 50 * 10**6, traffic.build_mixed_exchanges())
+    explain = [_KAFKAPROTO, "explain", "--file", path]
+    tshark = ["tshark", "-n", "-d", "tcp.port==9092,kafka", "-r", path]
     # An installed package has its bytecode, so the first pair writes it, whatever this environment says.
     environment = {**os.environ, "PYTHONPYCACHEPREFIX": str(directory / "bytecode"), "PYTHONDONTWRITEBYTECODE": ""}
-    pairs = [[_cpu_seconds(*command, environment=environment) for command in commands] for _ in range(5)]
-    yield _row("explain of a 50 MB capture", "s of CPU", *map(min, zip(*pairs, strict=True)))
+    explain_times = []
+    tshark_times = []
+    for _ in range(5):
+        explain_times.append(_time_command(*explain, environment=environment))
+        tshark_times.append(_time_command(*tshark, environment=environment))
+    yield _build_row("explain of a 50 MB capture", "s of CPU", min(explain_times), min(tshark_times))
 
 
-def tap_rows(directory):
+def measure_tap(directory):
     """Consecutive fetches of single-record batches from kfake, by a client that only decodes the response."""
-    kfake = programs.kfake(directory)
+    kfake = programs.build_kfake(directory)
     if kfake is None:
         return
-    with _process(kfake) as ready:
+    with _start_process(kfake) as ready:
         server = json.loads(ready)["bootstrap_controller"]
-        tap = _process(_KAFKAPROTO, "tap", "--listen", "127.0.0.1:0", "--to", server)
-        with tap as listening, _client(server) as direct, _client(listening.split()[-1]) as tapped:
+        tap = _start_process(_KAFKAPROTO, "tap", "--listen", "127.0.0.1:0", "--to", server)
+        with tap as listening, _connect(server) as direct, _connect(listening.split()[-1]) as tapped:
             topic = CreatableTopic(name=traffic.TOPIC, num_partitions=1, replication_factor=1)
-            fetch = traffic.fetch_request(direct(CreateTopicsRequest(topics=[topic]), 7).topics[0].topic_id)
-            request, _, version = traffic.produce(traffic.batch(1))
+            created = direct(CreateTopicsRequest(topics=[topic]), version=7)
+            fetch = traffic.build_fetch_request(created.topics[0].topic_id)
+            request, _, version = build_produce_exchange(build_batch(1))
             for _ in range(4000):
                 direct(request, version)
-            times = {tapped: [], direct: []}
+
+            tapped_ms = []
+            direct_ms = []
             for _ in range(15):
-                for send, rounds in times.items():
-                    start = time.perf_counter()
-                    for _ in range(20):
-                        assert len(send(fetch, 17).responses[0].partitions[0].records) > 10**6
-                    rounds.append((time.perf_counter() - start) / 20 * 1000)
-    yield _row("tap, 1 MB Fetch responses", "ms of wall time", *map(statistics.median, times.values()))
+                tapped_ms.append(_time_fetch(tapped, fetch))
+                direct_ms.append(_time_fetch(direct, fetch))
+    yield _build_row(
+        "tap, 1 MB Fetch responses", "ms of wall time", statistics.median(tapped_ms), statistics.median(direct_ms)
+    )
+
+
+def _time_fetch(send, request, count=20):
+    """Return the mean milliseconds of a fetch."""
+    start = time.perf_counter()
+    for _ in range(count):
+        assert len(send(request, version=17).responses[0].partitions[0].records) > 10**6
+    return (time.perf_counter() - start) / count * 1000
 
 
 @contextmanager
-def _process(*command):
+def _start_process(*command):
     """Yields the first line of a process; ``cat`` discards the rest."""
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         ready = process.stdout.readline()
@@ -154,7 +181,7 @@ def _process(*command):
 
 
 @contextmanager
-def _client(address):
+def _connect(address):
     with socket.create_connection(address.split(":"), timeout=30) as connection, connection.makefile("rb") as file:
 
         def send(request, version):

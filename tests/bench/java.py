@@ -1,5 +1,7 @@
-"""Kafka's own serializers on the same bytes, warm, in a process of their own; case ``a`` under the older key 64, whose
-request is the same."""
+"""Times Kafka's own serializers on the sample messages, in a warmed-up JVM.
+
+Case ``a`` uses UnregisterBroker, whose request has the same layout as UnregisterController.
+"""
 
 from __future__ import annotations
 
@@ -14,20 +16,21 @@ _HERE = Path(__file__).parent
 _TIMEOUT_S = 300
 
 
-def measured() -> dict[str, tuple[float, float]]:
-    """µs to decode and to encode by the letter of the case; empty, with a line that says why, where there is none."""
+def measure() -> dict[str, tuple[float, float]]:
+    """Return the µs to decode and to encode each case, by letter. If Java cannot run, print why and return nothing."""
     try:
         classpath = KafkaDistribution.fetch("4.4.0").classpath
         command = [str(find_java()), "-cp", classpath, str(_HERE / "Warm.java"), str(_HERE / "samples")]
     except KafkaUnavailable as error:
-        print(f"without rows of Java: {error}")
+        print(f"skipping the Java rows: {error}")
         return {}
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=_TIMEOUT_S)
-    if done.returncode:
-        print(f"without rows of Java: {(done.stderr.strip().splitlines() or ['no reason given'])[0]}")
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=_TIMEOUT_S)
+    if result.returncode:
+        errors = result.stderr.strip().splitlines() or ["no reason given"]
+        print(f"skipping the Java rows: {errors[0]}")
         return {}
-    found = {}
-    for line in done.stdout.splitlines():
+    times = {}
+    for line in result.stdout.splitlines():
         case, decode, encode = line.split()
-        found[case] = float(decode), float(encode)
-    return found
+        times[case] = float(decode), float(encode)
+    return times

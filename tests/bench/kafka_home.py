@@ -1,4 +1,4 @@
-"""``python -m tests.bench.kafka_home``: a plan with ``--kafka-home`` beside one without, as whole processes."""
+"""``python -m tests.bench.kafka_home``: compares the time and memory of a plan with and without ``--kafka-home``."""
 
 import json
 import subprocess
@@ -26,9 +26,9 @@ def measure(directory, *options):
     """The seconds of wall time, and the peak MB of Python and of Java."""
     arguments = ["plan", "--from", directory, "--release-version", "4.4", "--format", "json", *options]
     start = time.perf_counter()
-    done = subprocess.run([sys.executable, "-c", _COMMAND, *arguments], capture_output=True, text=True, check=True)
+    result = subprocess.run([sys.executable, "-c", _COMMAND, *arguments], capture_output=True, text=True, check=True)
     seconds = time.perf_counter() - start
-    report, memory = map(json.loads, done.stdout.splitlines())
+    report, memory = map(json.loads, result.stdout.splitlines())
     assert not any(" rejects " in blocker for blocker in report["blockers"]), "a replay that ends early would be fast"
     return seconds, *memory
 
@@ -37,9 +37,14 @@ def main():
     home = KafkaDistribution.fetch("4.4.0").folder
     for partitions in SIZES:
         with tempfile.TemporaryDirectory() as directory:
-            outdated_cluster.write(Path(directory), partitions, BROKERS, frozenset())
-            pairs = [(measure(directory), measure(directory, "--kafka-home", home)) for _ in range(ROUNDS)]
-        (plain_s, plain_mb, _), (seconds, python_mb, java_mb) = map(min, zip(*pairs, strict=True))
+            outdated_cluster.write(Path(directory), partitions, BROKERS, gone=frozenset())
+            plain_runs = []
+            java_runs = []
+            for _ in range(ROUNDS):
+                plain_runs.append(measure(directory))
+                java_runs.append(measure(directory, "--kafka-home", home))
+        plain_s, plain_mb, _ = min(plain_runs)
+        seconds, python_mb, java_mb = min(java_runs)
         print(
             f"{partitions:>7,} partitions: {seconds:.1f} s against {plain_s:.1f} s ({seconds / plain_s:.1f}×); "
             f"{python_mb:.0f} MB and Java's {java_mb:.0f} MB against {plain_mb:.0f} MB "

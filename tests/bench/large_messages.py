@@ -10,11 +10,12 @@ import kafkaproto
 from kafkaproto import UnknownTag
 from kafkaproto.messages import MetadataRequest, RequestHeader
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.records import Compression, Record, encode_batch
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.bench.traffic import produce
+from tests.bench.traffic import build_produce_exchange
 
 PART = "large-messages"
 FULL_COUNT = 10**6
@@ -24,22 +25,23 @@ _TENTH = "a tenth of the size"
 _TAGS_PER_TOPIC = 100
 
 
-def _topics(count):
+def _encode_topics(count):
+    """Encode the body of a Metadata v1 request with ``count`` topics named "a"."""
     return count.to_bytes(4) + b"\0\1a" * count
 
 
-def _request_frame(count):
-    header = RequestHeader(request_api_key=3, request_api_version=1, client_id="bench")
-    return with_length(kafkaproto.encode(header, 1) + _topics(count))
+def _encode_request_frame(count):
+    header = RequestHeader(request_api_key=ApiKey.METADATA, request_api_version=1, client_id="bench")
+    return with_length(kafkaproto.encode(header, 1) + _encode_topics(count))
 
 
-def _unknown_tags(count):
+def _encode_unknown_tags(count):
     tags = [UnknownTag(number, b"a") for number in range(_TAGS_PER_TOPIC)]
     topic = MetadataRequestTopic(name="a", unknown_tagged_fields=tags)
     return kafkaproto.encode(MetadataRequest(topics=[topic] * (count // _TAGS_PER_TOPIC)), 9)
 
 
-def _tagged_array(count):
+def _encode_tagged_array(count):
     """A PartitionChangeRecord whose only tagged field is the ISR."""
     message = kafkaproto.SchemaSet.bundled().message("PartitionChangeRecord")(isr=list(range(count)))
     return kafkaproto.encode(message, 0)
@@ -47,16 +49,16 @@ def _tagged_array(count):
 
 def build_produce_frame(count, compression=Compression.NONE):
     batch = encode_batch([Record(b"a", offset=offset) for offset in range(count)], compression=compression)
-    request, _, version = produce(batch)
+    request, _, version = build_produce_exchange(batch)
     return kafkaproto.encode_request(request, version)
 
 
 SHAPES = {
-    "topics": (_topics, ["MetadataRequest", "1"], 0),
-    "topics in a request frame": (_request_frame, [], 0),
-    "topics, damaged at the end": (lambda count: _topics(count)[:-1], ["MetadataRequest", "1"], 1),
-    "unknown tags": (_unknown_tags, ["MetadataRequest", "9"], 0),
-    "int32s in a tagged field": (_tagged_array, ["PartitionChangeRecord", "0"], 0),
+    "topics": (_encode_topics, ["MetadataRequest", "1"], 0),
+    "topics in a request frame": (_encode_request_frame, [], 0),
+    "topics, damaged at the end": (lambda count: _encode_topics(count)[:-1], ["MetadataRequest", "1"], 1),
+    "unknown tags": (_encode_unknown_tags, ["MetadataRequest", "9"], 0),
+    "int32s in a tagged field": (_encode_tagged_array, ["PartitionChangeRecord", "0"], 0),
     "records": (build_produce_frame, ["--request-frame"], 0),
     "compressed records": (lambda count: build_produce_frame(count, Compression.ZSTD), ["--request-frame"], 0),
 }
@@ -64,8 +66,28 @@ SHAPES = {
 
 _MEASURED = (("topics", "text"), ("topics", "json"), ("records", "text"))
 TARGETS = (
-    Target("explain of a million elements, memory against 300 MB", PART, _LIMIT, (PART,), max, 1, None, True, PART),
-    Target("explain of a million elements, time against a tenth", PART, _TENTH, (PART,), max, 13, 10, True, PART),
+    Target(
+        "explain of a million elements, memory against 300 MB",
+        operation=PART,
+        against=_LIMIT,
+        cases=(PART,),
+        aggregate=max,
+        must=1,
+        aim=None,
+        at_most=True,
+        part=PART,
+    ),
+    Target(
+        "explain of a million elements, time against a tenth",
+        operation=PART,
+        against=_TENTH,
+        cases=(PART,),
+        aggregate=max,
+        must=13,
+        aim=10,
+        at_most=True,
+        part=PART,
+    ),
 )
 
 _EXPLAIN = """
@@ -79,16 +101,16 @@ sys.exit(code)
 """
 
 
-def rows():
+def measure_rows():
     if sys.platform != "linux":
-        print("without the rows of large messages: their memory is read from Linux's /proc")
+        print("skipping the rows of large messages: their memory is read from Linux's /proc")
         return
     for shape, output_format in _MEASURED:
         _, tenth_seconds = measure(shape, output_format, FULL_COUNT // 10)
         peak_mb, seconds = measure(shape, output_format, FULL_COUNT)
-        what = f"explain of a million {shape} as {output_format}"
-        yield Row(f"{what}, peak memory", "MB", peak_mb, MEMORY_LIMIT_MB, _LIMIT, PART, PART)
-        yield Row(f"{what}, processor time", "s", seconds, tenth_seconds, _TENTH, PART, PART)
+        title = f"explain of a million {shape} as {output_format}"
+        yield Row(f"{title}, peak memory", "MB", peak_mb, MEMORY_LIMIT_MB, against=_LIMIT, case=PART, operation=PART)
+        yield Row(f"{title}, processor time", "s", seconds, tenth_seconds, against=_TENTH, case=PART, operation=PART)
 
 
 def measure(shape, output_format, count):

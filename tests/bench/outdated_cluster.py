@@ -30,7 +30,9 @@ _LEVEL = _RELEASE.latest_production_metadata_version.level
 
 def write(root, partitions, brokers, gone):
     """The brokers in ``gone`` are fenced and in no ISR, and have no partition's only replica."""
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, _VOTERS[0], _directory(_VOTERS[0])))
+    write_meta_properties(
+        root / "meta.properties", MetaProperties(CLUSTER_ID, _VOTERS[0], _build_directory_id(_VOTERS[0]))
+    )
     voters = [Voter(voter_id, endpoints=(("CONTROLLER", f"controller-{voter_id}", 9093),)) for voter_id in _VOTERS]
     header = {"base_offset": 0, "leader_epoch": 1, "timestamp": 1_790_000_000_000}
     records = _generate_records(partitions, range(1, brokers + 1), gone)
@@ -40,7 +42,7 @@ def write(root, partitions, brokers, gone):
             log.append(metadata_batch(batch, **header), 1)
 
 
-def _directory(node_id):
+def _build_directory_id(node_id):
     return uuid.UUID(int=1000 + node_id)
 
 
@@ -51,40 +53,42 @@ def _generate_records(partitions, broker_ids, gone):
     yield _set_config(ConfigResourceType.BROKER, "", "min.insync.replicas", 2)
     for voter_id in _VOTERS:
         endpoints = [Endpoint("CONTROLLER", f"controller-{voter_id}", 9093)]
-        yield bootstrap.registration_record(voter_id, _directory(voter_id), ranges, endpoints), 0
+        yield bootstrap.registration_record(voter_id, _build_directory_id(voter_id), ranges, endpoints), 0
     for broker_id in broker_ids:
         broker = BrokerRegistration(
             broker_id,
             broker_id,
-            _directory(broker_id),
+            _build_directory_id(broker_id),
             (Endpoint("PLAINTEXT", f"broker-{broker_id}", 9092),),
             tuple(FeatureRange(name, *levels) for name, levels in ranges.items()),
             rack=f"rack-{broker_id % _RACKS}",
             fenced=broker_id in gone,
-            log_dirs=(_directory(broker_id),),
+            log_dirs=(_build_directory_id(broker_id),),
         )
         yield broker.record(_LEVEL), 3
-    source = random.Random(1)
+    rng = random.Random(1)
     number = 0
     while partitions:
-        count = min(source.choice(_PARTITION_COUNTS), partitions)
-        yield from _generate_topic(source, number, count, broker_ids, gone)
+        count = min(rng.choice(_PARTITION_COUNTS), partitions)
+        yield from _generate_topic(rng, number, count, broker_ids, gone)
         partitions -= count
         number += 1
 
 
-def _generate_topic(source, number, count, broker_ids, gone):
+def _generate_topic(rng, number, count, broker_ids, gone):
     name = f"{TOPIC_PREFIX}{number}"
-    topic_id = uuid.UUID(int=source.getrandbits(128))
+    topic_id = uuid.UUID(int=rng.getrandbits(128))
     yield messages.TopicRecord(name=name, topic_id=topic_id), 0
-    yield _set_config(ConfigResourceType.TOPIC, name, "retention.ms", 3_600_000 * source.randint(1, 168))
-    if number % 50 == 1:
+    yield _set_config(ConfigResourceType.TOPIC, name, "retention.ms", 3_600_000 * rng.randint(1, 168))
+    needs_all_replicas = number % 50 == 1
+    has_single_replica = number % 50 == 0
+    if needs_all_replicas:
         yield _set_config(ConfigResourceType.TOPIC, name, "min.insync.replicas", 3)
-    if number % 50 == 0:
+    if has_single_replica:
         racks = [[broker_id for broker_id in broker_ids if broker_id not in gone]]
     else:
         racks = [broker_ids[first::_RACKS] for first in range(_RACKS)]
-    starts = [source.randrange(len(rack)) for rack in racks]
+    starts = [rng.randrange(len(rack)) for rack in racks]
     for index in range(count):
         replicas = [rack[(start + index) % len(rack)] for rack, start in zip(racks, starts, strict=True)]
         preferred = index % len(replicas)
@@ -98,7 +102,7 @@ def _generate_topic(source, number, count, broker_ids, gone):
             leader=isr[0],
             leader_epoch=0,
             partition_epoch=0,
-            directories=[_directory(replica) for replica in replicas],
+            directories=[_build_directory_id(replica) for replica in replicas],
         )
         yield partition, 2
 

@@ -24,15 +24,33 @@ GONE_BROKER = 100
 LOADING = "loading"
 LISTED_TOPICS = "100 topics"
 TARGETS = (
-    Target("a plan against loading the metadata", PART, LOADING, ("plan",), max, 2, None, most=True, part=PART),
     Target(
-        "the longest list of topics against 100", PART, LISTED_TOPICS, ("list",), max, 1, None, most=True, part=PART
+        "a plan against loading the metadata",
+        operation=PART,
+        against=LOADING,
+        cases=("plan",),
+        aggregate=max,
+        must=2,
+        aim=None,
+        at_most=True,
+        part=PART,
+    ),
+    Target(
+        "the longest list of topics against 100",
+        operation=PART,
+        against=LISTED_TOPICS,
+        cases=("list",),
+        aggregate=max,
+        must=1,
+        aim=None,
+        at_most=True,
+        part=PART,
     ),
 )
 _ROUNDS = 9
 
 
-def rows():
+def measure_rows():
     for gone in (frozenset(), frozenset({GONE_BROKER})):
         with tempfile.TemporaryDirectory() as directory:
             outdated_cluster.write(Path(directory), PARTITIONS, BROKERS, gone)
@@ -40,24 +58,31 @@ def rows():
 
 
 def measure(directory, gone):
-    """The best of some alternating rounds."""
+    """Yield the best planning time of alternating rounds, and the size of the plan's topic lists."""
     loading_ms = []
     planning_ms = []
     for _ in range(_ROUNDS):
         loading_ms.append(_time(partial(load_metadata, directory)))
         planning_ms.append(_time(partial(make_plan, directory, gone, "json")))
-    text, document = (make_plan(directory, gone, form) for form in ("text", "json"))
+    text = make_plan(directory, gone, "text")
+    document = make_plan(directory, gone, "json")
     steps = json.loads(document)["plan"]
     _check_steps(steps, gone)
-    what = f"plan, {PARTITIONS:,} partitions, {BROKERS} brokers, {len(gone)} gone"
-    yield Row(what, "ms", min(planning_ms), min(loading_ms), LOADING, "plan", PART)
+    title = f"plan, {PARTITIONS:,} partitions, {BROKERS} brokers, {len(gone)} gone"
+    yield Row(title, "ms", min(planning_ms), min(loading_ms), against=LOADING, case="plan", operation=PART)
     in_text = max(line.count(outdated_cluster.TOPIC_PREFIX) for line in text.splitlines())
     yield Row(
-        f"most topics in a line of its text ({len(text):,} bytes)", "topics", in_text, 100, LISTED_TOPICS, "list", PART
+        f"most topics in a line of its text ({len(text):,} bytes)",
+        "topics",
+        in_text,
+        100,
+        against=LISTED_TOPICS,
+        case="list",
+        operation=PART,
     )
     in_json = max(map(_count_topics, _list_leaves(json.loads(document))))
-    what = f"most topics in a value of its JSON ({len(document):,} bytes)"
-    yield Row(what, "topics", in_json, 100, LISTED_TOPICS, "list", PART)
+    title = f"most topics in a value of its JSON ({len(document):,} bytes)"
+    yield Row(title, "topics", in_json, 100, against=LISTED_TOPICS, case="list", operation=PART)
 
 
 def load_metadata(directory):
@@ -66,9 +91,9 @@ def load_metadata(directory):
         load(MetadataDirectory.find(directory))
 
 
-def make_plan(directory, gone, form):
+def make_plan(directory, gone, output_format):
     """The output of the whole command."""
-    arguments = ["plan", "--from", str(directory), "--release-version", "4.4", "--format", form]
+    arguments = ["plan", "--from", str(directory), "--release-version", "4.4", "--format", output_format]
     arguments += [f"--gone={broker_id}" for broker_id in gone]
     with redirect_stdout(io.StringIO()) as output:
         kafka_upgrade.main(arguments)
@@ -76,7 +101,7 @@ def make_plan(directory, gone, form):
 
 
 def _time(job):
-    """In ms. Each job frees its metadata image within that time."""
+    """Return a job's CPU time in ms, which includes freeing its metadata image."""
     gc.collect()
     start = time.process_time()
     job()
@@ -84,7 +109,7 @@ def _time(job):
 
 
 def _check_steps(steps, gone):
-    """A plan that gave up early would be fast."""
+    """Check that the plan is complete, since one that gave up early would look fast."""
     remaining = set(range(1, BROKERS + 1)) - gone
     assert all(step["done"] for step in steps)
     assert remaining <= {restart["nodeId"] for step in steps for restart in step["restarts"]}
@@ -95,10 +120,12 @@ def _check_steps(steps, gone):
 def _list_leaves(value):
     """The scalars of a JSON value, and its lists of scalars."""
     if isinstance(value, dict):
-        value = [[item] if not isinstance(item, dict | list) else item for item in value.values()]
-    if not any(isinstance(item, dict | list) for item in value):
+        children = list(value.values())
+    elif isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
+        children = value
+    else:
         return [value]
-    return [leaf for item in value for leaf in _list_leaves(item)]
+    return [leaf for child in children for leaf in _list_leaves(child)]
 
 
 def _count_topics(leaf):

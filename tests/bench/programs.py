@@ -1,4 +1,4 @@
-"""The programs of the benchmark that aren't in Python, built for each run where there are the tools for it."""
+"""Builds the benchmark's C and Go programs, if their compilers are available."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ _HERE = Path(__file__).parent
 _TIMEOUT_S = 600
 
 
-def load(folder: Path) -> Path | None:
-    """``load.c``, which asks a server as fast as that answers."""
-    return _built(folder / "load", [*shlex.split(os.environ.get("CC", "cc")), "-O2", "load.c"], _HERE)
+def build_load_generator(directory: Path) -> Path | None:
+    """Build ``load.c``, which sends requests as fast as a server responds."""
+    return _build(directory / "load", [*shlex.split(os.environ.get("CC", "cc")), "-O2", "load.c"], _HERE)
 
 
-def kfake(folder: Path) -> Path | None:
-    """franz-go's kfake, a mock of brokers in Go."""
-    return _built(folder / "kfake", ["go", "build"], _HERE / "go")
+def build_kfake(directory: Path) -> Path | None:
+    """Build franz-go's kfake, a mock broker in Go."""
+    return _build(directory / "kfake", ["go", "build"], _HERE / "go")
 
 
-def _built(program: Path, command: list[str], source: Path) -> Path | None:
-    """The program, or ``None`` if it can't be built. Then a line says why its rows are missing."""
+def _build(program: Path, command: list[str], source: Path) -> Path | None:
+    """Return the program's path. If the build fails, print the reason and return ``None``."""
     command = [*command, "-o", str(program.resolve())]
     try:
-        done = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False, timeout=_TIMEOUT_S)
+        result = subprocess.run(command, cwd=source, capture_output=True, text=True, check=False, timeout=_TIMEOUT_S)
     except (OSError, subprocess.TimeoutExpired) as error:
-        print(f"without the rows that need {program.name}: {error}")
+        print(f"skipping the rows that need {program.name}: {error}")
         return None
-    if done.returncode:
-        reason = (done.stderr.strip().splitlines() or ["no reason given"])[-1]
-        print(f"without the rows that need {program.name}: {reason}")
+    if result.returncode:
+        reason = (result.stderr.strip().splitlines() or ["no reason given"])[-1]
+        print(f"skipping the rows that need {program.name}: {reason}")
         return None
     return program

@@ -5,7 +5,7 @@ import statistics
 import subprocess
 import sys
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
@@ -19,7 +19,15 @@ from tests.bench.targets import Target
 DIRECT = "a direct connection"
 TARGETS = (
     Target(
-        "100 MB through the proxy against directly", PART, DIRECT, ("records",), max, 1.5, None, most=True, part=PART
+        "100 MB through the proxy against directly",
+        operation=PART,
+        against=DIRECT,
+        cases=("records",),
+        aggregate=max,
+        must=1.5,
+        aim=None,
+        at_most=True,
+        part=PART,
     ),
 )
 RECORD_COUNT = 100_000
@@ -30,28 +38,32 @@ _ROUNDS = 9
 _TIMEOUT_S = 120
 
 
-def rows():
+def measure_rows():
     try:
         KafkaTools(VERSION)
     except KafkaUnavailable as error:
-        print(f"without the rows of the proxy: {error}")
+        print(f"skipping the rows of the proxy: {error}")
         return
-    for where, start in (("own process", _start_process), ("the client's process", _start_embedded)):
-        with ExitStack() as stack:
-            servers = {proxied: stack.enter_context(start(proxied)) for proxied in (True, False)}
-            times = {proxied: [] for proxied in servers}
+    for location, start in (("own process", _start_process), ("the client's process", _start_embedded)):
+        proxied_s = []
+        direct_s = []
+        with start(proxied=True) as proxied_server, start(proxied=False) as direct_server:
             for number in range(_WARM_UP_ROUNDS + _ROUNDS):
-                for proxied, server in servers.items():
-                    times[proxied].append(_produce_and_consume(server, first_offset=number * RECORD_COUNT))
-        medians = {proxied: statistics.median(values[_WARM_UP_ROUNDS:]) * 1000 for proxied, values in times.items()}
-        what = f"produce and consume 100 MB, mock in {where}"
-        yield Row(what, "ms", medians[True], medians[False], DIRECT, "records", PART)
+                first_offset = number * RECORD_COUNT
+                proxied_s.append(_produce_and_consume(proxied_server, first_offset))
+                direct_s.append(_produce_and_consume(direct_server, first_offset))
+        proxied_ms = statistics.median(proxied_s[_WARM_UP_ROUNDS:]) * 1000
+        direct_ms = statistics.median(direct_s[_WARM_UP_ROUNDS:]) * 1000
+        title = f"produce and consume 100 MB, mock in {location}"
+        yield Row(title, "ms", proxied_ms, direct_ms, against=DIRECT, case="records", operation=PART)
 
 
 @contextmanager
 def _start_process(proxied):
     command = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--end-with-stdin"]
-    command += [f"--topic={_TOPIC}", *(["--proxy-brokers"] if proxied else [])]
+    command.append(f"--topic={_TOPIC}")
+    if proxied:
+        command.append("--proxy-brokers")
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as mock:
         yield json.loads(mock.stdout.readline())["bootstrap_server"]
 
@@ -63,7 +75,7 @@ def _start_embedded(proxied):
 
 
 def _produce_and_consume(server, first_offset):
-    """The seconds that it takes. Both clients are connected before, since their retry timers would hide the proxy."""
+    """Return the elapsed seconds. Both clients connect first, since their retry timers would hide the proxy's cost."""
     settings = {"bootstrap.servers": server, "log_level": 0}
     producer = Producer({**settings, "queue.buffering.max.messages": RECORD_COUNT})
     # By default the consumer pauses for a second whenever its queue is full.

@@ -26,16 +26,26 @@ PART = "real-brokers"
 VERSION = "4.4.0"
 COMBINED = "a combined node without an archive"
 TARGETS = (
-    Target(f"--real-brokers 1 against {COMBINED}", PART, COMBINED, ("start",), max, 0.5, None, most=True, part=PART),
+    Target(
+        f"--real-brokers 1 against {COMBINED}",
+        operation=PART,
+        against=COMBINED,
+        cases=("start",),
+        aggregate=max,
+        must=0.5,
+        aim=None,
+        at_most=True,
+        part=PART,
+    ),
 )
 _PAIRS = 9
 
 
-def rows():
+def measure_rows():
     try:
         tools = KafkaTools(VERSION)
     except KafkaUnavailable as error:
-        print(f"without the rows that need Kafka: {error}")
+        print(f"skipping the rows that need Kafka: {error}")
         return
     ArchiveWriter(tools).write()
     assert tools.class_archive.find(), f"no archive; see {tools.class_archive.failure_file}"
@@ -44,9 +54,10 @@ def rows():
         env = {**os.environ, "PYTHONPYCACHEPREFIX": bytecode, "PYTHONDONTWRITEBYTECODE": ""}
         time_mock(env)
         pairs = [(time_mock(env), time_combined_node(tools)) for _ in range(_PAIRS)]
-    mock_ms, combined_ms = map(statistics.median, zip(*pairs, strict=True))
-    what = f"--real-brokers 1 to its ready line, median of {_PAIRS}"
-    yield Row(what, "ms", mock_ms, combined_ms, COMBINED, "start", PART)
+    mock_ms = statistics.median(mock for mock, _ in pairs)
+    combined_ms = statistics.median(combined for _, combined in pairs)
+    title = f"--real-brokers 1 to its ready line, median of {_PAIRS}"
+    yield Row(title, "ms", mock_ms, combined_ms, against=COMBINED, case="start", operation=PART)
 
 
 def time_mock(env):

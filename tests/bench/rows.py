@@ -7,9 +7,10 @@ from dataclasses import asdict, dataclass
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """``own`` and ``yardstick`` in ``unit``, measured in the same run; ``against`` names the yardstick.
+    """A measurement and its baseline from the same run. The field names are the keys in bench.json.
 
-    ``case`` and ``operation`` are what the targets ask for.
+    ``what`` is the title. ``own`` is our result and ``yardstick`` the baseline's, both in ``unit``. ``against`` names
+    the baseline. Targets select rows by ``case`` and ``operation``.
     """
 
     what: str
@@ -22,14 +23,13 @@ class Row:
 
     @property
     def ratio(self) -> float:
-        """How many times the yardstick."""
+        """Our result divided by the baseline's."""
         return self.own / self.yardstick
 
     @property
     def speed(self) -> float:
-        """How many times as fast as the yardstick."""
+        """The speedup over the baseline, for rates and for durations."""
         return self.ratio if self.unit.endswith("/s") else self.yardstick / self.own
 
     def as_json(self) -> dict[str, object]:
-        """The row with its ratio, for machines."""
         return {**asdict(self), "ratio": round(self.ratio, 3)}

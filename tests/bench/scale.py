@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import resource
 import subprocess
 import sys
 import tempfile
@@ -14,12 +13,15 @@ from functools import partial
 from pathlib import Path
 
 from kafkaproto import messages
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_fields import errors_of
 from tests.bench import programs
 from tests.bench.rows import Row
+from tests.bench.timing import read_child_cpu_seconds
 from tests.large_cluster import build_registration, write_cluster
 from tests.unit.handlers.acl_requests import ANY_CODES
 from tests.unit.storage.client import Client
@@ -28,44 +30,49 @@ MOCK = [sys.executable, "-m", "mockcontroller"]
 LISTENING = [*MOCK, "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"]
 ALL_TOPICS = messages.MetadataRequest(topics=None), 12
 NAMES = (f"new-{number}" for number in itertools.count())
+ROUNDS = 7
+REQUESTS_PER_ROUND = 20
 
 
 class Server:
+    """A server process whose CPU time is measured."""
+
     def __init__(self, process):
         self.pid = process.pid
         self.ready = json.loads(process.stdout.readline())
-        self.start_ms = self.cpu_ms()
+        self.start_ms = self.read_cpu_ms()
 
-    def cpu_ms(self):
+    def read_cpu_ms(self):
         # Linux's clock id for the CPU time of another process.
         return time.clock_gettime(~self.pid << 3 | 2) * 1000
 
     def connect(self, listener="bootstrap_server"):
-        client = Client(int(self.ready.get(listener, self.ready["bootstrap_controller"]).rpartition(":")[2]))
+        address = self.ready.get(listener, self.ready["bootstrap_controller"])
+        client = Client(Address.parse(address).port)
         client._socket.settimeout(300)
         return client
 
     def call(self, path, body=None):
+        """Send a request to the control API, and discard the response."""
         url = f"{self.ready['control']}/clusters/1/{path}"
-        with urllib.request.urlopen(
-            urllib.request.Request(url, body, {"Content-Type": "application/json"})
-        ) as response:
+        request = urllib.request.Request(url, body, {"Content-Type": "application/json"})
+        with urllib.request.urlopen(request) as response:
             while response.read(1 << 20):
                 pass
 
     def measure(self, job):
-        before = self.cpu_ms()
+        before = self.read_cpu_ms()
         job()
-        return self.cpu_ms() - before
+        return self.read_cpu_ms() - before
 
     def measure_wait(self, job):
         """The most CPU time that the server spends during one request of another client."""
         waits = []
-        done = threading.Event()
+        finished = threading.Event()
 
         def probe():
             with self.connect("bootstrap_controller") as client:
-                while not waits or not done.wait(0.001):
+                while not waits or not finished.wait(0.001):
                     waits.append(self.measure(lambda: client.frame(messages.ApiVersionsRequest(), 0)))
 
         thread = threading.Thread(target=probe)
@@ -73,7 +80,7 @@ class Server:
         try:
             job()
         finally:
-            done.set()
+            finished.set()
             thread.join()
         return max(waits)
 
@@ -94,24 +101,29 @@ def create_topics(*names):
 
 def describe_topics(*names):
     resources = [
-        DescribeConfigsResource(resource_type=2, resource_name=name, configuration_keys=None) for name in names
+        DescribeConfigsResource(resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=None)
+        for name in names
     ]
     return messages.DescribeConfigsRequest(resources=resources), 4
 
 
 def compare(case, servers, against, *build_requests):
-    """The best of 7 alternating rounds of 20 requests."""
+    """Time two servers in alternating rounds, and keep the best. Each builder returns a request and its version."""
 
     def send(client):
-        for build_request in build_requests * 20:
+        for build_request in build_requests * REQUESTS_PER_ROUND:
             client.frame(*build_request())
 
-    with servers[0].connect() as first, servers[1].connect() as second:
-        clients = first, second
-        for client, build_request in itertools.product(clients, build_requests):
+    server, baseline = servers
+    server_ms = []
+    baseline_ms = []
+    with server.connect() as server_client, baseline.connect() as baseline_client:
+        for client, build_request in itertools.product((server_client, baseline_client), build_requests):
             assert not errors_of(client.ask(*build_request()))
-        rounds = [[servers[side].measure(partial(send, clients[side])) / 20 for side in (0, 1)] for _ in range(7)]
-    return Row(case, "ms", *map(min, zip(*rounds, strict=True)), against, case, "scale")
+        for _ in range(ROUNDS):
+            server_ms.append(server.measure(partial(send, server_client)) / REQUESTS_PER_ROUND)
+            baseline_ms.append(baseline.measure(partial(send, baseline_client)) / REQUESTS_PER_ROUND)
+    return Row(case, "ms", min(server_ms), min(baseline_ms), against=against, case=case, operation="scale")
 
 
 def compare_with_kfake(kfake):
@@ -148,24 +160,33 @@ def compare_sizes(small, large):
         "--from",
     ]
     with serve(*command, large) as mock, serve(*command, small) as smaller, serve(*LISTENING, "--from", large) as plain:
-        for case, build_request in {
+        builders = {
             "CreateTopics": create_topics,
             "DescribeTopicPartitions": lambda: (messages.DescribeTopicPartitionsRequest(), 0),
             "ListPartitionReassignments": lambda: (messages.ListPartitionReassignmentsRequest(), 0),
-        }.items():
+        }
+        for case, build_request in builders.items():
             yield compare(case, (mock, smaller), "20,000 partitions", build_request)
         yield Row(
-            "GET /state", "ms", mock.measure(lambda: mock.call("state")), plain.start_ms, "loading", "state", "scale"
+            "GET /state",
+            "ms",
+            mock.measure(lambda: mock.call("state")),
+            plain.start_ms,
+            against="loading",
+            case="state",
+            operation="scale",
         )
 
         with mock.connect() as client, mock.connect("bootstrap_controller") as broker:
 
             def join():
                 epoch = broker.ask(build_registration(1), 4).broker_epoch
-                beat = messages.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=1 << 40)
-                assert not broker.ask(beat, 1).is_fenced
+                heartbeat = messages.BrokerHeartbeatRequest(
+                    broker_id=1, broker_epoch=epoch, current_metadata_offset=1 << 40
+                )
+                assert not broker.ask(heartbeat, 1).is_fenced
 
-            for name, job in {
+            jobs = {
                 "Metadata of all topics": lambda: client.frame(*ALL_TOPICS),
                 "DescribeAcls of all": lambda: client.frame(all_acls, 3),
                 "ElectLeaders of all": lambda: client.frame(messages.ElectLeadersRequest(topic_partitions=None), 2),
@@ -175,15 +196,16 @@ def compare_sizes(small, large):
                 "one broker leaving": lambda: client.frame(messages.UnregisterBrokerRequest(broker_id=30), 0),
                 "a broker joining, which fences the others": join,
                 "GET /records": lambda: mock.call("records?type=RegisterBrokerRecord"),
-            }.items():
+            }
+            for name, job in jobs.items():
                 yield Row(
                     f"longest wait during {name}",
                     "ms",
                     mock.measure_wait(job),
                     plain.start_ms,
-                    "loading",
-                    "wait",
-                    "scale",
+                    against="loading",
+                    case="wait",
+                    operation="scale",
                 )
 
 
@@ -197,20 +219,37 @@ def measure_every_fault(directory):
         "-C",
         "{bootstrap_controller}",
     ]
-    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    before = read_child_cpu_seconds()
     command = [*MOCK, "every-fault", "--from", directory, "--", *client]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
-    return (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before) * 1000
+    return (read_child_cpu_seconds() - before) * 1000
 
 
-def rows():
+def measure_rows():
     with tempfile.TemporaryDirectory() as root:
-        if kfake := programs.kfake(Path(root)):
+        if kfake := programs.build_kfake(Path(root)):
             yield from compare_with_kfake(kfake)
         tiny, small, large, huge = (write_cluster(Path(root, str(size)), size) for size in (10, 20_000, 200_000, 10**6))
         yield from compare_sizes(small, large)
-        times = map(measure_every_fault, (small, tiny))
-        yield Row("every-fault at 20,000 partitions", "ms", *times, "10 partitions", "every-fault", "scale")
+        small_ms = measure_every_fault(small)
+        tiny_ms = measure_every_fault(tiny)
+        yield Row(
+            "every-fault at 20,000 partitions",
+            "ms",
+            small_ms,
+            tiny_ms,
+            against="10 partitions",
+            case="every-fault",
+            operation="scale",
+        )
         with serve(*LISTENING, "--from", huge) as mock:
             peak_kb = int(Path(f"/proc/{mock.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
-        yield Row("peak memory for 1,000,000 partitions", "MB", peak_kb * 1024 / 1e6, 1000, "1 GB", "memory", "scale")
+        yield Row(
+            "peak memory for 1,000,000 partitions",
+            "MB",
+            peak_kb * 1024 / 1e6,
+            1000,
+            against="1 GB",
+            case="memory",
+            operation="scale",
+        )

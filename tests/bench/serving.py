@@ -1,8 +1,8 @@
-"""Requests a second of the mock controller for key 94, beside franz-go's kfake and a bare trio listener.
+"""Compares the mock's UnregisterController throughput with franz-go's kfake and a bare trio listener.
 
-All of them run as processes of their own, and take turns at one load program, which says what a request costs the
-server and what it costs the load. The mock is measured with one log line for each request, which is its default (they
-are written to a file), and without, since kfake has none. The bare listener answers frames unread.
+Each server is a separate process. One load generator drives them in turn, and reports the CPU time per request of the
+server and of itself. The mock runs both with its default of one log line per request, written to a file, and without
+logging, like kfake. The bare listener responds without parsing.
 """
 
 from __future__ import annotations
@@ -24,12 +24,10 @@ _SHAPES = ((1, 1, 1_000), (1, 64, 300), (100, 1, 60), (100, 16, 12))
 """Connections, requests in a burst, and bursts on each connection."""
 
 _UNREGISTER = "00000015 005e 0000 00000000 0005 62656e6368 00 0000270f 00"
-"""Key 94 for a controller that nobody registered. It is decided in full, and nothing is written."""
+"""UnregisterController for an unknown controller. It passes through the whole handler, but writes nothing."""
 
 _HEARTBEAT = "0000001a 000c 0004 00000000 0005 62656e6368 00 0267 00000001 026d 00 00"
-"""Key 12, version 4, for a group that nobody made. kfake has no key 94, and this is the nearest that it has: it looks
-the group up, and refuses the request.
-"""
+"""Heartbeat v4 for an unknown group. It is kfake's closest equivalent: a lookup followed by a rejection."""
 
 _MOCK = [
     *(sys.executable, "-m", "mockcontroller", "--listen", "127.0.0.1:0"),
@@ -39,74 +37,86 @@ _BARE = [sys.executable, "-m", "tests.bench.bare"]
 _ROUNDS = 30
 """Many short rounds, so that each server has some in which nothing else keeps the machine busy."""
 
-_YARDSTICKS = (_BARE_NAME, _KFAKE_NAME) = ("a bare trio listener", "kfake")
-_OWN = {"serve": "warning", "serve, a log line each": "info"}
-"""What the mock does, and the log level for it."""
+_BARE_NAME = "a bare trio listener"
+_KFAKE_NAME = "kfake"
+_YARDSTICKS = (_BARE_NAME, _KFAKE_NAME)
+_LOG_LEVELS = {"serve": "warning", "serve, a log line each": "info"}
+"""The mock's log level for each measured operation."""
 
 
 class _Server(NamedTuple):
     port: str
-    process: int
+    pid: int
     request: str
 
 
 class _Figures(NamedTuple):
-    """What the load program prints: requests a second, and the processor time in µs that each took."""
+    """The load generator's output: requests per second, and the CPU time per request in µs."""
 
     rate: float
     load_time: float
     server_time: float
 
 
-def rows() -> Iterator[Row]:
+def measure_rows() -> Iterator[Row]:
     """Rows for each shape of load: the best of rounds in which the servers take turns."""
-    with ExitStack() as running, tempfile.TemporaryFile() as log:
-        folder = Path(running.enter_context(tempfile.TemporaryDirectory()))
-        load = programs.load(folder)
+    with ExitStack() as stack, tempfile.TemporaryFile() as log:
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        load = programs.build_load_generator(directory)
         if load is None:
             return
-        servers = {name: running.enter_context(one) for name, one in _servers(log, folder)}
+        servers = {name: stack.enter_context(context) for name, context in _list_servers(log, directory)}
         for shape in _SHAPES:
             measured: dict[str, list[_Figures]] = {name: [] for name in servers}
             for _ in range(_ROUNDS):
                 for name, server in servers.items():
-                    measured[name].append(_figures(load, server, shape))
+                    measured[name].append(_run_load(load, server, shape))
                 log.truncate(0)
-            yield from _rows("{} × {}".format(*shape), measured)
+            yield from _build_rows("{} × {}".format(*shape), measured)
 
 
-def _rows(case: str, measured: dict[str, list[_Figures]]) -> Iterator[Row]:
-    rates = {name: max(one.rate for one in found) for name, found in measured.items()}
-    for what in _OWN:
+def _build_rows(case: str, measured: dict[str, list[_Figures]]) -> Iterator[Row]:
+    rates = {name: max(run.rate for run in runs) for name, runs in measured.items()}
+    for operation in _LOG_LEVELS:
         for against in _YARDSTICKS:
             if against in rates:
                 yield Row(
-                    f"{what}, connections × in flight: {case}", "requests/s", rates[what], rates[against],
-                    against=against, case=case, operation=what,
-                )  # fmt: skip
-    # The load must take far less than the server, or it would be the load that is measured.
-    times = {name: min(one.server_time for one in found) for name, found in measured.items()}
-    times["the load"] = min(one.load_time for found in measured.values() for one in found)
+                    f"{operation}, connections × in flight: {case}",
+                    "requests/s",
+                    rates[operation],
+                    rates[against],
+                    against=against,
+                    case=case,
+                    operation=operation,
+                )
+    # The load generator must need far less time than the server, or it would be the bottleneck.
+    times = {name: min(run.server_time for run in runs) for name, runs in measured.items()}
+    times["the load"] = min(run.load_time for runs in measured.values() for run in runs)
     for against in (*_YARDSTICKS, "the load"):
         if against in times:
             yield Row(
-                f"processor time of a request, connections × in flight: {case}", "µs", times["serve"], times[against],
-                against=against, case=case, operation="processor time",
-            )  # fmt: skip
+                f"processor time of a request, connections × in flight: {case}",
+                "µs",
+                times["serve"],
+                times[against],
+                against=against,
+                case=case,
+                operation="processor time",
+            )
 
 
-def _servers(log: IO[bytes], folder: Path) -> Iterator[tuple[str, AbstractContextManager[_Server]]]:
-    for what, level in _OWN.items():
-        yield what, _server([*_MOCK, level], log, _UNREGISTER)
-    yield _BARE_NAME, _server(_BARE, log, _UNREGISTER)
-    program = programs.kfake(folder)
+def _list_servers(log: IO[bytes], directory: Path) -> Iterator[tuple[str, AbstractContextManager[_Server]]]:
+    for operation, level in _LOG_LEVELS.items():
+        yield operation, _run_server([*_MOCK, level], log, _UNREGISTER)
+    yield _BARE_NAME, _run_server(_BARE, log, _UNREGISTER)
+    program = programs.build_kfake(directory)
     if program is not None:
-        yield _KFAKE_NAME, _server([str(program)], log, _HEARTBEAT)
+        yield _KFAKE_NAME, _run_server([str(program)], log, _HEARTBEAT)
 
 
 @contextmanager
-def _server(arguments: list[str], log: IO[bytes], request: str) -> Iterator[_Server]:
-    """A server of these arguments, whose first line is the ready line, and what to ask it."""
+def _run_server(arguments: list[str], log: IO[bytes], request: str) -> Iterator[_Server]:
+    """Start a server and wait for its ready line. ``request`` is the hex frame to send it."""
     with subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=log, text=True) as process:
         try:
             assert process.stdout is not None
@@ -116,7 +126,7 @@ def _server(arguments: list[str], log: IO[bytes], request: str) -> Iterator[_Ser
             process.send_signal(signal.SIGTERM)
 
 
-def _figures(load: Path, server: _Server, shape: tuple[int, int, int]) -> _Figures:
-    command = [str(one) for one in (load, *server, *shape)]
-    done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=300)
-    return _Figures(*map(float, done.stdout.split()))
+def _run_load(load: Path, server: _Server, shape: tuple[int, int, int]) -> _Figures:
+    command = [str(argument) for argument in (load, *server, *shape)]
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=300)
+    return _Figures(*map(float, result.stdout.split()))

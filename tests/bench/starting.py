@@ -1,11 +1,9 @@
-"""What comes before the first message: imports, the start of a server, and the code that is compiled when a message is
-first used.
-"""
+"""Measures startup costs: imports, the start of a server, and compiling a message's codec on first use."""
 
 from __future__ import annotations
 
 import os
-import resource
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -17,18 +15,19 @@ from kafkaproto import SchemaSet
 from kafkaproto.codec import Codec
 from kafkaproto.layout.resolve import resolve
 from tests.bench.rows import Row
+from tests.bench.timing import read_child_cpu_seconds
 
-_PROCESSES = {
+_SCRIPTS = {
     "import kafkaproto": "import kafkaproto",
     "import, first decode of key 94": (
         "import kafkaproto\n"
-        "from kafkaproto.messages import UnregisterControllerRequest as which\n"
-        "kafkaproto.decode(which, 0, bytes(5))"
+        "from kafkaproto.messages import UnregisterControllerRequest\n"
+        "kafkaproto.decode(UnregisterControllerRequest, 0, bytes(5))"
     ),
     "import, first decode of the largest message": (
         "import kafkaproto\n"
-        "from kafkaproto.messages import StreamsGroupDescribeResponse as which\n"
-        "kafkaproto.decode(which, 1, bytes(4) + b'\\1\\0')"
+        "from kafkaproto.messages import StreamsGroupDescribeResponse\n"
+        "kafkaproto.decode(StreamsGroupDescribeResponse, 1, bytes(4) + b'\\1\\0')"
     ),
     "import construct": "import construct",
 }
@@ -41,39 +40,44 @@ _STARTS = 15
 _PASSES = 3
 
 
-def rows() -> Iterator[Row]:
-    """Milliseconds of processor time, but for the server's start."""
-    # As installed packages are: with their bytecode written, whatever this environment says about it.
-    with tempfile.TemporaryDirectory() as folder:
-        environment = {**os.environ, "PYTHONPYCACHEPREFIX": folder}
+def measure_rows() -> Iterator[Row]:
+    """Yield CPU times, except for the server's start, which is wall time."""
+    # An installed package has cached bytecode, so enable the cache regardless of the environment.
+    with tempfile.TemporaryDirectory() as directory:
+        environment = {**os.environ, "PYTHONPYCACHEPREFIX": directory}
         environment.pop("PYTHONDONTWRITEBYTECODE", None)
-        bare = _process("pass", environment)
-        for what, code in _PROCESSES.items():
-            own = _process(code, environment) - bare
-            yield Row(f"{what}, over a bare interpreter", "ms", own, bare, against="a bare interpreter")
-        started = _starts(environment)
+        bare = _time_script("pass", environment)
+        for title, code in _SCRIPTS.items():
+            own = _time_script(code, environment) - bare
+            yield Row(f"{title}, over a bare interpreter", "ms", own, bare, against="a bare interpreter")
+        started = _time_server_starts(environment)
         yield Row(
-            "start of the mock to its ready line, by the clock", "ms", started["own"], started["bare"],
-            against="a bare trio listener", case="start", operation="start",
-        )  # fmt: skip
-    done = subprocess.run([sys.executable, "-m", "tests.bench.starting"], capture_output=True, text=True, check=True)
-    median, largest, total, count, memory = (float(figure) for figure in done.stdout.split())
+            "start of the mock to its ready line, by the clock",
+            "ms",
+            started["own"],
+            started["bare"],
+            against="a bare trio listener",
+            case="start",
+            operation="start",
+        )
+    result = subprocess.run([sys.executable, "-m", "tests.bench.starting"], capture_output=True, text=True, check=True)
+    median, largest, total, count, memory = (float(figure) for figure in result.stdout.split())
     yield Row("compile one version both ways: median", "ms", median, 1, against="1 ms")
     yield Row("compile one version both ways: the largest message", "ms", largest, 1, against="1 ms")
     yield Row(f"compile all {count:.0f} versions both ways", "ms", total, 1, against="1 ms")
     yield Row(f"memory of all {count:.0f} versions compiled", "MB", memory, 1, against="1 MB")
 
 
-def _process(code: str, environment: dict[str, str]) -> float:
+def _time_script(code: str, environment: dict[str, str]) -> float:
     best = float("inf")
     for _ in range(_TRIES):
-        before = _children()
+        before = read_child_cpu_seconds()
         subprocess.run([sys.executable, "-c", code], check=True, env=environment)
-        best = min(best, _children() - before)
+        best = min(best, read_child_cpu_seconds() - before)
     return best * 1000
 
 
-def _starts(environment: dict[str, str]) -> dict[str, float]:
+def _time_server_starts(environment: dict[str, str]) -> dict[str, float]:
     """Milliseconds from the start of each process to its first line; they take turns, and the best counts."""
     best = dict.fromkeys(_SERVERS, float("inf"))
     for _ in range(1 + _STARTS):  # the first writes bytecode
@@ -89,35 +93,33 @@ def _starts(environment: dict[str, str]) -> dict[str, float]:
     return best
 
 
-def _children() -> float:
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
-
-
-def _compiled() -> tuple[list[float], float]:
-    """Milliseconds for each version, and MB for all: a process of its own, whose memory is that of nothing else."""
-    times = [min(one) for one in zip(*(_compile_all()[0] for _ in range(_PASSES)), strict=True)]
+def _measure_compilation() -> tuple[list[float], float]:
+    """Return the best compile time of each version in ms, and their total memory in MB. It needs a fresh process."""
+    times, _ = _compile_all()
+    for _pass in range(_PASSES - 1):
+        new_times, _ = _compile_all()
+        times = list(map(min, times, new_times))
     tracemalloc.start()
-    kept = _compile_all()[1]
-    megabytes = tracemalloc.get_traced_memory()[0] / 2**20
-    assert len(kept) == len(times)
+    _, compiled = _compile_all()
+    allocated_bytes, _peak = tracemalloc.get_traced_memory()
+    megabytes = allocated_bytes / 2**20
+    assert len(compiled) == len(times)
     return times, megabytes
 
 
 def _compile_all() -> tuple[list[float], list[object]]:
     bundled = SchemaSet.bundled()
     times: list[float] = []
-    kept: list[object] = []
+    compiled: list[object] = []
     for name in bundled.names:
         for version in bundled.schema(name).valid_versions:
             codec = Codec(resolve(bundled.schema(name), version), bundled.message(name))
             start = process_time()
-            kept.append((codec.compiled_read, codec.compiled_write))
+            compiled.append((codec.compiled_read, codec.compiled_write))
             times.append((process_time() - start) * 1000)
-    return times, kept
+    return times, compiled
 
 
 if __name__ == "__main__":
-    found, megabytes = _compiled()
-    found.sort()
-    print(found[len(found) // 2], found[-1], sum(found), len(found), megabytes)
+    times, megabytes = _measure_compilation()
+    print(statistics.median_high(times), max(times), sum(times), len(times), megabytes)

@@ -1,7 +1,7 @@
-"""The targets of codec, start and server, and how far the rows of one run are from them.
+"""The performance targets, and the report that compares a run with them.
 
-Each is a bound on ratios within the run, by a "must" and by an "aim" that a study in pure Python could not always
-reach.  An average is the geometric mean.
+Each target bounds a ratio within one run. ``must`` is the required bound, and ``aim`` a stretch goal that pure Python
+may not reach.
 """
 
 from __future__ import annotations
@@ -14,59 +14,166 @@ from tests.bench.rows import Row
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """``figure`` of the rows that are meant, which must be at least ``must`` (at most, where ``most``)."""
+    """A bound on the ``aggregate`` of the rows that match ``operation``, ``against`` and ``cases``.
 
-    what: str
+    It is a minimum for the speedup or, with ``at_most``, a maximum for the ratio to the baseline.
+    """
+
+    title: str
     operation: str
     against: str
     cases: tuple[str, ...]
-    figure: Callable[[Sequence[float]], float]
+    aggregate: Callable[[Sequence[float]], float]
     must: float
     aim: float | None
-    most: bool = False
+    at_most: bool = False
     part: str = "codec"
 
-    def verdict(self, rows: Iterable[Row]) -> str:
-        """One line of the report."""
-        meant = [
-            row for row in rows
-            if row.case in self.cases and row.operation in self.operation and row.against == self.against
-        ]  # fmt: skip
-        if not meant:
-            return f"{self.what}: not measured, {self.against} is missing"
-        found = self.figure([row.ratio if self.most else row.speed for row in meant])
-        sign, bound = ("≤", "at most") if self.most else ("≥", "at least")
-        met = found <= self.must if self.most else found >= self.must
-        text = f"{self.what}: {found:.2f}, must be {bound} {self.must:g}: {'met' if met else 'MISSED'}"
-        if self.aim is not None:
-            reached = found <= self.aim if self.most else found >= self.aim
-            text += f"; aim {sign} {self.aim:g}: {'reached' if reached else f'{found / self.aim:.0%} of it'}"
-        return text
+    def format_verdict(self, rows: Iterable[Row]) -> str:
+        """Return this target's line of the report."""
+        values = [row.ratio if self.at_most else row.speed for row in rows if self._matches(row)]
+        if not values:
+            return f"{self.title}: not measured, {self.against} is missing"
+        value = self.aggregate(values)
+        bound = "at most" if self.at_most else "at least"
+        status = "met" if self._satisfies(value, self.must) else "MISSED"
+        text = f"{self.title}: {value:.2f}, must be {bound} {self.must:g}: {status}"
+        if self.aim is None:
+            return text
+        sign = "≤" if self.at_most else "≥"
+        progress = "reached" if self._satisfies(value, self.aim) else f"{value / self.aim:.0%} of it"
+        return f"{text}; aim {sign} {self.aim:g}: {progress}"
+
+    def _matches(self, row: Row) -> bool:
+        return row.case in self.cases and row.operation in self.operation and row.against == self.against
+
+    def _satisfies(self, value: float, bound: float) -> bool:
+        return value <= bound if self.at_most else value >= bound
 
 
 _MESSAGES = ("a", "b", "c", "c2", "d")
 TARGETS = (
-    Target("decode time against kio, a–d and c2, the most", "decode", "kio", _MESSAGES, max, 0.75, 0.6, most=True),
-    Target("encode against kio, b–d, the least", "encode", "kio", ("b", "c", "d"), min, 40, 60),
-    Target("decode against kafka-python, messages, the least", "decode", "kafka-python", _MESSAGES, min, 7, 9),
-    Target("encode against kafka-python, messages, the least", "encode", "kafka-python", _MESSAGES, min, 20, 25),
-    Target("time to read a record batch against aiokafka", "decode", "aiokafka", ("e",), max, 1, 0.7, most=True),
-    Target("time to write a record batch against aiokafka", "encode", "aiokafka", ("e",), max, 1, 0.7, most=True),
+    Target(
+        "decode time against kio, a–d and c2, the most",
+        operation="decode",
+        against="kio",
+        cases=_MESSAGES,
+        aggregate=max,
+        must=0.75,
+        aim=0.6,
+        at_most=True,
+    ),
+    Target(
+        "encode against kio, b–d, the least",
+        operation="encode",
+        against="kio",
+        cases=("b", "c", "d"),
+        aggregate=min,
+        must=40,
+        aim=60,
+    ),
+    Target(
+        "decode against kafka-python, messages, the least",
+        operation="decode",
+        against="kafka-python",
+        cases=_MESSAGES,
+        aggregate=min,
+        must=7,
+        aim=9,
+    ),
+    Target(
+        "encode against kafka-python, messages, the least",
+        operation="encode",
+        against="kafka-python",
+        cases=_MESSAGES,
+        aggregate=min,
+        must=20,
+        aim=25,
+    ),
+    Target(
+        "time to read a record batch against aiokafka",
+        operation="decode",
+        against="aiokafka",
+        cases=("e",),
+        aggregate=max,
+        must=1,
+        aim=0.7,
+        at_most=True,
+    ),
+    Target(
+        "time to write a record batch against aiokafka",
+        operation="encode",
+        against="aiokafka",
+        cases=("e",),
+        aggregate=max,
+        must=1,
+        aim=0.7,
+        at_most=True,
+    ),
     Target(
         "start to the ready line against a bare trio listener, whole processes",
-        "start", "a bare trio listener", ("start",), max, 1.25, 1.15, most=True,
+        operation="start",
+        against="a bare trio listener",
+        cases=("start",),
+        aggregate=max,
+        must=1.25,
+        aim=1.15,
+        at_most=True,
         part="start",
     ),
     Target(
         "a cluster of the resident process against a process for each",
-        "make", "a process for each", ("cluster",), max, 0.1, None, most=True,
+        operation="make",
+        against="a process for each",
+        cases=("cluster",),
+        aggregate=max,
+        must=0.1,
+        aim=None,
+        at_most=True,
         part="clusters",
     ),
-    Target("requests a second against kfake, 1 × 64", "serve", "kfake", ("1 × 64",), min, 2.5, 4, part="server"),
-    Target("requests a second against kfake, 100 × 16", "serve", "kfake", ("100 × 16",), min, 1.5, 2.5, part="server"),
-    Target("requests a second against kfake, 100 × 1", "serve", "kfake", ("100 × 1",), min, 1, 1.2, part="server"),
+    Target(
+        "requests a second against kfake, 1 × 64",
+        operation="serve",
+        against="kfake",
+        cases=("1 × 64",),
+        aggregate=min,
+        must=2.5,
+        aim=4,
+        part="server",
+    ),
+    Target(
+        "requests a second against kfake, 100 × 16",
+        operation="serve",
+        against="kfake",
+        cases=("100 × 16",),
+        aggregate=min,
+        must=1.5,
+        aim=2.5,
+        part="server",
+    ),
+    Target(
+        "requests a second against kfake, 100 × 1",
+        operation="serve",
+        against="kfake",
+        cases=("100 × 1",),
+        aggregate=min,
+        must=1,
+        aim=1.2,
+        part="server",
+    ),
     *(
-        Target(f"{case} against {against}", "scale", against, (case,), max, must, aim, most=True, part="scale")
+        Target(
+            f"{case} against {against}",
+            operation="scale",
+            against=against,
+            cases=(case,),
+            aggregate=max,
+            must=must,
+            aim=aim,
+            at_most=True,
+            part="scale",
+        )
         for case, against, must, aim in (
             ("wait", "loading", 0.2, 0.05),
             ("Metadata, 1,000 topics", "kfake", 1, 0.3),
@@ -81,9 +188,9 @@ TARGETS = (
             ("memory", "1 GB", 1.2, None),
         )
     ),
-)  # fmt: skip
+)
 
 
-def report(rows: Sequence[Row], parts: Collection[str], more: Sequence[Target] = ()) -> list[str]:
+def report(rows: Sequence[Row], parts: Collection[str], extra_targets: Sequence[Target] = ()) -> list[str]:
     """A line for each target of these parts of the benchmark."""
-    return [target.verdict(rows) for target in (*TARGETS, *more) if target.part in parts]
+    return [target.format_verdict(rows) for target in (*TARGETS, *extra_targets) if target.part in parts]

@@ -1,32 +1,42 @@
-"""Times of calls that take turns, so that a change of the machine's speed meets all of them."""
+"""Measures CPU time. Compared calls take turns, so that a change in machine speed affects all of them."""
 
 from __future__ import annotations
 
+import resource
 from collections.abc import Callable, Mapping
 from time import process_time
 
 Call = Callable[[], object]
 
 _ROUND_S = 0.004
-"""Seconds of a round of each call, about."""
+"""The approximate duration of one round of one call."""
+_MIN_CALL_S = 1e-7
 
 
-def microseconds(calls: Mapping[str, Call], rounds: int) -> dict[str, float]:
-    """µs of processor time for each call, the best of some rounds."""
-    counts = {name: _count(call) for name, call in calls.items()}
+def time_calls(calls: Mapping[str, Call], rounds: int) -> dict[str, float]:
+    """Return each call's CPU time in µs, from its best round."""
+    counts = {name: _calibrate(call) for name, call in calls.items()}
     best = dict.fromkeys(calls, float("inf"))
     for _ in range(rounds):
         for name, call in calls.items():
-            best[name] = min(best[name], _round(call, counts[name]))
+            best[name] = min(best[name], _time_round(call, counts[name]))
     return best
 
 
-def _count(call: Call) -> int:
+def read_child_cpu_seconds() -> float:
+    """Return the total CPU time of this process's finished children."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def _calibrate(call: Call) -> int:
+    """Warm a call up, and return how many repetitions fill a round."""
     call()
-    return max(1, int(_ROUND_S / max(_round(call, 3) / 1e6, 1e-7)))
+    call_s = max(_time_round(call, count=3) / 1e6, _MIN_CALL_S)
+    return max(1, int(_ROUND_S / call_s))
 
 
-def _round(call: Call, count: int) -> float:
+def _time_round(call: Call, count: int) -> float:
     start = process_time()
     for _ in range(count):
         call()

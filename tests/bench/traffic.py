@@ -1,4 +1,7 @@
-"""Generated traffic of producers and consumers, for the benchmark and for the memory tests of captures."""
+"""Generates producer and consumer traffic for the benchmark and for the memory tests of captures.
+
+An exchange is a tuple of a request, its response or None, and their version.
+"""
 
 import uuid
 from itertools import count, cycle
@@ -15,52 +18,60 @@ from kafkaproto.records import Record, encode_batch
 TOPIC = "orders"
 
 
-def batch(records, size=200):
+def build_batch(records, size=200):
     return encode_batch([Record(b"v" * size, key=b"key", offset=offset, timestamp=1) for offset in range(records)])
 
 
-def produce(records, acks=1):
+def build_produce_exchange(records, acks=1):
     topic = TopicProduceData(name=TOPIC, partition_data=[PartitionProduceData(records=records)])
     result = TopicProduceResponse(name=TOPIC, partition_responses=[PartitionProduceResponse(base_offset=7)])
     response = messages.ProduceResponse(responses=[result]) if acks else None
     return messages.ProduceRequest(acks=acks, timeout_ms=30_000, topic_data=[topic]), response, 7
 
 
-def fetch_request(topic_id=uuid.UUID(int=0)):  # noqa: B008 - immutable
+def build_fetch_request(topic_id=uuid.UUID(int=0)):  # noqa: B008 - immutable
     topic = FetchTopic(topic=TOPIC, topic_id=topic_id, partitions=[FetchPartition(partition_max_bytes=2**20)])
     return messages.FetchRequest(max_bytes=2**20, topics=[topic])
 
 
-def fetch(records):
+def build_fetch_exchange(records):
     result = FetchableTopicResponse(topic=TOPIC, partitions=[PartitionData(records=records)])
-    return fetch_request(), messages.FetchResponse(responses=[result]), 11
+    return build_fetch_request(), messages.FetchResponse(responses=[result]), 11
 
 
-def heartbeat():
+def build_heartbeat_exchange():
     return messages.HeartbeatRequest(group_id="group", member_id="member"), messages.HeartbeatResponse(), 3
 
 
-def mixed():
-    """Versions that Wireshark's own dissector reads too."""
-    return [produce(batch(1)), produce(batch(1)), produce(batch(15)), fetch(batch(1) * 2 + batch(15)), heartbeat()]
+def build_mixed_exchanges():
+    """Build a typical mix, at versions that Wireshark's own dissector can also read."""
+    return [
+        build_produce_exchange(build_batch(1)),
+        build_produce_exchange(build_batch(1)),
+        build_produce_exchange(build_batch(15)),
+        build_fetch_exchange(build_batch(1) * 2 + build_batch(15)),
+        build_heartbeat_exchange(),
+    ]
 
 
 def write_capture(file, size, exchanges, connections=8):
     """Repeat the exchanges until ``size`` bytes of payload are written. Returns their number."""
     writer = CaptureWriter(file)
     written = 0
-    opened = {}
+    streams = {}
     for number, (request, response, version) in zip(count(), cycle(exchanges)):
         if written >= size:
             break
         index = number % connections
         time = number / 1000
-        if index not in opened:
+        if index not in streams:
             client = Address(f"127.0.1.{index // 40_000}", 20_000 + index % 40_000)
-            opened[index] = writer.connection(client, Address("127.0.0.1", 9092), time)
-        frames = [encode_request(request, version, correlation_id=number, client_id="app")]
-        frames += [] if response is None else [encode_response(response, version, correlation_id=number)]
-        for frame in frames:
-            opened[index].add(frame, time, by_client=frame is frames[0])
+            streams[index] = writer.connection(client, Address("127.0.0.1", 9092), time)
+        frame = encode_request(request, version, correlation_id=number, client_id="app")
+        streams[index].add(frame, time, by_client=True)
+        written += len(frame)
+        if response is not None:
+            frame = encode_response(response, version, correlation_id=number)
+            streams[index].add(frame, time, by_client=False)
             written += len(frame)
     return number

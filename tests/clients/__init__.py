@@ -1,1 +1,1 @@
-"""Clients of other people, in many languages, run as processes against a mock (L4)."""
+"""Runs third-party Kafka clients in several languages against the mock (L4)."""

@@ -1,4 +1,4 @@
-"""Has every client do everything that it can, at a mock that is secured in each way, and tells what came of it."""
+"""Runs every operation of every client against the mock under each security protocol, and reports the outcomes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from mockcontroller import running
-from tests.clients.clients import CLIENTS, OPERATIONS, RELEASES, Client, Place, install
+from tests.clients.clients import CLIENTS, OPERATIONS, RELEASES, Client, Target, install
 from tests.clients.page import Row, write
 from tests.interop.real_kafka import RealBroker, RealController
 
@@ -26,69 +26,80 @@ SECURITY: Mapping[str, Mapping[str, str]] = {
 TIMEOUT_S = 120
 
 
-def outcomes(client: Client, place: Place, environment: Mapping[str, str]) -> dict[str, str]:
-    """What came of each operation: ``done``, ``lacks``, or ``failed`` and why."""
-    found = dict.fromkeys(OPERATIONS, "lacks")
-    for operations, command in client.commands(place, OPERATIONS).items():
-        done = subprocess.run(
-            command, env={**os.environ, **dict(client.environment), **environment},
-            capture_output=True, text=True, timeout=TIMEOUT_S, check=False,
-        )  # fmt: skip
+def run_operations(client: Client, target: Target, environment: Mapping[str, str]) -> dict[str, str]:
+    """Return each operation's outcome: ``done``, ``lacks``, or ``failed`` with the error."""
+    outcomes = dict.fromkeys(OPERATIONS, "lacks")
+    for operations, command in client.commands(target, OPERATIONS).items():
+        result = subprocess.run(
+            command,
+            env={**os.environ, **dict(client.environment), **environment},
+            capture_output=True,
+            text=True,
+            timeout=TIMEOUT_S,
+            check=False,
+        )
         if len(operations) == 1:
-            why = " ".join((done.stdout + done.stderr).split())
-            found[operations[0]] = "failed " + why[-400:] if done.returncode else "done"
+            output = " ".join((result.stdout + result.stderr).split())
+            outcomes[operations[0]] = "failed " + output[-400:] if result.returncode else "done"
         else:
-            lines = done.stdout.splitlines()
-            missing = [f"failed without a word: {done.stderr[-400:]}"] * (len(operations) - len(lines))
-            found |= dict(zip(operations, [*lines, *missing], strict=True))
-    return found
+            lines = result.stdout.splitlines()
+            missing = [f"failed without output: {result.stderr[-400:]}"] * (len(operations) - len(lines))
+            outcomes |= dict(zip(operations, [*lines, *missing], strict=True))
+    return outcomes
 
 
-def at_a_mock(client: Client, security: str, folder: Path, environment: Mapping[str, str]) -> dict[str, str]:
+def run_against_mock(client: Client, security: str, directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
     options = SECURITY[security]
     with running(broker_listen="127.0.0.1:0", register=["9990=4.4"], **options) as mock:  # type: ignore[arg-type]
         bootstrap = mock.bootstrap_server if client.listener == "brokers" else mock.bootstrap
-        secured = dict(environment)
+        client_environment = dict(environment)
         if options:
-            secured["CA_FILE"] = mock.ca_file
+            client_environment["CA_FILE"] = mock.ca_file
         if "sasl_user" in options:
-            secured["SASL_USER"], _, secured["SASL_PASSWORD"] = options["sasl_user"].partition("=")
-        return outcomes(client, Place(bootstrap, folder, mock.client_properties if options else None), secured)
+            user, password = options["sasl_user"].split("=")
+            client_environment |= {"SASL_USER": user, "SASL_PASSWORD": password}
+        properties = mock.client_properties if options else None
+        return run_operations(client, Target(bootstrap, directory, properties), client_environment)
 
 
-def at_a_real_cluster(
-    clients: Sequence[Client], folder: Path, environment: Mapping[str, str]
+def run_against_kafka(
+    clients: Sequence[Client], directory: Path, environment: Mapping[str, str]
 ) -> Mapping[Client, Mapping[str, str]]:
-    """What these clients can do at a real controller and broker, one after the other."""
+    """Run these clients one after another against a real controller and broker."""
     with tempfile.TemporaryDirectory() as data:
         controller = RealController(RELEASES[-1], folder=Path(data, "controller"))
         with controller, RealBroker(controller, folder=Path(data, "broker")) as broker:
-            places = {"brokers": broker.bootstrap, "controllers": controller.bootstrap}
-            return {one: outcomes(one, Place(places[one.listener], folder), environment) for one in clients}
+            addresses = {"brokers": broker.bootstrap, "controllers": controller.bootstrap}
+            return {
+                client: run_operations(client, Target(addresses[client.listener], directory), environment)
+                for client in clients
+            }
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.clients", description=__doc__)
     parser.add_argument("--folder", type=Path, default=Path("build/clients"), help="where the clients are installed")
-    parser.add_argument("--only", metavar="REGEX", default="", help="only clients whose names have this")
-    parser.add_argument("--json", type=Path, default=Path("build/clients.json"), help="what came of it")
+    parser.add_argument("--only", metavar="REGEX", default="", help="run only the clients whose names match")
+    parser.add_argument("--json", type=Path, default=Path("build/clients.json"), help="where to write the outcomes")
     options = parser.parse_args()
-    folder = options.folder.resolve()
-    environment = install(folder)
-    chosen = [one for one in CLIENTS if re.search(options.only, one.name)]
+    directory = options.folder.resolve()
+    environment = install(directory)
+    chosen = [client for client in CLIENTS if re.search(options.only, client.name)]
 
-    def row(client: Client) -> dict[str, dict[str, str]]:
-        found = {one: at_a_mock(client, one, folder, environment) for one in SECURITY}
-        print(client.name, client.listener, found, file=sys.stderr, flush=True)
-        return found
+    def run_client(client: Client) -> dict[str, dict[str, str]]:
+        by_security = {security: run_against_mock(client, security, directory, environment) for security in SECURITY}
+        print(client.name, client.listener, by_security, file=sys.stderr, flush=True)
+        return by_security
 
     with ThreadPoolExecutor(os.cpu_count()) as threads:
-        found = dict(zip(chosen, threads.map(row, chosen), strict=True))
-    failed = [one for one in chosen if "failed" in str(found[one])]
-    real = at_a_real_cluster(failed, folder, environment) if failed else {}
-    rows = [Row(one.name, one.listener, found[one], real.get(one, {})) for one in chosen]
+        results = dict(zip(chosen, threads.map(run_client, chosen), strict=True))
+
+    # A failure only counts against the mock if the client succeeds with real Kafka.
+    failed = [client for client in chosen if "failed" in str(results[client])]
+    real = run_against_kafka(failed, directory, environment) if failed else {}
+    rows = [Row(client.name, client.listener, results[client], real.get(client, {})) for client in chosen]
     options.json.parent.mkdir(exist_ok=True)
-    options.json.write_text(json.dumps([one._asdict() for one in rows], indent=1) + "\n")
+    options.json.write_text(json.dumps([row._asdict() for row in rows], indent=1) + "\n")
     if not options.only:
         write(rows)
 

@@ -1,6 +1,6 @@
-"""The clients, how they are installed, and the commands that have each do something.
+"""The tested clients, their installation, and the commands that run their operations.
 
-The programs are in ``programs``; ``operations.py`` there says how they are called. Kafka's own tools need none.
+Each library has a driver in ``programs``, whose interface ``operations.py`` describes. Kafka's tools run directly.
 """
 
 from __future__ import annotations
@@ -27,24 +27,23 @@ Listener = Literal["brokers", "controllers"]
 LISTENERS: Sequence[Listener] = ("brokers", "controllers")
 
 PACKAGES = ("confluent-kafka==2.16.0", "kafka-python==3.0.13", "aiokafka==0.15.0")
+_MANIFESTS = {"Python": "pip", "Go": "go/go.mod", "Node": "node/package.json", "Rust": "rust/Cargo.toml"}
 
 
-class Place(NamedTuple):
-    """Where a client runs: the addresses of the cluster, the folder with what is installed, and Kafka's client
-    properties if the cluster is secured.
-    """
+class Target(NamedTuple):
+    """The cluster's addresses, the clients' installation directory, and the properties file of a secured cluster."""
 
     bootstrap: str
-    folder: Path
+    directory: Path
     properties: str | None = None
 
 
-Commands = Callable[[Place, Sequence[str]], Mapping[tuple[str, ...], Sequence[str]]]
-"""The commands that do these operations. Each prints a line for every one that it does, or ends with 0 for one."""
+Commands = Callable[[Target, Sequence[str]], Mapping[tuple[str, ...], Sequence[str]]]
+"""Maps groups of operations to commands. A command prints a line per operation, or exits with 0 for a single one."""
 
 
 class Client(NamedTuple):
-    """A client, and the listener at which it begins."""
+    """A client, and the listener that it bootstraps from."""
 
     name: str
     listener: Listener
@@ -52,110 +51,111 @@ class Client(NamedTuple):
     environment: tuple[tuple[str, str], ...] = ()
 
 
-def _program(*words: str) -> Commands:
-    """A program that does everything in one run. ``{folder}`` is where the clients are installed."""
+def _wrap_program(*arguments: str) -> Commands:
+    """Run all operations in one driver process. ``{directory}`` stands for the installation directory."""
 
-    def commands(place: Place, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
-        command = [one.replace("{folder}", str(place.folder)) for one in words]
-        return {tuple(operations): [*command, place.bootstrap, *operations]}
+    def commands(target: Target, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
+        command = [argument.replace("{directory}", str(target.directory)) for argument in arguments]
+        return {tuple(operations): [*command, target.bootstrap, *operations]}
 
     return commands
 
 
-def _version(manifest: str, package: str) -> str:
-    """The version of a package that the manifest of the programs names."""
+def _read_version(manifest: str, package: str) -> str:
+    """Read a package's pinned version from a manifest in ``programs``, or from PACKAGES for "pip"."""
     text = "\n".join(PACKAGES) if manifest == "pip" else (PROGRAMS / manifest).read_text("utf-8")
-    found = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", text)
-    assert found is not None, package
-    return found[1]
+    match = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", text)
+    assert match is not None, package
+    return match[1]
 
 
 @cache
-def _tools(version: str) -> KafkaTools:
+def _get_tools(version: str) -> KafkaTools:
     return KafkaTools(version)
 
 
-def _java(place: Place, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
-    program = _tools("4.4.0").command(str(PROGRAMS / "Operations.java"), place.bootstrap, *operations, log_level="off")
+def _build_java_commands(target: Target, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
+    program = _get_tools("4.4.0").command(
+        str(PROGRAMS / "Operations.java"), target.bootstrap, *operations, log_level="off"
+    )
     return {tuple(operations): program}
 
 
-def _kafkas_tools(version: str, listener: Listener) -> Commands:
-    def command(place: Place, operation: str) -> Sequence[str] | None:
+def _wrap_kafka_tools(version: str, listener: Listener) -> Commands:
+    def build_command(target: Target, operation: str) -> Sequence[str] | None:
         at_brokers = listener == "brokers"
-        where = ["--bootstrap-server" if at_brokers else "--bootstrap-controller", place.bootstrap]
-        if place.properties is not None:
-            where += ["--config" if operation in ("cluster", "unregister") else "--command-config", place.properties]
+        connection = ["--bootstrap-server" if at_brokers else "--bootstrap-controller", target.bootstrap]
+        if target.properties is not None:
+            connection += [
+                "--config" if operation in ("cluster", "unregister") else "--command-config",
+                target.properties,
+            ]
         entity = ["--topic", "orders"] if at_brokers else ["--entity-type", "brokers", "--entity-name", "3000"]
         change = "retention.ms=60000" if at_brokers else "log.cleaner.threads=2"
-        tool, *words = {
-            "topics": ["kafka-topics", *where, "--list"],
-            "create": ["kafka-topics", *where, "--create", "--topic", "orders"],
-            "cluster": ["kafka-cluster", "list-endpoints", *where],
-            "configs": ["kafka-configs", *where, "--describe", *entity],
-            "alter": ["kafka-configs", *where, "--alter", *entity, "--add-config", change],
-            "features": ["kafka-features", *where, "describe"],
-            "quorum": ["kafka-metadata-quorum", *where, "describe", "--status"],
-            "unregister": ["kafka-cluster", "unregister-controller", *where, "--id", "9990"],
+        tool, *arguments = {
+            "topics": ["kafka-topics", *connection, "--list"],
+            "create": ["kafka-topics", *connection, "--create", "--topic", "orders"],
+            "cluster": ["kafka-cluster", "list-endpoints", *connection],
+            "configs": ["kafka-configs", *connection, "--describe", *entity],
+            "alter": ["kafka-configs", *connection, "--alter", *entity, "--add-config", change],
+            "features": ["kafka-features", *connection, "describe"],
+            "quorum": ["kafka-metadata-quorum", *connection, "describe", "--status"],
+            "unregister": ["kafka-cluster", "unregister-controller", *connection, "--id", "9990"],
         }[operation]
-        if (tool == "kafka-topics" and not at_brokers) or (operation == "unregister" and version < "4.4"):
+        if tool == "kafka-topics" and not at_brokers:
             return None
-        return _tools(version).command(main_class(tool, version), *words)
+        if operation == "unregister" and version < "4.4":
+            return None
+        return _get_tools(version).command(main_class(tool, version), *arguments)
 
-    def commands(place: Place, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
-        found = {(one,): command(place, one) for one in operations}
-        return {key: one for key, one in found.items() if one is not None}
+    def commands(target: Target, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
+        candidates = {operation: build_command(target, operation) for operation in operations}
+        return {(operation,): command for operation, command in candidates.items() if command is not None}
 
     return commands
+
+
+def _define_library(name: str, language: str, *command: str, package: str | None = None) -> Client:
+    version = _read_version(_MANIFESTS[language], package or name)
+    return Client(f"{name} {version}, {language}", "brokers", _wrap_program(*command))
 
 
 CLIENTS: Sequence[Client] = (
     *(
-        Client(f"Kafka's tools {version}", listener, _kafkas_tools(version, listener))
+        Client(f"Kafka's tools {version}", listener, _wrap_kafka_tools(version, listener))
         for version in RELEASES
         for listener in LISTENERS
     ),
-    Client("Java Admin 4.4.0", "brokers", _java),
-    Client("Java Admin 4.4.0", "controllers", _java, (("TO", "bootstrap.controllers"),)),
-    *(
-        Client(f"{package} {_version(manifest, path)}, {language}", "brokers", _program(*command))
-        for package, language, manifest, path, command in (
-            ("confluent-kafka", "Python", "pip", "confluent-kafka", (sys.executable, str(PROGRAMS / "confluent.py"))),
-            ("kafka-python", "Python", "pip", "kafka-python", (sys.executable, str(PROGRAMS / "kafka_python.py"))),
-            ("aiokafka", "Python", "pip", "aiokafka", (sys.executable, str(PROGRAMS / "aio.py"))),
-            ("franz-go", "Go", "go/go.mod", "twmb/franz-go", ("{folder}/go-clients", "franz-go")),
-            ("sarama", "Go", "go/go.mod", "IBM/sarama", ("{folder}/go-clients", "sarama")),
-            ("kafka-go", "Go", "go/go.mod", "segmentio/kafka-go", ("{folder}/go-clients", "kafka-go")),
-            ("KafkaJS", "Node", "node/package.json", "kafkajs", ("node", "{folder}/node/kafkajs.mjs")),
-            (
-                "@platformatic/kafka",
-                "Node",
-                "node/package.json",
-                "@platformatic/kafka",
-                ("node", "{folder}/node/platformatic.mjs"),
-            ),
-            ("rskafka", "Rust", "rust/Cargo.toml", "rskafka", ("{folder}/rust/debug/operations",)),
-        )
-    ),
+    Client("Java Admin 4.4.0", "brokers", _build_java_commands),
+    Client("Java Admin 4.4.0", "controllers", _build_java_commands, environment=(("TO", "bootstrap.controllers"),)),
+    _define_library("confluent-kafka", "Python", sys.executable, str(PROGRAMS / "confluent.py")),
+    _define_library("kafka-python", "Python", sys.executable, str(PROGRAMS / "kafka_python.py")),
+    _define_library("aiokafka", "Python", sys.executable, str(PROGRAMS / "aio.py")),
+    _define_library("franz-go", "Go", "{directory}/go-clients", "franz-go", package="twmb/franz-go"),
+    _define_library("sarama", "Go", "{directory}/go-clients", "sarama", package="IBM/sarama"),
+    _define_library("kafka-go", "Go", "{directory}/go-clients", "kafka-go", package="segmentio/kafka-go"),
+    _define_library("KafkaJS", "Node", "node", "{directory}/node/kafkajs.mjs", package="kafkajs"),
+    _define_library("@platformatic/kafka", "Node", "node", "{directory}/node/platformatic.mjs"),
+    _define_library("rskafka", "Rust", "{directory}/rust/debug/operations"),
 )
 
 
-def install(folder: Path) -> Mapping[str, str]:
-    """Install and build what the clients need, in that folder. Returns their environment."""
-    folder.mkdir(parents=True, exist_ok=True)
-    python = folder / "python"
-    node = folder / "node"
+def install(directory: Path) -> Mapping[str, str]:
+    """Install and build the clients in a directory, and return the environment variables that they need."""
+    directory.mkdir(parents=True, exist_ok=True)
+    python = directory / "python"
+    node = directory / "node"
     pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     if not python.exists():
         subprocess.run([*pip, "--target", str(python), *PACKAGES], check=True)
-    # Node looks for packages beside a program, and nothing is to be installed among the tests.
+    # Node resolves packages next to the program, so copy the drivers to keep node_modules out of the source tree.
     node.mkdir(exist_ok=True)
-    for one in (PROGRAMS / "node").iterdir():
-        (node / one.name).write_bytes(one.read_bytes())
+    for file in (PROGRAMS / "node").iterdir():
+        (node / file.name).write_bytes(file.read_bytes())
     subprocess.run(
         ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"], cwd=node, check=True
     )
-    subprocess.run(["go", "build", "-o", str(folder / "go-clients"), "."], cwd=PROGRAMS / "go", check=True)
-    rust = {**os.environ, "CARGO_TARGET_DIR": str(folder / "rust")}
+    subprocess.run(["go", "build", "-o", str(directory / "go-clients"), "."], cwd=PROGRAMS / "go", check=True)
+    rust = {**os.environ, "CARGO_TARGET_DIR": str(directory / "rust")}
     subprocess.run(["cargo", "build", "--quiet", "--locked"], cwd=PROGRAMS / "rust", env=rust, check=True)
     return {"PYTHONPATH": str(python)}

@@ -1,4 +1,4 @@
-"""Writes what clients could do into the table of ``docs/clients.md``."""
+"""Writes the client compatibility table of ``docs/clients.md``."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tests.clients.clients import OPERATIONS
 
 PAGE = Path(__file__).parents[2] / "docs/clients.md"
 
-HEADS: Mapping[str, str] = {
+COLUMN_TITLES: Mapping[str, str] = {
     "topics": "list topics",
     "create": "create one",
     "cluster": "describe the cluster",
@@ -20,11 +20,11 @@ HEADS: Mapping[str, str] = {
     "quorum": "quorum",
     "unregister": "unregister a controller",
 }
-_BEGIN = f"| client | bootstrap | {' | '.join(HEADS[one] for one in OPERATIONS)} |\n"
+_HEADER = f"| client | bootstrap | {' | '.join(COLUMN_TITLES[operation] for operation in OPERATIONS)} |\n"
 
 
 class Row(NamedTuple):
-    """What a client could do at a mock, by security and operation, and what of the rest it could at a real cluster."""
+    """A client's outcomes with the mock, by security protocol and operation, and with Kafka if any of them failed."""
 
     client: str
     listener: str
@@ -33,23 +33,24 @@ class Row(NamedTuple):
 
 
 def write(rows: Sequence[Row]) -> None:
-    """Put the rows in the place of those that the page has."""
+    """Replace the rows of the page's table."""
     page = PAGE.read_text("utf-8")
-    begin = page.index(_BEGIN)
+    begin = page.index(_HEADER)
     end = page.index("\n\n", begin)
-    table = [_BEGIN + "| --- " * (len(OPERATIONS) + 2) + "|", *map(_row, rows)]
+    rule = "| --- " * (len(OPERATIONS) + 2) + "|"
+    table = [_HEADER + rule, *map(_format_row, rows)]
     PAGE.write_text(page[:begin] + "\n".join(table) + page[end:], "utf-8")
 
 
-def _row(row: Row) -> str:
-    return f"| {row.client} | {row.listener} | {' | '.join(_cells(row))} |"
+def _format_row(row: Row) -> str:
+    return f"| {row.client} | {row.listener} | {' | '.join(_format_cells(row))} |"
 
 
-def _cells(row: Row) -> Iterator[str]:
+def _format_cells(row: Row) -> Iterator[str]:
     for operation in OPERATIONS:
-        found = {security: done[operation] for security, done in row.at_mock.items()}
-        failed = [security for security, one in found.items() if one.startswith("failed")]
-        if set(found.values()) == {"done"}:
+        outcomes = {security: results[operation] for security, results in row.at_mock.items()}
+        failed = [security for security, outcome in outcomes.items() if outcome.startswith("failed")]
+        if set(outcomes.values()) == {"done"}:
             yield "yes"
         elif not failed:
             yield "–"

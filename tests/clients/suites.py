@@ -43,6 +43,8 @@ def run_logged(command, log, directory, **variables):
 
 
 class KafkaPython:
+    """Downloads and runs kafka-python's integration tests."""
+
     VERSION = "3.0.13"
     REQUIREMENTS = ("pytest", "pytest-timeout", "pytest-mock", "lz4", "xxhash", "zstandard", "python-snappy", "crc32c")
     # The SASL and SSL tests need servers of their own.
@@ -73,11 +75,18 @@ class KafkaPython:
         for case in ElementTree.parse(report).iter("testcase"):
             tags = {child.tag for child in case}
             name = f"{case.get('classname').replace('.', '/')}.py::{case.get('name')}"
-            results[name] = "fail" if tags & {"failure", "error"} else "skip" if "skipped" in tags else "pass"
+            if tags & {"failure", "error"}:
+                results[name] = "fail"
+            elif "skipped" in tags:
+                results[name] = "skip"
+            else:
+                results[name] = "pass"
         return results
 
 
 class FranzGo:
+    """Builds and runs franz-go's integration tests."""
+
     MODULE = "github.com/twmb/franz-go@v1.22.4"
     # All that use KGO_SEEDS. The others need no broker, or connect to fixed addresses.
     TESTS = (
@@ -99,9 +108,14 @@ class FranzGo:
 
     def run(self, server, tests, log):
         output = run_logged(
-            [self.program, "-test.v", "-test.timeout=10m", f"-test.run=^({'|'.join(tests)})$"], log, BUILD,
-            KGO_SEEDS=server, KGO_TEST_RF="1", KGO_TEST_RECORDS="2000", KGO_TEST_MAX_TOPIC_PARTS="3",
-        )  # fmt: skip
+            [self.program, "-test.v", "-test.timeout=10m", f"-test.run=^({'|'.join(tests)})$"],
+            log,
+            BUILD,
+            KGO_SEEDS=server,
+            KGO_TEST_RF="1",
+            KGO_TEST_RECORDS="2000",
+            KGO_TEST_MAX_TOPIC_PARTS="3",
+        )
         results = re.findall(r"^--- (PASS|FAIL|SKIP): (\w+) ", output, re.MULTILINE)
         return dict.fromkeys(tests, "fail") | {name: result.lower() for result, name in results}
 
@@ -112,10 +126,19 @@ SUITES = {"kafka-python": KafkaPython, "franz-go": FranzGo}
 @contextmanager
 def start_mock(*options):
     command = [
-        sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--num-partitions=4",
-        "--authorizer=standard", "--super-users=User:ANONYMOUS", "--end-with-stdin", "--log-level=warning",
-        *(f"--real-broker-property={name}={value}" for name, value in BROKER_PROPERTIES.items()), *options,
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "mockcontroller",
+        "--listen=127.0.0.1:0",
+        "--real-brokers=1",
+        "--num-partitions=4",
+        "--authorizer=standard",
+        "--super-users=User:ANONYMOUS",
+        "--end-with-stdin",
+        "--log-level=warning",
+        *(f"--real-broker-property={name}={value}" for name, value in BROKER_PROPERTIES.items()),
+        *options,
+    ]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as mock:
         yield json.loads(mock.stdout.readline())["bootstrap_server"]
 
@@ -171,7 +194,8 @@ def main():
     only = parser.parse_args().only
     BUILD.mkdir(parents=True, exist_ok=True)
     problems = []
-    for name in [only] if only else SUITES:
+    names = [only] if only else list(SUITES)
+    for name in names:
         suite = SUITES[name]()
         at_kafka = find_passing(suite, start_kafka, f"{name}-kafka")
         for setup, start in MOCK_SETUPS.items():

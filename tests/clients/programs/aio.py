@@ -1,4 +1,4 @@
-"""aiokafka. ``operations.py`` says how such a program is called."""
+"""The driver for aiokafka. ``operations.py`` describes its interface."""
 
 from __future__ import annotations
 
@@ -19,37 +19,39 @@ if USER:
     settings |= {"sasl_mechanism": "SCRAM-SHA-512", "sasl_plain_username": USER, "sasl_plain_password": PASSWORD}
 
 
-def with_admin(do: Callable[[AIOKafkaAdminClient], Awaitable[object]]) -> Callable[[], None]:
+def with_admin(operation: Callable[[AIOKafkaAdminClient], Awaitable[object]]) -> Callable[[], None]:
     async def call() -> None:
         admin = AIOKafkaAdminClient(**settings)
         await admin.start()
         try:
-            check(await do(admin))
+            check(await operation(admin))
         finally:
             await admin.close()
 
     return lambda: asyncio.run(call())
 
 
-def check(answer: Any) -> None:
-    """This client returns errors, and raises none."""
-    for one in answer if isinstance(answer, list) else [answer]:
-        if hasattr(one, "to_object"):
-            found = one.to_object()
-            results = found.get("topic_errors") or found.get("resources") or []
-            codes = [result["error_code"] for result in results]
-            if any(codes):
-                raise RuntimeError(f"error codes {codes}")
+def check(result: Any) -> None:
+    """Raise for error codes, which aiokafka only returns in its responses."""
+    responses = result if isinstance(result, list) else [result]
+    for response in responses:
+        if not hasattr(response, "to_object"):
+            continue
+        fields = response.to_object()
+        items = fields.get("topic_errors") or fields.get("resources") or []
+        codes = [item["error_code"] for item in items]
+        if any(codes):
+            raise RuntimeError(f"error codes {codes}")
 
 
-def topic(**configs: str) -> list[ConfigResource]:
-    return [ConfigResource(ConfigResourceType.TOPIC, TOPIC, configs or None)]
+def build_resources(configs: dict[str, str] | None = None) -> list[ConfigResource]:
+    return [ConfigResource(ConfigResourceType.TOPIC, TOPIC, configs)]
 
 
 run(
     topics=with_admin(lambda admin: admin.list_topics()),
     create=with_admin(lambda admin: admin.create_topics([NewTopic(TOPIC, 1, 1)])),
     cluster=with_admin(lambda admin: admin.describe_cluster()),
-    configs=with_admin(lambda admin: admin.describe_configs(topic())),
-    alter=with_admin(lambda admin: admin.alter_configs(topic(**dict([CONFIG])))),
+    configs=with_admin(lambda admin: admin.describe_configs(build_resources())),
+    alter=with_admin(lambda admin: admin.alter_configs(build_resources(dict([CONFIG])))),
 )

@@ -1,4 +1,4 @@
-"""confluent-kafka, which is librdkafka in Python. ``operations.py`` says how such a program is called."""
+"""The driver for confluent-kafka, which wraps librdkafka. ``operations.py`` describes its interface."""
 
 from __future__ import annotations
 
@@ -14,25 +14,25 @@ if USER:
 admin = AdminClient(settings)
 
 
-def alter() -> None:
+def alter_config() -> None:
     change = ConfigEntry(*CONFIG, incremental_operation=AlterConfigOpType.SET)
     resource = ConfigResource(ConfigResource.Type.TOPIC, TOPIC, incremental_configs=[change])
     admin.incremental_alter_configs([resource])[resource].result()
 
 
-def create() -> None:
-    admin.create_topics([NewTopic(TOPIC, 1, 1)])[TOPIC].result()
+def create_topic() -> None:
+    admin.create_topics([NewTopic(TOPIC, num_partitions=1, replication_factor=1)])[TOPIC].result()
 
 
-def configs() -> None:
+def describe_configs() -> None:
     resource = ConfigResource(ConfigResource.Type.TOPIC, TOPIC)
     assert admin.describe_configs([resource])[resource].result()
 
 
 run(
     topics=lambda: admin.list_topics(timeout=30),
-    create=create,
+    create=create_topic,
     cluster=lambda: admin.describe_cluster().result(),
-    configs=configs,
-    alter=alter,
+    configs=describe_configs,
+    alter=alter_config,
 )

@@ -1,4 +1,4 @@
-"""kafka-python. ``operations.py`` says how such a program is called."""
+"""The driver for kafka-python. ``operations.py`` describes its interface."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ if USER:
 
 
 @cache
-def admin() -> KafkaAdminClient:
+def get_admin() -> KafkaAdminClient:
     return KafkaAdminClient(**settings)
 
 
-def topic(**configs: str) -> list[ConfigResource]:
-    return [ConfigResource(ConfigResourceType.TOPIC, TOPIC, configs or None)]
+def build_resources(configs: dict[str, str] | None = None) -> list[ConfigResource]:
+    return [ConfigResource(ConfigResourceType.TOPIC, TOPIC, configs)]
 
 
 run(
-    topics=lambda: admin().list_topics(),
-    create=lambda: admin().create_topics({TOPIC: {"num_partitions": 1, "replication_factor": 1}}),
-    cluster=lambda: admin().describe_cluster(),
-    configs=lambda: admin().describe_configs(topic()),
-    alter=lambda: admin().alter_configs(topic(**dict([CONFIG]))),
-    features=lambda: admin().describe_features(),
-    quorum=lambda: admin().describe_metadata_quorum(),
+    topics=lambda: get_admin().list_topics(),
+    create=lambda: get_admin().create_topics({TOPIC: {"num_partitions": 1, "replication_factor": 1}}),
+    cluster=lambda: get_admin().describe_cluster(),
+    configs=lambda: get_admin().describe_configs(build_resources()),
+    alter=lambda: get_admin().alter_configs(build_resources(dict([CONFIG]))),
+    features=lambda: get_admin().describe_features(),
+    quorum=lambda: get_admin().describe_metadata_quorum(),
 )

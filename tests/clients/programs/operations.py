@@ -1,13 +1,16 @@
-"""How each program here is called, in whatever language it is: ``PROGRAM BOOTSTRAP OPERATION...``
+"""The interface of the client drivers in every language: ``PROGRAM BOOTSTRAP OPERATION...``
 
-``BOOTSTRAP`` is a list of HOST:PORT. The operations are done in that order: ``topics`` lists topics, ``create`` creates
-one, ``configs`` describes its configs, and ``alter`` changes one of them; ``cluster``, ``features`` and ``quorum``
-describe these; ``unregister`` deletes the registration of a controller that is gone. For each the program prints a
-line: ``done``, ``lacks`` if the client has no such call, or ``failed`` with the error. The exit code is 0 if all are
-done.
+``BOOTSTRAP`` is a list of HOST:PORT. The operations run in the given order:
 
-Connections use TLS if ``CA_FILE`` is in the environment, and log in by SCRAM-SHA-512 if ``SASL_USER`` and
-``SASL_PASSWORD`` are.
+- ``topics`` lists the topics, and ``create`` creates one.
+- ``configs`` describes that topic's configs, and ``alter`` changes one of them.
+- ``cluster``, ``features`` and ``quorum`` call the corresponding describe API.
+- ``unregister`` unregisters a stale controller.
+
+The driver prints one line per operation: ``done``, ``lacks`` if the client has no such call, or ``failed`` with the
+error. It exits with 0 if all are done.
+
+Connections use TLS if ``CA_FILE`` is set, and SCRAM-SHA-512 if ``SASL_USER`` and ``SASL_PASSWORD`` are set.
 """
 
 from __future__ import annotations
@@ -27,7 +30,7 @@ PASSWORD = os.environ.get("SASL_PASSWORD", "")
 
 
 def run(**operations: Callable[[], object]) -> None:
-    """Do what the command line says, and end the program."""
+    """Run the operations on the command line, and exit."""
     all_done = True
     for name in sys.argv[2:]:
         outcome = "lacks"
@@ -39,5 +42,5 @@ def run(**operations: Callable[[], object]) -> None:
                 outcome = f"failed {type(error).__name__}: {error}".replace("\n", " ")
         print(outcome, flush=True)
         all_done &= outcome == "done"
-    # Some clients have threads that would go on.
+    # Some clients leave threads running that would block a normal exit.
     os._exit(0 if all_done else 1)
