@@ -50,7 +50,7 @@ def wait_for_text(browser: webdriver.Chrome, selector: str, text: str) -> WebEle
     return wait.until(find, message=f"no {text} in {selector}")
 
 
-def keep_picture(browser: webdriver.Chrome, name: str) -> None:
+def save_screenshot(browser: webdriver.Chrome, name: str) -> None:
     """Save what the browser shows, if ``make pictures`` runs the test."""
     directory = os.environ.get("KAFKAPROTO_PICTURES")
     if directory:

@@ -17,16 +17,16 @@ PASSWORD = "store-password-51c7"
 class Certificates:
     """A certificate authority that writes its stores to a directory."""
 
-    folder: Path
+    directory: Path
     authority: trustme.CA
 
-    def trust(self) -> dict[str, str]:
+    def write_trust_store(self) -> dict[str, str]:
         """Write a trust store with the authority, and return its settings."""
-        path = self.folder / "ca.pem"
+        path = self.directory / "ca.pem"
         self.authority.cert_pem.write_to_path(path)
         return {"ssl.truststore.location": str(path), "ssl.truststore.type": "PEM"}
 
-    def key(self, *names: str, not_after: datetime | None = None) -> dict[str, str]:
+    def write_key_store(self, *names: str, not_after: datetime | None = None) -> dict[str, str]:
         """Write a PKCS12 key store whose certificate has these names, and return its settings."""
         signed = self.authority.issue_cert(*names, not_after=not_after)
         chain = [x509.load_pem_x509_certificate(pem.bytes()) for pem in signed.cert_chain_pems]
@@ -38,7 +38,7 @@ class Certificates:
             encryption_algorithm=BestAvailableEncryption(PASSWORD.encode()),
         )
         suffix = "-expired" if not_after else ""
-        path = self.folder / f"{names[0]}{suffix}.p12"
+        path = self.directory / f"{names[0]}{suffix}.p12"
         path.write_bytes(key_store)
         return {"ssl.keystore.location": str(path), "ssl.keystore.password": PASSWORD, "ssl.keystore.type": "PKCS12"}
 
@@ -49,9 +49,9 @@ class Certificates:
             "controller.listener.names": "CONTROLLER",
             "listener.security.protocol.map": "CONTROLLER:SSL",
             "ssl.client.auth": client_auth,
-            **self.trust(),
-            **self.key(*names),
+            **self.write_trust_store(),
+            **self.write_key_store(*names),
         }
-        path = self.folder / "server.properties"
+        path = self.directory / "server.properties"
         path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         return path

@@ -39,7 +39,7 @@ def record_control_port():
             route = re.sub(r"/faults/\d+", "/faults/ID", request)
             name = f"{route} {note}".strip()
             assert name not in results, name
-            status, response = port.ask(*request.split(), body)
+            status, response = port.request(*request.split(), body)
             unstable_keys = select_unstable_keys(request, status)
             results[name] = {"status": status, "body": mask(response, unstable_keys)}
             return response

@@ -13,12 +13,12 @@ def record_scenarios():
     results = {}
     with control_port() as port:
         for path in sorted(SCENARIOS.iterdir()):
-            cluster = port.make(scenario=str(path), seed=1)
+            cluster = port.start_cluster(scenario=str(path), seed=1)
             base = f"/clusters/{cluster['id']}"
             results[path.name] = {
                 "options": read_scenario(str(path)),
-                "state": mask(port.ask("GET", f"{base}/state").body, RANDOM_RECORD_FIELDS),
-                "faults": [fault["words"] for fault in port.ask("GET", f"{base}/faults").body],
+                "state": mask(port.request("GET", f"{base}/state").body, RANDOM_RECORD_FIELDS),
+                "faults": [fault["words"] for fault in port.request("GET", f"{base}/faults").body],
             }
             if path.stem != "custom":
                 results[path.name]["options_by_name"] = read_scenario(path.stem)

@@ -22,7 +22,7 @@ MAX_SHOWN_FAILURES = 5
 
 
 @cache
-def rows(name: str) -> list[Row]:
+def load_rows(name: str) -> list[Row]:
     """Load a corpus, and check its number of rows."""
     with gzip.open(CORPUS_DIRECTORY / f"{name}.jsonl.gz", "rt", encoding="utf-8") as lines:
         corpus = [json.loads(line) for line in lines]
@@ -30,7 +30,7 @@ def rows(name: str) -> list[Row]:
     return corpus
 
 
-def canonical(value: object) -> str:
+def canonicalize(value: object) -> str:
     """Serialize JSON for comparison: key order is ignored, while 1, 1.0 and true stay distinct."""
     return json.dumps(value, sort_keys=True)
 
@@ -41,12 +41,12 @@ def format_row(row: Row) -> str:
     return text if len(text) < 1500 else f"{text[:1500]}… ({len(text)} characters)"
 
 
-def report(failures: list[str]) -> str:
+def format_failures(failures: list[str]) -> str:
     """Format a failure message with the number of differing rows and the first few of them."""
     return "\n".join([f"{len(failures)} rows differ:", *failures[:MAX_SHOWN_FAILURES]])
 
 
-def structs(message: Message) -> Iterator[tuple[str, Struct]]:
+def walk_structs(message: Message) -> Iterator[tuple[str, Struct]]:
     """Yield the message and every struct in it, each with its JSON pointer."""
     yield from _walk_struct(message, message.schema().root, message, "")
 
@@ -67,10 +67,10 @@ def _walk_struct(message: Message, spec: StructSpec, struct: Struct, pointer: st
                 yield from _walk_struct(message, inner_spec, item, f"{field_pointer}/{index}")
 
 
-def unknown_tags(message: Message) -> Tags:
-    """Return the message's unknown tagged fields by JSON pointer, as in the `unknown_tags` of a row."""
+def get_unknown_tags(message: Message) -> Tags:
+    """Return the message's unknown tagged fields by JSON pointer, as in the `get_unknown_tags` of a row."""
     tags = {}
-    for pointer, struct in structs(message):
+    for pointer, struct in walk_structs(message):
         for field in struct.unknown_tagged_fields:
             entry = {"tag": field.tag, "data": base64.b64encode(field.data).decode("ascii")}
             tags.setdefault(pointer, []).append(entry)
@@ -78,8 +78,8 @@ def unknown_tags(message: Message) -> Tags:
 
 
 def set_unknown_tags(message: Message, tags: Tags) -> None:
-    """Put a row's `unknown_tags` into a message."""
-    by_pointer = dict(structs(message)) if tags else {}
+    """Put a row's `get_unknown_tags` into a message."""
+    by_pointer = dict(walk_structs(message)) if tags else {}
     for pointer, entries in tags.items():
         by_pointer[pointer].unknown_tagged_fields = tuple(
             UnknownTag(entry["tag"], base64.b64decode(entry["data"])) for entry in entries

@@ -11,7 +11,7 @@ import kafkaproto
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
-from tests.golden.corpora import Row, canonical, format_row, report, rows
+from tests.golden.corpora import Row, canonicalize, format_failures, format_row, load_rows
 
 ROWS_BY_KIND = {
     "request-header": 309,
@@ -27,7 +27,7 @@ BUNDLED = kafkaproto.SchemaSet.bundled()
 
 
 def test_corpus_is_complete() -> None:
-    assert Counter(row["kind"] for row in rows("frames")) == ROWS_BY_KIND
+    assert Counter(row["kind"] for row in load_rows("frames")) == ROWS_BY_KIND
 
 
 def check_request_header(row: Row) -> None:
@@ -100,7 +100,7 @@ def check_metadata_record(row: Row) -> None:
     assert prefixes.encode_metadata_record(BUNDLED, record, row["version"]) == data
     decoded = prefixes.decode_metadata_record(BUNDLED, data)
     assert decoded == prefixes.Prefixed(record, row["version"])
-    assert canonical(kafkaproto.to_json(decoded.message, decoded.version)) == canonical(row["value"])
+    assert canonicalize(kafkaproto.to_json(decoded.message, decoded.version)) == canonicalize(row["value"])
 
 
 def check_coordinator_key(row: Row) -> None:
@@ -110,7 +110,7 @@ def check_coordinator_key(row: Row) -> None:
     assert prefixes.coordinator_key_type(data) == row["api_key"]
     decoded = prefixes.decode_coordinator_key(BUNDLED, BUNDLED.message(row["name"]), data)
     assert decoded == prefixes.Prefixed(key, 0)
-    assert canonical(kafkaproto.to_json(decoded.message, 0)) == canonical(row["value"])
+    assert canonicalize(kafkaproto.to_json(decoded.message, 0)) == canonicalize(row["value"])
 
 
 def check_versioned(row: Row) -> None:
@@ -119,7 +119,7 @@ def check_versioned(row: Row) -> None:
     assert prefixes.encode_versioned(BUNDLED, value, row["version"]) == data
     decoded = prefixes.decode_versioned(BUNDLED, BUNDLED.message(row["name"]), data)
     assert decoded == prefixes.Prefixed(value, row["version"])
-    assert canonical(kafkaproto.to_json(decoded.message, row["version"])) == canonical(row["value"])
+    assert canonicalize(kafkaproto.to_json(decoded.message, row["version"])) == canonicalize(row["value"])
 
 
 def check_control_record_key(row: Row) -> None:
@@ -147,10 +147,10 @@ CHECKS: dict[str, Callable[[Row], None]] = {
 @pytest.mark.parametrize("kind", ROWS_BY_KIND)
 def test_encoding_and_decoding_match_kafka(kind: str) -> None:
     failures = []
-    rows_of_kind = [row for row in rows("frames") if row["kind"] == kind]
+    rows_of_kind = [row for row in load_rows("frames") if row["kind"] == kind]
     for row in rows_of_kind:
         try:
             CHECKS[kind](row)
         except (AssertionError, kafkaproto.KafkaProtoError) as error:
             failures.append(f"{error!r}\n  {format_row(row)}")
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections import Counter
 
 import kafkaproto
-from tests.golden.corpora import Row, format_row, report, rows
+from tests.golden.corpora import Row, format_failures, format_row, load_rows
 
 DROPPED = "dropped"
 REJECTED = "rejected"
 
 
 def test_field_that_a_version_lacks_is_dropped_or_rejected_as_in_kafka() -> None:
-    outcomes = [(compare_with_kafka(row), row) for row in rows("ignorable")]
+    outcomes = [(compare_with_kafka(row), row) for row in load_rows("ignorable")]
     failures = [f"{outcome}\n  {format_row(row)}" for outcome, row in outcomes if outcome not in (DROPPED, REJECTED)]
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)
     assert Counter(outcome for outcome, _ in outcomes) == {DROPPED: 246, REJECTED: 203}
 
 

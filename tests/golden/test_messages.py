@@ -9,7 +9,15 @@ import pytest
 
 import kafkaproto
 from kafkaproto.schema import bundled_index
-from tests.golden.corpora import Row, canonical, format_row, report, rows, set_unknown_tags, unknown_tags
+from tests.golden.corpora import (
+    Row,
+    canonicalize,
+    format_failures,
+    format_row,
+    get_unknown_tags,
+    load_rows,
+    set_unknown_tags,
+)
 
 STYLES = {"cover": 1762, "unknown-tags": 890, "default": 744, "full": 744, "extreme": 744, "sparse": 744, "mixed": 744}
 
@@ -17,19 +25,19 @@ STYLES = {"cover": 1762, "unknown-tags": 890, "default": 744, "full": 744, "extr
 @cache
 def group_rows_by_schema() -> dict[str, list[Row]]:
     grouped: dict[str, list[Row]] = defaultdict(list)
-    for row in rows("messages"):
+    for row in load_rows("messages"):
         grouped[row["schema"]].append(row)
     return grouped
 
 
 def test_corpus_covers_every_message_version_in_every_style() -> None:
-    assert Counter(row["style"] for row in rows("messages")) == STYLES
-    assert sum("unknown_tags" in row for row in rows("messages")) == STYLES["unknown-tags"]
+    assert Counter(row["style"] for row in load_rows("messages")) == STYLES
+    assert sum("unknown_tags" in row for row in load_rows("messages")) == STYLES["unknown-tags"]
     bundled = kafkaproto.SchemaSet.bundled()
     pairs = {(name, version) for name in bundled.names for version in bundled.schema(name).valid_versions}
     assert len(pairs) == 744
     for style in ("default", "full", "extreme", "sparse", "mixed"):
-        assert {(row["schema"], row["version"]) for row in rows("messages") if row["style"] == style} == pairs
+        assert {(row["schema"], row["version"]) for row in load_rows("messages") if row["style"] == style} == pairs
 
 
 @pytest.mark.parametrize("name", bundled_index.MESSAGES)
@@ -38,7 +46,7 @@ def test_bytes_and_json_match_kafka(name: str) -> None:
     failures = []
     for row in message_rows:
         failures += find_differences(row)
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)
     assert bool(message_rows) == bool(kafkaproto.SchemaSet.bundled().schema(name).valid_versions)
 
 
@@ -56,9 +64,9 @@ def find_differences(row: Row) -> list[str]:
         comparisons = {
             "class": (type(message).__name__, name),
             "bytes": (kafkaproto.encode(message, version).hex(), row["hex"]),
-            "JSON": (canonical(kafkaproto.to_json(message, version)), canonical(row["value"])),
-            "unknown tags": (unknown_tags(message), tags),
-            "message from JSON": (canonical(kafkaproto.to_json(from_json, version)), canonical(row["value"])),
+            "JSON": (canonicalize(kafkaproto.to_json(message, version)), canonicalize(row["value"])),
+            "unknown tags": (get_unknown_tags(message), tags),
+            "message from JSON": (canonicalize(kafkaproto.to_json(from_json, version)), canonicalize(row["value"])),
             "bytes from JSON": (kafkaproto.encode(from_json, version).hex(), row["hex"]),
             "prefix": (consumed, len(data)),
             "facts": (collect_facts(row), {key: row[key] for key in ("type", "api_key", "flexible") if key in row}),

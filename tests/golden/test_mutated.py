@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 import kafkaproto
-from tests.golden.corpora import Row, canonical, format_row, report, rows, unknown_tags
+from tests.golden.corpora import Row, canonicalize, format_failures, format_row, get_unknown_tags, load_rows
 
 REJECTED = "both reject"
 SAME = "same value, remainder and bytes"
@@ -13,10 +13,10 @@ UNWRITABLE = "same value and remainder, and neither can write it"
 
 
 def test_every_mutant_is_decoded_or_rejected_as_in_kafka() -> None:
-    outcomes = [(compare_with_kafka(row), row) for row in rows("mutated")]
+    outcomes = [(compare_with_kafka(row), row) for row in load_rows("mutated")]
     agreed = (REJECTED, SAME, UNWRITABLE)
     failures = [f"{outcome}\n  {format_row(row)}" for outcome, row in outcomes if outcome not in agreed]
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)
     assert Counter(outcome for outcome, _ in outcomes) == {REJECTED: 2886, SAME: 2909, UNWRITABLE: 34}
 
 
@@ -33,11 +33,11 @@ def compare_with_kafka(row: Row) -> str:
         return REJECTED if "error" in row else f"only we reject: {error}"
     if "error" in row:
         return f"only Kafka rejects: {row['error']}"
-    value = canonical(kafkaproto.to_json(message, version))
-    if value != canonical(row["value"]):
+    value = canonicalize(kafkaproto.to_json(message, version))
+    if value != canonicalize(row["value"]):
         return f"the value is {value}"
-    if unknown_tags(message) != row.get("unknown_tags", {}):
-        return f"the unknown tags are {unknown_tags(message)}"
+    if get_unknown_tags(message) != row.get("unknown_tags", {}):
+        return f"the unknown tags are {get_unknown_tags(message)}"
     if len(data) - consumed != row["remaining"]:
         return f"{len(data) - consumed} bytes remain"
     try:

@@ -8,7 +8,7 @@ import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import explain, report_of
+from tests.unit.command.explain_upgrade_runs import explain, read_json_report
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +27,7 @@ def test_stale_registrations_get_the_stock_command(clusters, capsys):
 
 
 def test_static_quorum_stays_static(clusters, capsys):
-    report = report_of(capsys, clusters / "static-stays-static", version="3.9")
+    report = read_json_report(capsys, clusters / "static-stays-static", version="3.9")
     assert [step["updates"] for step in report["plan"]] == [[{"feature": "metadata.version", "level": 21}]]
     assert "Keep controller.quorum.voters" in report["warnings"][0]
 
@@ -41,14 +41,14 @@ def test_static_quorum_stays_static(clusters, capsys):
     ],
 )
 def test_hazards_come_first(clusters, capsys, name, version, cause, action):
-    report = report_of(capsys, clusters / name, version=version)
+    report = read_json_report(capsys, clusters / name, version=version)
     assert report["obstacles"][0]["cause"] == cause
     assert [step["phase"] for step in report["plan"] if action in (step["command"] or step["about"])] == ["prepare"]
     assert all(step["done"] for step in report["plan"])
 
 
 def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
-    (note,) = report_of(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
+    (note,) = read_json_report(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
     assert "skipped 1 record: no metadata record has the key 516" in note
     entry_fields = [{"name": name, "type": "string", "versions": "0+"} for name in ("Key", "Value")]
     definition = {
@@ -60,7 +60,9 @@ def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
         "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry_fields}],
     }
     (tmp_path / "VendorRecord.json").write_text(json.dumps(definition))
-    (note,) = report_of(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")["notChecked"]
+    (note,) = read_json_report(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")[
+        "notChecked"
+    ]
     assert "VendorRecord was decoded" in note
 
 

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto import DecodeError, KafkaProtoError, Message, Struct
 from kafkaproto.codec import REFUSALS, Codec, Read, Write
 
-from .random_messages import BUNDLED, layout_of
+from .random_messages import BUNDLED, get_layout
 
 
 class Decoded(NamedTuple):
@@ -20,8 +20,8 @@ class Decoded(NamedTuple):
 
 
 @cache
-def codec_of(name: str, version: int) -> Codec:
-    return Codec(layout_of(name, version), BUNDLED.message(name))
+def get_codec(name: str, version: int) -> Codec:
+    return Codec(get_layout(name, version), BUNDLED.message(name))
 
 
 def get_fast_readers(codec: Codec) -> dict[str, Read]:
@@ -54,9 +54,9 @@ def is_identical(left: Any, right: Any) -> bool:
     return bool(left == right)
 
 
-def read_by_all(name: str, version: int, data: bytes, offset: int = 0) -> Decoded | None:
+def decode_with_all(name: str, version: int, data: bytes, offset: int = 0) -> Decoded | None:
     """Return the message and end offset on which all decoders agree, or None if all reject the bytes."""
-    codec = codec_of(name, version)
+    codec = get_codec(name, version)
     try:
         expected = Decoded(*codec.reference.decode(data, offset))
     except DecodeError as error:
@@ -82,9 +82,9 @@ def _assert_all_reject(codec: Codec, data: bytes, offset: int, reference_error: 
             assert not read(data, offset), f"decoded by {codec_name}"
 
 
-def written_by_all(message: Message, version: int) -> bytes | KafkaProtoError:
+def encode_with_all(message: Message, version: int) -> bytes | KafkaProtoError:
     """Return the bytes, or the error, on which all encoders agree."""
-    codec = codec_of(type(message).NAME, version)
+    codec = get_codec(type(message).NAME, version)
     expected = _encode_or_error(codec.reference.encode, message)
     actual = _encode_or_error(codec.encode, message)
     assert type(actual) is type(expected), f"{actual!r:.500} is not {expected!r:.500}"

@@ -32,7 +32,7 @@ _MAX_DEPTH = 4
 
 
 @cache
-def layout_of(name: str, version: int) -> nodes.Layout:
+def get_layout(name: str, version: int) -> nodes.Layout:
     return resolve(BUNDLED.schema(name), version)
 
 
@@ -40,7 +40,7 @@ def random_message(rng: random.Random, name: str, version: int) -> Message:
     """Draw a message that survives a round trip in this version, so it has no NaN or lone surrogate."""
     message_class = BUNDLED.message(name)
     generator = _MessageGenerator(rng, {**message_class.STRUCTS, name: message_class})
-    message = generator.draw_struct(layout_of(name, version).root, depth=0)
+    message = generator.draw_struct(get_layout(name, version).root, depth=0)
     assert isinstance(message, message_class)
     return message
 

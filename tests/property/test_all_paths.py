@@ -19,10 +19,10 @@ from kafkaproto.messages import ConsumerGroupMemberMetadataValue, MetadataRespon
 from kafkaproto.messages.consumer_group_member_metadata_value import ClassicMemberMetadata, ClassicProtocol
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, Response, with_length
 from kafkaproto.schema.model import MessageKind
-from tests.golden.corpora import rows, structs
+from tests.golden.corpora import load_rows, walk_structs
 from tests.seeding import SEED
 
-from .all_paths import codec_of, get_fast_writers, is_identical, read_by_all, written_by_all
+from .all_paths import decode_with_all, encode_with_all, get_codec, get_fast_writers, is_identical
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 
 R = TypeVar("R")
@@ -55,30 +55,30 @@ def iter_cases(label: str) -> Iterator[tuple[str, int, int, random.Random]]:
 
 
 def test_codecs_agree_on_the_corpus() -> None:
-    for number, row in enumerate(rows("messages")):
+    for number, row in enumerate(load_rows("messages")):
         name = row["schema"]
         version = row["version"]
         data = bytes.fromhex(row["hex"])
         with note_case(name, version, number, row["hex"]):
-            decoded = read_by_all(name, version, data)
+            decoded = decode_with_all(name, version, data)
             assert decoded is not None
             assert decoded.end == len(data)
-            assert written_by_all(decoded.message, version) == data
-            embedded = read_by_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
+            assert encode_with_all(decoded.message, version) == data
+            embedded = decode_with_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
             assert embedded is not None
             assert embedded.end == len(PREFIX) + len(data)
 
 
 def test_codecs_agree_on_the_mutated_corpus() -> None:
     verdicts = {True: 0, False: 0}
-    for number, row in enumerate(rows("mutated")):
+    for number, row in enumerate(load_rows("mutated")):
         name = row["schema"]
         version = row["version"]
         with note_case(name, version, number, row["hex"]):
-            decoded = read_by_all(name, version, bytes.fromhex(row["hex"]))
+            decoded = decode_with_all(name, version, bytes.fromhex(row["hex"]))
             verdicts[decoded is not None] += 1
             if decoded is not None:
-                written_by_all(decoded.message, version)
+                encode_with_all(decoded.message, version)
     assert min(verdicts.values()) > 2000, verdicts
 
 
@@ -87,15 +87,15 @@ def test_codecs_agree_on_random_messages() -> None:
     for name, version, number, rng in iter_cases("both"):
         message = random_message(rng, name, version)
         with note_case(name, version, number, message):
-            data = written_by_all(message, version)
+            data = encode_with_all(message, version)
             assert isinstance(data, bytes)
-            decoded = read_by_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
+            decoded = decode_with_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
             assert decoded is not None
             assert decoded.message == message
             assert decoded.end == len(PREFIX) + len(data)
 
-            has_unknown_tags = any(struct.unknown_tagged_fields for _, struct in structs(message))
-            for codec_name, write in get_fast_writers(codec_of(name, version)).items():
+            has_unknown_tags = any(struct.unknown_tagged_fields for _, struct in walk_structs(message))
+            for codec_name, write in get_fast_writers(get_codec(name, version)).items():
                 if codec_name == "C" or not has_unknown_tags:
                     assert write(message) == data, f"{codec_name} needs the reference codec"
                     fast_writes += 1
@@ -108,10 +108,10 @@ def test_codecs_agree_on_damaged_messages() -> None:
         message = random_message(rng, name, version)
         data = random_damage(rng, kafkaproto.encode(message, version))
         with note_case(name, version, number, data.hex()):
-            decoded = read_by_all(name, version, data)
+            decoded = decode_with_all(name, version, data)
             verdicts[decoded is not None] += 1
             if decoded is not None:
-                written_by_all(decoded.message, version)
+                encode_with_all(decoded.message, version)
     print(f"read {verdicts[True]}, rejected {verdicts[False]}")
     assert min(verdicts.values()) > 200
 
@@ -142,7 +142,7 @@ def test_codecs_agree_on_odd_values_in_any_field() -> None:
     for name, version, number, rng in iter_cases("odd"):
         message = random_message(rng, name, version)
         for _ in range(4):
-            _, target = rng.choice(list(structs(message)))
+            _, target = rng.choice(list(walk_structs(message)))
             field = rng.choice((*target.FIELDS, "unknown_tagged_fields"))
             original = getattr(target, field)
             setattr(target, field, rng.choice(list_odd_values(message)))
@@ -150,7 +150,7 @@ def test_codecs_agree_on_odd_values_in_any_field() -> None:
                 setattr(target, field, original)
                 continue
             with note_case(name, version, number, (field, getattr(target, field))):
-                result = written_by_all(message, version)
+                result = encode_with_all(message, version)
                 outcomes[isinstance(result, bytes)] += 1
             if rng.random() < 0.8:
                 setattr(target, field, original)
@@ -165,7 +165,7 @@ def test_codecs_agree_on_a_default_struct_with_a_tuple_for_a_list() -> None:
     for protocols in ([], (), [ClassicProtocol()], (ClassicProtocol(),)):
         metadata = ClassicMemberMetadata(supported_protocols=protocols)  # type: ignore[arg-type]
         message = ConsumerGroupMemberMetadataValue(classic_member_metadata=metadata)
-        assert isinstance(written_by_all(message, 0), bytes)
+        assert isinstance(encode_with_all(message, 0), bytes)
 
 
 def _contains(value: Any, message: Message, depth: int = 0) -> bool:
@@ -195,7 +195,7 @@ def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
                 frame = BUNDLED.encode_response(message, version, correlation_id=correlation)
                 assert frame == BUNDLED._encode_response_in_parts(message, version, correlation)
                 header_fields = (correlation,)
-            if not any(struct.unknown_tagged_fields for _, struct in structs(message)):
+            if not any(struct.unknown_tagged_fields for _, struct in walk_structs(message)):
                 written = BUNDLED._frame_writers[type(message), version](message, *header_fields)
                 assert written == frame, "the single-step writer differs"
 

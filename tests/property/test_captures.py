@@ -20,13 +20,22 @@ from kafkaproto.captures.proxy_protocol import SIGNATURES, ProxyHeaderError, par
 from kafkaproto.captures.tcp_reassembly import Piece
 from tests.seeding import SEED
 from tests.unit.captures import builders
-from tests.unit.captures.builders import CLIENT, NODES, NODES_6, PROXY_HEADERS, SERVER, TUNNELS, captured, connection
-from tests.unit.captures.conversations import pairs, talk
+from tests.unit.captures.builders import (
+    CLIENT,
+    NODES,
+    NODES_6,
+    PROXY_HEADERS,
+    SERVER,
+    TUNNELS,
+    build_connection,
+    number_packets,
+)
+from tests.unit.captures.conversations import build_conversation, list_frame_pairs
 from tests.unit.captures.skipped_packets import ORDINARY, SKIPPED
 
 from .random_messages import BUNDLED, ROUNDS, random_damage
 
-FRAMES = talk(6)
+FRAMES = build_conversation(6)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
 HEADERS = [header for header, _ in PROXY_HEADERS.values()]
 EQUAL_NUMBERS = [(0, 0), (2**24 + 5000, 70_000), (0x31415926, 0x9E3779B9), (2**30, 2**32 - 20)]
@@ -66,7 +75,7 @@ def random_connection(rng, port):
     segment_size = rng.choice([7, 30, 1400])
     routes = []
     for number in range(rng.randint(1, 3)):
-        packets = connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, segment_size)
+        packets = build_connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, segment_size)
         send = random_route(rng)
         routes.append([send(packet) for packet in packets])
     return [list(copies) for copies in zip(*routes, strict=True)]
@@ -105,7 +114,7 @@ def test_requests_are_listed_once_and_foreign_packets_are_counted(monkeypatch):
         foreign = [(link, data) for link, data, _ in rng.choices(SKIPPED, k=rng.randrange(20))]
         packets = shuffle_together(rng, [*connections, foreign, ORDINARY])
         capture = read_capture(BUNDLED, packets)
-        assert sorted(pairs(capture)) == sorted(PAIRS * 3), seed
+        assert sorted(list_frame_pairs(capture)) == sorted(PAIRS * 3), seed
         assert count_noted(capture.notes, r"^skipped (\d+) packet") == len(foreign), seed
         assert capture.packets.total() == len(packets), seed
 
@@ -131,9 +140,9 @@ def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_la
             previous = latest_numbers.get(client)
             choices = [numbers for numbers in EQUAL_NUMBERS if numbers == (0, 0) or numbers != previous]
             latest_numbers[client] = rng.choice(choices)
-            packets += connection(flatten(exchanges), client, SERVER, latest_numbers[client])
-        capture = read_capture(BUNDLED, captured(packets))
-        assert pairs(capture) == flatten(sent), seed
+            packets += build_connection(flatten(exchanges), client, SERVER, latest_numbers[client])
+        capture = read_capture(BUNDLED, number_packets(packets))
+        assert list_frame_pairs(capture) == flatten(sent), seed
         assert len(capture.dialogues) == len(sent), seed
         assert capture.notes == [], seed
 
@@ -147,15 +156,15 @@ def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs(
         connections = []
         for port, pair in enumerate(own_pairs, 1000):
             frames = flatten([*common, pair])
-            packets = connection(frames, CLIENT._replace(port=port), SERVER, numbers, rng.choice([30, 1400]))
+            packets = build_connection(frames, CLIENT._replace(port=port), SERVER, numbers, rng.choice([30, 1400]))
             connections.append([(RAW, packet) for packet in packets])
         packets = shuffle_together(rng, connections)
         capture = read_capture(BUNDLED, packets)
-        listed = [request for request, _ in pairs(capture)]
+        listed = [request for request, _ in list_frame_pairs(capture)]
         assert [listed.count(request) for request, _ in own_pairs] == [1, 1, 1], seed
         assert capture.packets.total() == len(packets), seed
         if not capture.notes:
-            assert sorted(pairs(capture)) == sorted(common * 3 + own_pairs), seed
+            assert sorted(list_frame_pairs(capture)) == sorted(common * 3 + own_pairs), seed
 
 
 @pytest.mark.usefixtures("windows")
@@ -168,7 +177,7 @@ def test_every_packet_has_one_outcome_when_addresses_and_numbers_collide():
             (flags,) = rng.choices([ACK, SYN, SYN | ACK, FIN | ACK, RST], weights=[40, 1, 1, 1, 1])
             data = rng.choice([b"", *FRAMES[:3]])
             packets.append(builders.tcp(*rng.choices(addresses, k=2), *numbers, flags, data))
-        assert read_capture(BUNDLED, captured(packets)).packets.total() == len(packets), seed
+        assert read_capture(BUNDLED, number_packets(packets)).packets.total() == len(packets), seed
 
 
 def save_connection(writer, client, exchanges):
@@ -199,7 +208,7 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
             except StopIteration:
                 steps.remove(chosen)
         capture = read_input(BUNDLED, [file.getvalue()])
-        assert sorted(pairs(capture)) == sorted(flatten(sent)), seed
+        assert sorted(list_frame_pairs(capture)) == sorted(flatten(sent)), seed
         assert capture.notes == [], seed
 
 
@@ -225,12 +234,12 @@ def test_every_packet_of_a_damaged_capture_has_one_outcome():
 def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
     for rng, seed in iter_rounds(200):
         frames = [random_damage(rng, frame) if rng.random() < 0.2 else frame for frame in FRAMES]
-        whole = connection(frames, segment_size=rng.choice([3, 16, 1400]))
+        whole = build_connection(frames, segment_size=rng.choice([3, 16, 1400]))
         missed_count = rng.choice([0, 3, 6])
-        packets = captured(whole[missed_count:])
+        packets = number_packets(whole[missed_count:])
         sent = sum(read_segment(packet).size for packet in packets)
         capture = read_capture(BUNDLED, packets)
-        listed = sum(len(frame) for pair in pairs(capture) for frame in pair if frame is not None)
+        listed = sum(len(frame) for pair in list_frame_pairs(capture) for frame in pair if frame is not None)
         if capture.exchanges:
             assert listed + count_noted(capture.notes, r"(\d+) bytes belong to no") == sent, seed
         else:

@@ -11,8 +11,8 @@ from kafkaproto.records.entries import metadata_batch
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect.dump_records import Renderer
-from tests.bench.loading import history
-from tests.bench.traffic import batch
+from tests.bench.loading import generate_history
+from tests.bench.traffic import build_batch
 from tests.seeding import SEED
 
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
@@ -23,7 +23,7 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     rng = random.Random(SEED)
     kinds = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
     batches = [[(random_message(rng, name, version), version)] for name, version in kinds * 4 * ROUNDS]
-    batches += [list(history(50, rng))] * 2
+    batches += [list(generate_history(50, rng))] * 2
     secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
     batches += [[(secret, 0), (ConfigRecord(name=name), 0)] for name in 'a"\\\x7f\né']
     path = tmp_path / "test.checkpoint"
@@ -42,7 +42,7 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
 
 def test_fast_record_count_matches_the_general_one():
     rng = random.Random(SEED)
-    data = batch(2, 1) * 3
+    data = build_batch(2, 1) * 3
     count, end = backend.count_records(data, 0)
     assert count == 6
     assert end == len(data)

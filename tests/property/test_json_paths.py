@@ -10,7 +10,7 @@ from kafkaproto.jsonform import JsonForm
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.seeding import SEED
 
-from .all_paths import codec_of, is_identical
+from .all_paths import get_codec, is_identical
 from .random_messages import PAIRS, ROUNDS, random_message
 
 ODD_VALUES = [
@@ -77,7 +77,7 @@ def test_fast_converters_agree_with_the_interpreter_for_every_message_version():
     accepted = Counter()
     for name, version in PAIRS:
         rng = random.Random(f"{SEED} {name} {version}")
-        codec = codec_of(name, version)
+        codec = get_codec(name, version)
         reference = JsonForm(codec.layout, codec.message)
         converters = {
             "to_json": [codec.to_json, json_converter(codec.layout, codec.classes, to_json=True)],

@@ -10,8 +10,8 @@ from kafkaproto.records.compression_support import describe_unsupported_compress
 from kafkaproto.records.errors import LogError
 from kafkaproto.records.producer_files import read_producer_snapshot, read_transaction_index
 from tests.seeding import SEED
-from tests.unit.records.compression_samples import BATCHES, random_framing, wrap
-from tests.unit.records.producer_samples import build_aborted_transaction, build_snapshot, random_producer
+from tests.unit.records.compression_samples import BATCHES, draw_framing, wrap
+from tests.unit.records.producer_samples import build_aborted_transaction, build_snapshot, draw_producer
 from tests.unit.records.samples import RECORDS_AT
 
 from .random_messages import BUNDLED, ROUNDS, random_damage
@@ -53,7 +53,7 @@ def test_bare_batches_have_an_error_exactly_if_they_are_unreadable():
 def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():
     rng = random.Random(SEED)
     for _ in range(1000 * ROUNDS):
-        batch = decode_batch(random_framing(rng))
+        batch = decode_batch(draw_framing(rng))
         data = wrap(batch.compression, random_damage(rng, batch.raw[RECORDS_AT:]))
         reason = describe_unsupported_compression(decode_batch(data))
         assert not reason or reason.startswith("Kafka "), (SEED, data.hex())
@@ -64,7 +64,7 @@ def test_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
     rng = random.Random(SEED)
     path = tmp_path / "snapshot"
     for _ in range(300 * ROUNDS):
-        producers = [random_producer(rng) for _ in range(rng.randrange(4))]
+        producers = [draw_producer(rng) for _ in range(rng.randrange(4))]
         data = build_snapshot(producers)
         path.write_bytes(data)
         entries = read_producer_snapshot(path).producers

@@ -11,7 +11,7 @@ from kafkaproto.client.version_choice import choose_version
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.model import MessageKind
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_message
-from tests.unit.client.scripted import BROKER_APIS, CLOSE, Network, ScriptedNode, cluster
+from tests.unit.client.scripted import BROKER_APIS, CLOSE, Network, ScriptedNode, build_cluster_response
 
 REQUESTS = sorted({name for name, _ in PAIRS if BUNDLED.schema(name).kind is MessageKind.REQUEST})
 BROKER_ENDPOINTS = 1
@@ -80,7 +80,7 @@ async def test_server_receives_what_the_caller_gave(name, seed, nursery):
     response = BUNDLED.response(key)
     address = Address("broker", 9092)
     node = ScriptedNode(apis={**BROKER_APIS, key: (versions[0], versions[-1])})
-    node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(1, (1, address), endpoint_type=BROKER_ENDPOINTS)
+    node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(1, (1, address), endpoint_type=BROKER_ENDPOINTS)
     config = ClientConfig(retries=0)
     connect = Network(nursery, {address: node}).connect
     async with AdminClient(bootstrap_servers=address, config=config, connect=connect) as admin:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 import kafkaproto
 from kafkaproto import Message
-from tests.golden.corpora import canonical, structs, unknown_tags
+from tests.golden.corpora import canonicalize, get_unknown_tags, walk_structs
 from tests.seeding import SEED
 
 from .random_messages import PAIRS, ROUNDS, random_message
@@ -24,7 +24,7 @@ def check_round_trips(message: Message, version: int) -> None:
     data = kafkaproto.encode(message, version)
     decoded = kafkaproto.decode(message_class, version, data)
     assert decoded == message
-    assert unknown_tags(decoded) == unknown_tags(message)
+    assert get_unknown_tags(decoded) == get_unknown_tags(message)
     assert kafkaproto.encode(decoded, version) == data
     assert kafkaproto.encode(copy.deepcopy(message), version) == data, "the encoding is not deterministic"
     embedded, consumed = kafkaproto.decode_prefix(message_class, version, b"\x7f" + data + b"\x80", offset=1)
@@ -33,12 +33,12 @@ def check_round_trips(message: Message, version: int) -> None:
 
     # JSON has no unknown tags, so it brings the message back without them.
     plain = copy.deepcopy(message)
-    for _, struct in structs(plain):
+    for _, struct in walk_structs(plain):
         struct.unknown_tagged_fields = ()
     value = kafkaproto.to_json(plain, version)
     restored = kafkaproto.from_json(message_class, version, json.loads(json.dumps(value)))
     assert restored == plain
-    assert canonical(kafkaproto.to_json(restored, version)) == canonical(value)
+    assert canonicalize(kafkaproto.to_json(restored, version)) == canonicalize(value)
     assert kafkaproto.encode(restored, version) == kafkaproto.encode(plain, version)
     kafkaproto.from_json(message_class, version, kafkaproto.to_json(message, version))
 

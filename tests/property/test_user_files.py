@@ -27,7 +27,7 @@ from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from tests.seeding import SEED
-from tests.unit.storage.samples import cluster_directory
+from tests.unit.storage.samples import write_cluster_directory
 from tests.unit.user_files.pastes import PASTES
 from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 
@@ -117,6 +117,6 @@ def test_damaged_captures_raise_nothing(compress, unpack):
 
 
 def test_damaged_archives_raise_only_directory_error(tmp_path):
-    root = cluster_directory(tmp_path / "data")
+    root = write_cluster_directory(tmp_path / "data")
     archives = [Path(shutil.make_archive(root, form, root)).read_bytes() for form in ("zip", "tar", "gztar", "xztar")]
     fuzz(lambda data: MetadataDirectory.find(save(tmp_path / "archive", data)), archives, DirectoryError, count=100)

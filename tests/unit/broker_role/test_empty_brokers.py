@@ -14,10 +14,10 @@ from mockcontroller import running, running_cluster
 from mockcontroller.exchange import requests
 from mockcontroller.failure_points.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
-from tests.differential.steps import View, registered, unfenced
+from tests.differential.steps import View, register_broker, send_heartbeat
 from tests.unit.broker_role.requests import create_assigned_topic, send
 from tests.unit.controller import harness
-from tests.unit.embedded.broker_metadata import ANYWHERE, metadata, port_of
+from tests.unit.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
 from tests.unit.storage.client import Client
 
 # The bit fields of all operations on a group.
@@ -53,7 +53,7 @@ def reassign(server, replicas, **fields):
 
 def wait_for_replicas(server, replicas, isr):
     def matches():
-        partitions = metadata(server, "t").topics[0].partitions
+        partitions = request_metadata(server, "t").topics[0].partitions
         return all(
             partition.replica_nodes == replicas and sorted(partition.isr_nodes) == isr for partition in partitions
         )
@@ -63,7 +63,7 @@ def wait_for_replicas(server, replicas, isr):
 
 @pytest.fixture
 def mock():
-    with running_cluster(nodes="1=4.4", broker_listen=ANYWHERE) as mock:
+    with running_cluster(nodes="1=4.4", broker_listen=ANY_PORT) as mock:
         create_assigned_topic(mock.bootstrap_server, [1])
         yield mock
 
@@ -71,7 +71,7 @@ def mock():
 @pytest.fixture
 def three_brokers():
     """Yield a cluster of three brokers, and the address of the first."""
-    with running_cluster(nodes="1=4.4,2=4.4,3=4.4", broker_listen=ANYWHERE, broker_session_timeout_ms=50) as mock:
+    with running_cluster(nodes="1=4.4,2=4.4,3=4.4", broker_listen=ANY_PORT, broker_session_timeout_ms=50) as mock:
         yield mock, mock.bootstrap_server.split(",")[0]
 
 
@@ -138,7 +138,7 @@ def test_every_fault_compares_offsets(mock):
     ],
 )
 def test_group_descriptions_depend_on_the_release(release, code, operations):
-    with running(release=release, broker_listen=ANYWHERE) as mock:
+    with running(release=release, broker_listen=ANY_PORT) as mock:
         response = send(mock.bootstrap_server, "ConsumerGroupDescribe", version=0, group_ids=["g"])
         assert response.groups[0].error_code == code
         response = send(
@@ -156,9 +156,9 @@ def test_long_metadata_is_rejected(mock):
 def test_joining_broker_discards_the_offsets_with_a_warning(mock, caplog):
     commit(mock.bootstrap_server, offset=5)
     view = View(mock.cluster_id)
-    with Client(port_of(mock.bootstrap)) as client:
-        view.brokers[7] = client.ask(registered(7).message(view), version=4).broker_epoch
-        client.ask(unfenced(7).message(view), version=1)
+    with Client(parse_port(mock.bootstrap)) as client:
+        view.brokers[7] = client.ask(register_broker(7).message(view), version=4).broker_epoch
+        client.ask(send_heartbeat(7).message(view), version=1)
     wait_until(lambda: "offsets of 1 group(s) are discarded" in caplog.text, "the warning is logged")
     assert fetch_offsets(mock.bootstrap_server) == ErrorCode.NOT_COORDINATOR
     assert fetch(mock.bootstrap_server, wait_ms=0) == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -196,14 +196,14 @@ def test_write_without_a_timeout_times_out(mock):
         topics = [{"name": "t", "count": 2, "assignments": None}]
         response = send(server, "CreatePartitions", version=2, topics=topics, timeout_ms=0)
         assert response.results[0].error_code == ErrorCode.REQUEST_TIMED_OUT
-    assert len(metadata(server, "t").topics[0].partitions) == 1
+    assert len(request_metadata(server, "t").topics[0].partitions) == 1
 
 
 @pytest.mark.parametrize(
     ("options", "advertised"), [({}, None), ({"broker_advertise": "localhost:1"}, "PLAINTEXT://localhost:1")]
 )
 def test_advertised_listeners_is_reported_if_set(options, advertised):
-    with running(broker_listen=ANYWHERE, **options) as mock:
+    with running(broker_listen=ANY_PORT, **options) as mock:
         server = mock.bootstrap_server
         response = send(
             server,

@@ -139,7 +139,9 @@ def tcp(source, target, sequence, acknowledgement, flags, data=b""):
     return ip(TCP, header + data, (source.host, target.host))
 
 
-def connection(frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), segment_size=1400, syn_data=b""):
+def build_connection(
+    frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), segment_size=1400, syn_data=b""
+):
     """Return the IP packets of a connection in which client and server send the frames in turn, and acknowledge each.
 
     ``numbers`` are the initial sequence numbers, and ``segment_size`` is the maximum payload of a packet.
@@ -174,7 +176,7 @@ def interleave(*routes):
     return [packet for copies in zip(*routes, strict=True) for packet in copies]
 
 
-def captured(packets, link=RAW):
+def number_packets(packets, link=RAW):
     """Number and timestamp the packets, as the capture reader returns them."""
     return [Packet(number, number / 1000, link, data, len(data)) for number, data in enumerate(packets, 1)]
 

@@ -56,7 +56,7 @@ def build_packets(frames: Iterable[bytes], *, segment_size: int = 65_000) -> lis
     return list(read_packets(build_pcap(frames, segment_size)))
 
 
-def talk(exchange_count: int) -> list[bytes]:
+def build_conversation(exchange_count: int) -> list[bytes]:
     """Return alternating request and response frames, all of them different."""
     frames = []
     for index in range(exchange_count):
@@ -70,7 +70,7 @@ def pair_frames(frames: list[bytes]) -> list[tuple[bytes, bytes]]:
     return list(zip(frames[::2], frames[1::2], strict=True))
 
 
-def pairs(capture: Capture) -> list[tuple[bytes | None, bytes | None]]:
+def list_frame_pairs(capture: Capture) -> list[tuple[bytes | None, bytes | None]]:
     """Return the request and response frame of each exchange, with ``None`` for a missing one."""
     frame_pairs = []
     for _, exchange in capture.exchanges:

@@ -24,7 +24,7 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 from tests.seeding import SEED
 from tests.unit.captures.builders import FIRST_REQUEST
 from tests.unit.captures.conversations import (
@@ -39,20 +39,20 @@ from tests.unit.captures.conversations import (
     SIMPLE_PACKET_BLOCK,
     STATISTICS_BLOCK,
     build_block,
+    build_conversation,
     build_packets,
     encode_request,
     encode_response,
+    list_frame_pairs,
     pair_frames,
-    pairs,
-    talk,
 )
 from tests.unit.captures.dump_samples import REQUEST, RESPONSE
 
 
 @pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng", "ipv6.pcap", "cooked-1.pcap", "cooked-2.pcap"])
 def test_tcpdump_captures_are_read(name: str) -> None:
-    result = read_input(BUNDLED, [capture(name)])
-    assert pairs(result) == [(REQUEST, RESPONSE)]
+    result = read_input(BUNDLED, [load_capture(name)])
+    assert list_frame_pairs(result) == [(REQUEST, RESPONSE)]
     assert result.notes == []
 
 
@@ -77,7 +77,7 @@ def add_ethernet_header(data: bytes, tags: bytes = b"") -> bytes:
 )
 def test_every_supported_link_type_is_read(link: int, wrap: Callable[[bytes], bytes]) -> None:
     sent = [packet._replace(link=link, data=wrap(packet.data)) for packet in build_packets([REQUEST, RESPONSE])]
-    assert pairs(read_capture(BUNDLED, sent)) == [(REQUEST, RESPONSE)]
+    assert list_frame_pairs(read_capture(BUNDLED, sent)) == [(REQUEST, RESPONSE)]
 
 
 @pytest.mark.parametrize("order", "<>")
@@ -107,7 +107,7 @@ def test_every_pcapng_packet_block_is_read_in_the_interfaces_time_unit(order: st
 
 @pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng"])
 def test_truncated_file_yields_its_complete_packets(name: str) -> None:
-    data = capture(name)
+    data = load_capture(name)
     all_packets = list(read_packets(data))
     for size in range(4, len(data)):
         readable: list[Packet] = []
@@ -119,14 +119,14 @@ def test_truncated_file_yields_its_complete_packets(name: str) -> None:
 
 def test_reordered_and_retransmitted_segments_are_reassembled() -> None:
     rng = random.Random(SEED)
-    frames = talk(20)
+    frames = build_conversation(20)
     sent = build_packets(frames, segment_size=7)
     sent += rng.sample(sent, 30)
     handshake = sent[:FIRST_REQUEST]
     rest = sent[FIRST_REQUEST:]
     rng.shuffle(rest)
     result = read_capture(BUNDLED, handshake + rest)
-    assert sorted(pairs(result)) == sorted(pair_frames(frames)), SEED
+    assert sorted(list_frame_pairs(result)) == sorted(pair_frames(frames)), SEED
     assert result.notes == ["connection 1: some packets were retransmitted"], SEED
 
 
@@ -139,32 +139,32 @@ def shift_sequence_number(packet: Packet, shift: int) -> Packet:
 
 
 def test_sequence_numbers_may_wrap_around() -> None:
-    frames = talk(3)
+    frames = build_conversation(3)
     sent = [shift_sequence_number(packet, -30) for packet in build_packets(frames)]
-    assert pairs(read_capture(BUNDLED, sent)) == pair_frames(frames)
+    assert list_frame_pairs(read_capture(BUNDLED, sent)) == pair_frames(frames)
 
 
 def test_capture_may_begin_in_the_middle_of_a_connection() -> None:
-    frames = talk(6)
+    frames = build_conversation(6)
     middle = build_packets(frames, segment_size=20)[6:]
     result = read_capture(BUNDLED, middle)
-    assert pairs(result)[-4:] == pair_frames(frames)[-4:]
+    assert list_frame_pairs(result)[-4:] == pair_frames(frames)[-4:]
     assert "connection 1: begins before the capture" in result.notes
 
 
 def test_missing_packet_loses_only_its_own_exchange_and_is_reported() -> None:
-    frames = talk(8)
+    frames = build_conversation(8)
     expected = set(pair_frames(frames))
     sent = build_packets(frames)
     for missing in range(FIRST_REQUEST, len(sent) - 2):
         result = read_capture(BUNDLED, sent[:missing] + sent[missing + 1 :])
-        assert len(expected - set(pairs(result))) == 1, missing
+        assert len(expected - set(list_frame_pairs(result))) == 1, missing
         assert f"connection 1: {len(frames[missing - FIRST_REQUEST])} bytes weren't captured" in result.notes, missing
 
 
 def test_frames_are_found_in_truncated_packets() -> None:
     """The packets of ``tcpdump -s 60`` still contain the length of each frame."""
-    frames = talk(8)
+    frames = build_conversation(8)
     sent = [packet._replace(data=packet.data[:60]) for packet in build_packets(frames)]
     exchanges = [exchange for _, exchange in read_capture(BUNDLED, sent).exchanges]
     assert [exchange.api_key for exchange in exchanges] == [ApiKey.UNREGISTER_CONTROLLER] * 8
@@ -177,7 +177,7 @@ def test_frames_are_found_in_truncated_packets() -> None:
 
 
 def test_k5_corrupt_and_missing_packets_never_raise() -> None:
-    recorded = list(read_packets(capture("programs.pcap")))
+    recorded = list(read_packets(load_capture("programs.pcap")))
     for number in range(150):
         rng = random.Random(f"{SEED} {number}")
         start = rng.randrange(len(recorded) - 50)
@@ -190,9 +190,9 @@ def test_k5_corrupt_and_missing_packets_never_raise() -> None:
 
 
 def test_every_request_of_real_programs_is_found() -> None:
-    result = read_input(BUNDLED, [capture("programs.pcap")])
+    result = read_input(BUNDLED, [load_capture("programs.pcap")])
     assert result.notes == []
-    frames = [frame for pair in pairs(result) for frame in pair if frame is not None]
+    frames = [frame for pair in list_frame_pairs(result) for frame in pair if frame is not None]
     assert len(frames) == 2907
     assert all(exchange.api_key is not None for _, exchange in result.exchanges)
 
@@ -223,7 +223,7 @@ def test_responses_are_matched_by_correlation_id() -> None:
         BUNDLED,
         build_packets([produce_request + metadata_request + versions_request, versions_rejection + metadata_response]),
     )
-    assert pairs(result) == [
+    assert list_frame_pairs(result) == [
         (produce_request, None),
         (metadata_request, metadata_response),
         (versions_request, versions_rejection),
@@ -244,7 +244,7 @@ def test_raw_sasl_tokens_are_matched_without_a_header() -> None:
             [handshake_request, handshake_response, token, token_response, metadata_request, metadata_response]
         ),
     )
-    assert pairs(result) == [
+    assert list_frame_pairs(result) == [
         (handshake_request, handshake_response),
         (token, token_response),
         (metadata_request, metadata_response),
@@ -254,14 +254,14 @@ def test_raw_sasl_tokens_are_matched_without_a_header() -> None:
 
 def test_frames_are_read_without_packets() -> None:
     second = encode_request(MetadataRequest(), 12, 8)
-    assert pairs(read_input(BUNDLED, [REQUEST])) == [(REQUEST, None)]
-    assert pairs(read_input(BUNDLED, [REQUEST + second])) == [(REQUEST, None), (second, None)]
-    assert pairs(read_input(BUNDLED, [RESPONSE])) == [(None, RESPONSE)]
-    assert pairs(read_input(BUNDLED, [RESPONSE, REQUEST])) == [(REQUEST, RESPONSE)]
+    assert list_frame_pairs(read_input(BUNDLED, [REQUEST])) == [(REQUEST, None)]
+    assert list_frame_pairs(read_input(BUNDLED, [REQUEST + second])) == [(REQUEST, None), (second, None)]
+    assert list_frame_pairs(read_input(BUNDLED, [RESPONSE])) == [(None, RESPONSE)]
+    assert list_frame_pairs(read_input(BUNDLED, [RESPONSE, REQUEST])) == [(REQUEST, RESPONSE)]
 
 
 @pytest.mark.parametrize(("frame", "pair"), [(REQUEST, (REQUEST, None)), (RESPONSE, (None, RESPONSE))])
 def test_missing_length_prefix_is_added(frame: bytes, pair: tuple[bytes | None, bytes | None]) -> None:
     result = read_input(BUNDLED, [frame[4:]])
-    assert pairs(result) == [pair]
+    assert list_frame_pairs(result) == [pair]
     assert result.notes == ["added the missing length prefix"]

@@ -36,7 +36,7 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, Partition
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import metadata_batch
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 from tests.unit.captures.conversations import build_packets, encode_request, encode_response
 from tests.unit.contents.rows import walk_rows
 
@@ -142,7 +142,7 @@ def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
 
 
 def test_every_exchange_of_a_real_broker_start_is_summarized_and_explained() -> None:
-    exchanges = [exchange for _, exchange in read_input(BUNDLED, [capture("broker-start.pcap")]).exchanges]
+    exchanges = [exchange for _, exchange in read_input(BUNDLED, [load_capture("broker-start.pcap")]).exchanges]
     formatter = ExchangeFormatter(BUNDLED)
     lines = [
         f"{formatter.api(exchange)} {formatter.asked(exchange)} → {formatter.came(exchange)}" for exchange in exchanges

@@ -14,7 +14,7 @@ from kafkaproto.captures.tcp_reassembly import reassemble
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.captures import builders
-from tests.unit.captures.builders import ESP, FIRST_REQUEST, ICMP, captured, connection, ip, udp
+from tests.unit.captures.builders import ESP, FIRST_REQUEST, ICMP, build_connection, ip, number_packets, udp
 from tests.unit.captures.conversations import (
     BUNDLED,
     BYTE_ORDER_MAGIC,
@@ -24,8 +24,8 @@ from tests.unit.captures.conversations import (
     SIMPLE_PACKET_BLOCK,
     STATISTICS_BLOCK,
     build_block,
-    pairs,
-    talk,
+    build_conversation,
+    list_frame_pairs,
 )
 from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
@@ -33,10 +33,10 @@ from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
 
 def read_beside_kafka(*others):
     """Return the notes of a capture with a Kafka connection and further packets, each a link type and its data."""
-    packets = captured(connection(FRAMES))
+    packets = number_packets(build_connection(FRAMES))
     packets += [Packet(number, 1.0, link, data, len(data)) for number, (link, data) in enumerate(others, 100)]
     capture = read_capture(BUNDLED, packets)
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.packets.total() == len(packets)
     return capture.notes
 
@@ -47,7 +47,7 @@ def test_skipped_packets_are_counted(link, data, reason):
 
 
 def test_flow_without_a_number_has_the_note_of_its_capture():
-    (unlisted,) = reassemble(map(segment_of, captured([PLAIN])))
+    (unlisted,) = reassemble(map(segment_of, number_packets([PLAIN])))
     (note,) = read_ip_packets([PLAIN]).notes
     assert Flow(BUNDLED, unlisted).notes(None, is_whole=True) == [note]
 
@@ -65,13 +65,13 @@ def test_note_has_a_bounded_number_of_examples():
 @pytest.mark.parametrize("output_format", ["text", "json"])
 def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys):
     path = tmp_path / "mixed.pcap"
-    path.write_bytes(builders.pcap([ip(ESP, bytes(40)), *connection(FRAMES)]))
+    path.write_bytes(builders.pcap([ip(ESP, bytes(40)), *build_connection(FRAMES)]))
     assert main(["explain", "--format", output_format, "--file", str(path)]) == 0
     assert capsys.readouterr().err == "kafkaproto: skipped 1 packet: encrypted tunnel (ESP)\n"
 
 
 def test_segment_of_returns_none_for_another_protocol():
-    assert [segment_of(packet) for packet in captured([udp(53, b""), ip(ICMP, bytes(8))])] == [None, None]
+    assert [segment_of(packet) for packet in number_packets([udp(53, b""), ip(ICMP, bytes(8))])] == [None, None]
 
 
 def start_pcapng(snapshot_length):
@@ -92,30 +92,32 @@ def test_padding_of_a_truncated_simple_packet_is_not_data():
 
 
 def test_pasted_blocks_that_are_not_packets_are_counted():
-    capture = read_input(BUNDLED, [*connection(FRAMES), PLAIN[:-1]])
+    capture = read_input(BUNDLED, [*build_connection(FRAMES), PLAIN[:-1]])
     assert capture.notes == ["skipped 1 packet: not recognized as a complete TCP packet"]
 
 
 @pytest.mark.parametrize("junk", [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"])
 def test_unrecognized_bytes_are_counted(junk):
     note = f"{len(junk)} bytes belong to no recognizable request or response"
-    assert read_ip_packets(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
+    assert read_ip_packets(build_connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
     assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]
 
 
 @pytest.mark.parametrize("segment_size", [1, 1400])
 def test_request_after_an_unrecognized_one_is_read(segment_size):
-    capture = read_ip_packets(connection([PROBE + FRAMES[0], *FRAMES[1:]], segment_size=segment_size))
-    assert pairs(capture) == PAIRS
+    capture = read_ip_packets(build_connection([PROBE + FRAMES[0], *FRAMES[1:]], segment_size=segment_size))
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.notes == [f"connection 1: {len(PROBE)} bytes belong to no recognizable request or response"]
 
 
 def test_plausible_header_after_an_unrecognized_frame_is_not_a_request():
     plausible = with_length(struct.pack(">hhih", 900, 900, 1, -1))
-    assert read_ip_packets(connection([PROBE + plausible])).exchanges == []
+    assert read_ip_packets(build_connection([PROBE + plausible])).exchanges == []
 
 
 def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    capture = read_ip_packets(connection([b"\xff" * 1000, b"", *talk(20)], segment_size=30)[FIRST_REQUEST:])
+    capture = read_ip_packets(
+        build_connection([b"\xff" * 1000, b"", *build_conversation(20)], segment_size=30)[FIRST_REQUEST:]
+    )
     assert "connection 1: 1000 bytes belong to no recognizable request or response" in capture.notes

@@ -13,11 +13,11 @@ from tests.unit.captures.builders import (
     FIRST_REQUEST,
     FIRST_RESPONSE,
     SERVER,
-    connection,
+    build_connection,
     interleave,
     tcp,
 )
-from tests.unit.captures.conversations import BUNDLED, pairs
+from tests.unit.captures.conversations import BUNDLED, list_frame_pairs
 from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read_ip_packets
 
 
@@ -29,62 +29,62 @@ from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read_ip_packe
 @pytest.mark.parametrize("is_reset", [False, True])
 @pytest.mark.parametrize("skipped", [0, 1], ids=["with the client's SYN", "without"])
 def test_handshake_after_the_end_starts_a_new_connection(skipped, is_reset, numbers, later_numbers):
-    packets = connection(FRAMES, numbers=numbers)
+    packets = build_connection(FRAMES, numbers=numbers)
     if is_reset:
         packets[FIRST_FIN:] = [tcp(SERVER, CLIENT, 0, 0, RST | ACK)]
-    later = connection(FRAMES, numbers=later_numbers)
+    later = build_connection(FRAMES, numbers=later_numbers)
     capture = read_ip_packets(packets + later[skipped:])
-    assert pairs(capture) == PAIRS * 2
+    assert list_frame_pairs(capture) == PAIRS * 2
     assert len(capture.dialogues) == 2
     assert capture.notes == []
 
 
 def test_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
-    packets = connection(FRAMES, numbers=(0, 0))
+    packets = build_connection(FRAMES, numbers=(0, 0))
     capture = read_ip_packets(
         packets[:FIRST_FIN] + packets[:FIRST_REQUEST] + packets[FIRST_FIN:] + packets[FIRST_REQUEST:]
     )
-    assert pairs(capture) == PAIRS * 2
+    assert list_frame_pairs(capture) == PAIRS * 2
     assert len(capture.dialogues) == 2
     assert capture.notes == []
 
 
 def test_delayed_copy_of_the_handshake_starts_no_connection():
-    packets = connection(FRAMES)
+    packets = build_connection(FRAMES)
     capture = read_ip_packets(packets[:FIRST_RESPONSE] + packets[:2] + packets[FIRST_RESPONSE:])
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == []
 
 
 @pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
 def test_repeated_handshake_after_a_stray_rst_keeps_a_request_with_its_response(repeated):
-    packets = connection(FRAMES)
+    packets = build_connection(FRAMES)
     stray_reset = tcp(SERVER, CLIENT, 7, 0, RST)
     capture = read_ip_packets([*packets[:FIRST_RESPONSE], stray_reset, packets[repeated], *packets[FIRST_RESPONSE:]])
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == []
 
 
 @pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
 def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeated):
-    packets = connection(FRAMES)
+    packets = build_connection(FRAMES)
     first_request = packets[FIRST_REQUEST]
     capture = read_ip_packets([*packets, packets[repeated], first_request])
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == ["connection 1: some packets were retransmitted"]
 
 
 def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
     def retry(client):
-        packets = connection(FRAMES, client)
+        packets = build_connection(FRAMES, client)
         reset = tcp(SERVER, client, 0, 0, RST | ACK)
         return [packets[0], reset, *packets]
 
     capture = read_ip_packets(interleave(retry(CLIENT), retry(MASQUERADED)))
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
 
 
@@ -100,6 +100,6 @@ def test_saved_connection_gets_another_port_only_while_its_own_is_in_use():
             saved.add(FRAMES[1], 0, by_client=False)
             saved.end(0, by_client=False)
     capture = read_input(BUNDLED, [file.getvalue()])
-    assert pairs(capture) == PAIRS[:1] * 4
+    assert list_frame_pairs(capture) == PAIRS[:1] * 4
     assert capture.notes == []
     assert [dialogue.client.port for dialogue in capture.dialogues] == [CLIENT.port, 1, 2, CLIENT.port]

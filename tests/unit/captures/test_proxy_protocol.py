@@ -12,14 +12,14 @@ from tests.unit.captures.builders import (
     ORIGINAL_CLIENT_6,
     PROXY_HEADERS,
     SERVER,
-    captured,
-    connection,
+    build_connection,
+    number_packets,
     pcap,
     proxy_v1,
     proxy_v2,
     proxy_v2_tcp,
 )
-from tests.unit.captures.conversations import BUNDLED, pairs
+from tests.unit.captures.conversations import BUNDLED, list_frame_pairs
 from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.tools.inspect.explain_runs import run
 
@@ -27,7 +27,7 @@ HEADER = proxy_v1(ORIGINAL_CLIENT, SERVER)
 
 
 def connect_with(header, **options):
-    return connection([header + FRAMES[0], *FRAMES[1:]], **options)
+    return build_connection([header + FRAMES[0], *FRAMES[1:]], **options)
 
 
 @pytest.mark.parametrize("segment_size", [1, 5, 1400])
@@ -36,7 +36,7 @@ def test_header_names_the_client(name, segment_size):
     header, client = PROXY_HEADERS[name]
     capture = read_ip_packets(connect_with(header, segment_size=segment_size))
     (dialogue,) = capture.dialogues
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.notes == []
     if client is None:
         assert dialogue.client == CLIENT
@@ -48,26 +48,26 @@ def test_header_names_the_client(name, segment_size):
 
 def test_header_is_found_without_the_handshake():
     capture = read_ip_packets(connect_with(HEADER)[FIRST_REQUEST:])
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.dialogues[0].client == ORIGINAL_CLIENT
 
 
 def test_last_header_of_a_chain_names_the_client():
     capture = read_ip_packets(connect_with(HEADER + proxy_v2_tcp(ORIGINAL_CLIENT_6, ORIGINAL_CLIENT_6)))
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.dialogues[0].client == ORIGINAL_CLIENT_6
 
 
 @pytest.mark.parametrize("segment_size", [40, 1400])
 def test_chain_has_at_most_16_headers(segment_size):
     assert read_ip_packets(connect_with(HEADER * 16, segment_size=segment_size)).notes == []
-    capture = read_ip_packets(connection([HEADER * 17, b"", *FRAMES[:2]], segment_size=segment_size))
-    assert pairs(capture) == PAIRS[:1]
+    capture = read_ip_packets(build_connection([HEADER * 17, b"", *FRAMES[:2]], segment_size=segment_size))
+    assert list_frame_pairs(capture) == PAIRS[:1]
     assert capture.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
 
 
 def test_pasted_stream_may_start_with_a_header():
-    assert pairs(read_input(BUNDLED, [HEADER + FRAMES[0], FRAMES[1]])) == PAIRS[:1]
+    assert list_frame_pairs(read_input(BUNDLED, [HEADER + FRAMES[0], FRAMES[1]])) == PAIRS[:1]
 
 
 def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
@@ -84,7 +84,9 @@ def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
 
 @pytest.mark.parametrize("segment_size", [1, 1400])
 def test_tls_after_a_header_is_reported(segment_size):
-    capture = read_ip_packets(connection([HEADER + bytes.fromhex("16030100050100000100")], segment_size=segment_size))
+    capture = read_ip_packets(
+        build_connection([HEADER + bytes.fromhex("16030100050100000100")], segment_size=segment_size)
+    )
     assert capture.exchanges == []
     assert [note.split(": ")[1] for note in capture.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
 
@@ -102,8 +104,8 @@ def test_tls_after_a_header_is_reported(segment_size):
     ],
 )
 def test_invalid_header_is_reported_and_later_requests_are_read(header, reason):
-    capture = read_ip_packets(connection([header, b"", *FRAMES]))
-    assert pairs(capture) == PAIRS
+    capture = read_ip_packets(build_connection([header, b"", *FRAMES]))
+    assert list_frame_pairs(capture) == PAIRS
     assert capture.notes == [
         f"connection 1: invalid PROXY protocol header: {reason}",
         f"connection 1: {len(header)} bytes belong to no recognizable request or response",
@@ -111,8 +113,8 @@ def test_invalid_header_is_reported_and_later_requests_are_read(header, reason):
 
 
 def test_truncated_header_is_reported_and_later_requests_are_read():
-    packets = captured(connection([HEADER, b"", *FRAMES]))
+    packets = number_packets(build_connection([HEADER, b"", *FRAMES]))
     packets[FIRST_REQUEST] = packets[FIRST_REQUEST]._replace(data=packets[FIRST_REQUEST].data[:-5])
     capture = read_capture(BUNDLED, packets)
-    assert pairs(capture) == PAIRS
+    assert list_frame_pairs(capture) == PAIRS
     assert "connection 1: the PROXY protocol header was not captured completely" in capture.notes

@@ -10,7 +10,7 @@ from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP
 from kafkaproto.captures.packets import ACK, SYN
 from kafkaproto.protocol.api_keys import ApiKey
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 from tests.unit.captures import builders
 from tests.unit.captures.builders import (
     CLIENT,
@@ -24,12 +24,12 @@ from tests.unit.captures.builders import (
     SERVER,
     SERVER_6,
     TUNNELS,
-    captured,
-    connection,
+    build_connection,
     interleave,
+    number_packets,
     vxlan,
 )
-from tests.unit.captures.conversations import BUNDLED, pair_frames, pairs
+from tests.unit.captures.conversations import BUNDLED, list_frame_pairs, pair_frames
 from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, SERVICE, read_ip_packets
 from tests.unit.tools.inspect.explain_runs import run
 
@@ -43,9 +43,9 @@ PAUSE = [builders.tcp(CLIENT_6, SERVER_6, 1, 0, SYN)] * 30
 @pytest.mark.parametrize("tunnel", TUNNELS)
 def test_tunnel_is_read_and_named(tunnel, outer, inner):
     wrap, name, _ = TUNNELS[tunnel]
-    result = read_ip_packets(wrap(packet, outer) for packet in connection(FRAMES, *inner))
+    result = read_ip_packets(wrap(packet, outer) for packet in build_connection(FRAMES, *inner))
     (dialogue,) = result.dialogues
-    assert pairs(result) == PAIRS
+    assert list_frame_pairs(result) == PAIRS
     assert result.notes == []
     assert (dialogue.client, dialogue.server) == inner
     assert dialogue.tunnel == f"{name} between {outer[0]} and {outer[1]}"
@@ -53,21 +53,21 @@ def test_tunnel_is_read_and_named(tunnel, outer, inner):
 
 def test_text_and_json_name_the_tunnel(tmp_path, capsys):
     path = tmp_path / "tunnel.pcap"
-    path.write_bytes(builders.pcap(map(vxlan, connection(FRAMES))))
+    path.write_bytes(builders.pcap(map(vxlan, build_connection(FRAMES))))
     assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {CLIENT} to {SERVER} in {VXLAN}\n")
     lines = run(capsys, "explain", "--format", "json", "--file", path).splitlines()
     assert [json.loads(line)["tunnel"] for line in lines] == [VXLAN] * 3
 
 
 def test_pasted_packet_is_read_in_its_tunnel():
-    packets = [builders.ethernet(vxlan(packet)) for packet in connection(FRAMES)]
-    assert pairs(read_input(BUNDLED, packets)) == PAIRS
+    packets = [builders.ethernet(vxlan(packet)) for packet in build_connection(FRAMES)]
+    assert list_frame_pairs(read_input(BUNDLED, packets)) == PAIRS
 
 
 @pytest.mark.parametrize(("link", "wrap"), [(ETHERNET, builders.ethernet), (12, bytes)])
 def test_pktap_names_the_link_type(link, wrap):
-    packets = [builders.pktap(wrap(packet), link) for packet in connection(FRAMES)]
-    assert pairs(read_capture(BUNDLED, captured(packets, PKTAP))) == PAIRS
+    packets = [builders.pktap(wrap(packet), link) for packet in build_connection(FRAMES)]
+    assert list_frame_pairs(read_capture(BUNDLED, number_packets(packets, PKTAP))) == PAIRS
 
 
 @pytest.mark.parametrize(
@@ -80,17 +80,17 @@ def test_ip_extension_headers_are_skipped(protocol, header):
         ipv6_header_size = 40
         return builders.ip(protocol, header + packet[ipv6_header_size:], hosts=(packet[8:24], packet[24:40]))
 
-    assert pairs(read_ip_packets(map(extend, connection(FRAMES, CLIENT_6, SERVER_6)))) == PAIRS
+    assert list_frame_pairs(read_ip_packets(map(extend, build_connection(FRAMES, CLIENT_6, SERVER_6)))) == PAIRS
 
 
 @pytest.mark.parametrize("skipped", [0, FIRST_REQUEST], ids=["with handshake", "without"])
 @pytest.mark.parametrize("numbers", [(0x50000000, 0x70000000), (0, 0)])
 def test_equal_addresses_in_different_tunnels_stay_apart(numbers, skipped):
-    first = [vxlan(packet, vni=1) for packet in connection(FRAMES)]
-    second = [vxlan(packet, vni=2) for packet in connection(FRAMES, numbers=numbers)]
+    first = [vxlan(packet, vni=1) for packet in build_connection(FRAMES)]
+    second = [vxlan(packet, vni=2) for packet in build_connection(FRAMES, numbers=numbers)]
     result = read_ip_packets(interleave(first[skipped:], second[skipped:]))
     assert [dialogue.tunnel[:7] for dialogue in result.dialogues] == ["VXLAN 1", "VXLAN 2"]
-    assert sorted(pairs(result)) == sorted(PAIRS * 2)
+    assert sorted(list_frame_pairs(result)) == sorted(PAIRS * 2)
 
 
 @pytest.mark.parametrize("skipped", range(6))
@@ -101,34 +101,36 @@ def test_each_direction_may_have_its_own_tunnel(skipped):
             return vxlan(packet, vni=1)
         return vxlan(packet, NODES[::-1], vni=2)
 
-    result = read_ip_packets(map(wrap, connection(FRAMES)[skipped:]))
+    result = read_ip_packets(map(wrap, build_connection(FRAMES)[skipped:]))
     assert len(result.dialogues) == 1
-    assert pairs(result)[-2:] == PAIRS[-2:]
+    assert list_frame_pairs(result)[-2:] == PAIRS[-2:]
 
 
 def test_directions_in_different_tunnels_are_joined_while_data_is_in_flight():
     request = builders.tcp(CLIENT, SERVER, 0x30000000, 0x70000000, ACK, FRAMES[0])
     response = builders.tcp(SERVER, CLIENT, 0x70000000 + 500, 0x30000000 + len(FRAMES[0]), ACK, FRAMES[1])
-    assert pairs(read_ip_packets([vxlan(request, vni=1), vxlan(response, vni=2)])) == PAIRS[:1]
+    assert list_frame_pairs(read_ip_packets([vxlan(request, vni=1), vxlan(response, vni=2)])) == PAIRS[:1]
 
 
 def test_packet_inside_and_outside_its_tunnel_counts_once():
-    plain = connection(FRAMES)
+    plain = build_connection(FRAMES)
     result = read_ip_packets(interleave(plain, map(vxlan, plain)))
-    assert pairs(result) == PAIRS
+    assert list_frame_pairs(result) == PAIRS
     assert result.notes == [f"connection 1: also captured as {CLIENT} to {SERVER} in {VXLAN}"]
 
 
 @pytest.mark.parametrize("translated", [(CLIENT, SERVER), (MASQUERADED, SERVICE), (MASQUERADED, SERVER)])
 def test_packet_before_and_after_nat_counts_once(translated):
-    result = read_ip_packets(interleave(connection(FRAMES, CLIENT, SERVICE), connection(FRAMES, *translated)))
-    assert pairs(result) == PAIRS
+    result = read_ip_packets(
+        interleave(build_connection(FRAMES, CLIENT, SERVICE), build_connection(FRAMES, *translated))
+    )
+    assert list_frame_pairs(result) == PAIRS
     assert [(dialogue.client, dialogue.server) for dialogue in result.dialogues] == [(CLIENT, SERVICE)]
     assert result.notes == [f"connection 1: also captured as {translated[0]} to {translated[1]}"]
 
 
 def test_real_traffic_of_haproxy_across_nat_and_vxlan_is_listed_once():
-    result = read_input(BUNDLED, [capture("nat-vxlan-proxy.pcap")])
+    result = read_input(BUNDLED, [load_capture("nat-vxlan-proxy.pcap")])
     assert [(str(dialogue.client), str(dialogue.proxy), str(dialogue.server)) for dialogue in result.dialogues] == [
         ("127.0.0.1:36412", "10.244.0.5:58184", "10.96.0.1:9093"),
         ("127.0.0.1:57908", "10.244.0.5:58188", "10.96.0.1:9093"),
@@ -142,36 +144,36 @@ def test_real_traffic_of_haproxy_across_nat_and_vxlan_is_listed_once():
 
 
 def test_capture_across_nat_may_begin_anywhere():
-    packets = interleave(connection(FRAMES, CLIENT, SERVICE), connection(FRAMES))
+    packets = interleave(build_connection(FRAMES, CLIENT, SERVICE), build_connection(FRAMES))
     for skipped in range(23):
         result = read_ip_packets(packets[skipped:])
         assert len(result.dialogues) == 1, skipped
-        assert pairs(result).count(PAIRS[-1]) == 1, skipped
+        assert list_frame_pairs(result).count(PAIRS[-1]) == 1, skipped
 
 
 def test_copies_may_be_segmented_differently_and_fill_gaps():
-    before = connection(FRAMES, CLIENT, SERVICE)
-    after = connection(FRAMES, segment_size=9)
+    before = build_connection(FRAMES, CLIENT, SERVICE)
+    after = build_connection(FRAMES, segment_size=9)
     del before[SECOND_REQUEST]
-    assert sorted(pairs(read_ip_packets(before[:FIRST_FIN] + after))) == PAIRS
+    assert sorted(list_frame_pairs(read_ip_packets(before[:FIRST_FIN] + after))) == PAIRS
 
 
 def test_equal_traffic_with_counted_sequence_numbers_is_not_a_copy():
     """Earlier releases of ``tap`` started each connection at 0, and clients of one kind send the same first request."""
-    routes = [connection(FRAMES, client, numbers=(0, 0)) for client in (CLIENT, MASQUERADED)]
+    routes = [build_connection(FRAMES, client, numbers=(0, 0)) for client in (CLIENT, MASQUERADED)]
     for skipped in (0, 14):
         assert len(read_ip_packets(interleave(*routes)[skipped:]).dialogues) == 2
 
 
 @pytest.mark.parametrize("numbers", [(0x31415926, 0x60000000), (0x31415926 + 5000, 0x9E3779B9)])
 def test_one_equal_initial_sequence_number_is_not_a_copy(numbers):
-    routes = connection(FRAMES), connection(FRAMES, MASQUERADED, numbers=numbers)
+    routes = build_connection(FRAMES), build_connection(FRAMES, MASQUERADED, numbers=numbers)
     assert len(read_ip_packets(interleave(*routes)).dialogues) == 2
 
 
 def list_by_client(result):
     pairs_by_client = {}
-    for (sender, _), pair in zip(result.exchanges, pairs(result), strict=True):
+    for (sender, _), pair in zip(result.exchanges, list_frame_pairs(result), strict=True):
         pairs_by_client.setdefault(sender.client, []).append(pair)
     return pairs_by_client
 
@@ -188,8 +190,8 @@ def change_frame(index):
 @pytest.mark.parametrize("index", range(len(FRAMES)))
 def test_equal_numbers_with_other_bytes_are_not_a_copy(index, segment_size, skipped):
     frames, changed_pairs = change_frame(index)
-    first = connection(FRAMES)[skipped:]
-    second = connection(frames, MASQUERADED, segment_size=segment_size)
+    first = build_connection(FRAMES)[skipped:]
+    second = build_connection(frames, MASQUERADED, segment_size=segment_size)
     result = read_ip_packets(first[:FIRST_FIN] + second + first[FIRST_FIN:])
     assert list_by_client(result) == {CLIENT: PAIRS, MASQUERADED: changed_pairs}
     assert result.notes == (["connection 1: begins before the capture"] if skipped else [])
@@ -198,10 +200,10 @@ def test_equal_numbers_with_other_bytes_are_not_a_copy(index, segment_size, skip
 def test_connections_with_equal_numbers_each_keep_their_copies():
     frames, changed_pairs = change_frame(2)
     routes = [
-        connection(FRAMES, CLIENT, SERVICE),
-        connection(frames, MASQUERADED, SERVICE),
-        connection(FRAMES, CLIENT, SERVER),
-        connection(frames, MASQUERADED, SERVER),
+        build_connection(FRAMES, CLIENT, SERVICE),
+        build_connection(frames, MASQUERADED, SERVICE),
+        build_connection(FRAMES, CLIENT, SERVER),
+        build_connection(frames, MASQUERADED, SERVER),
     ]
     result = read_ip_packets(interleave(*routes))
     assert list_by_client(result) == {CLIENT: PAIRS, MASQUERADED: changed_pairs}
@@ -216,8 +218,8 @@ def build_diverging_routes(late_client, late_frames):
 
     Return their interleaved start, all packets of the early route, and the remaining packets of the late one.
     """
-    routes = {client: connection(FRAMES, client) for client in (CLIENT, MASQUERADED)}
-    routes[late_client] = connection(late_frames, late_client)
+    routes = {client: build_connection(FRAMES, client) for client in (CLIENT, MASQUERADED)}
+    routes[late_client] = build_connection(late_frames, late_client)
     start = interleave(routes[CLIENT][:SECOND_REQUEST], routes[MASQUERADED][:SECOND_REQUEST])
     late = routes.pop(late_client)
     (early,) = routes.values()
@@ -230,7 +232,7 @@ def test_route_that_differs_after_its_bytes_were_read_is_separated(late_client, 
     frames, changed_pairs = change_frame(2)
     start, early, late_rest = build_diverging_routes(late_client, frames)
     result = read_ip_packets(start + early[SECOND_REQUEST:FIRST_FIN] + PAUSE + late_rest)
-    assert pairs(result) == PAIRS + changed_pairs[1:]
+    assert list_frame_pairs(result) == PAIRS + changed_pairs[1:]
     assert [dialogue.client for dialogue, _ in result.exchanges[-2:]] == [late_client] * 2
     assert "connection 1: some requests may belong to a connection with equal sequence numbers" in result.notes
 
@@ -239,13 +241,15 @@ def test_route_that_differs_after_its_bytes_were_read_is_separated(late_client, 
 @pytest.mark.parametrize("index", [2, 3], ids=["request", "response"])
 def test_packet_dropped_between_capture_points_does_not_separate_copies(index, segment_size, monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    client_side = connection(FRAMES)
-    server_side = connection(FRAMES, MASQUERADED)
+    client_side = build_connection(FRAMES)
+    server_side = build_connection(FRAMES, MASQUERADED)
     is_request = index % 2 == 0
     upstream, downstream = (client_side, server_side) if is_request else (server_side, client_side)
     dropped = FIRST_REQUEST + 2 * index
     start = interleave(client_side[:dropped], server_side[:dropped])
-    resegmented = connection(FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, segment_size=segment_size)
+    resegmented = build_connection(
+        FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, segment_size=segment_size
+    )
     segment_count = math.ceil(len(FRAMES[index]) / segment_size)
     # The segments of the last frame are followed by an ACK and two FINs.
     retransmission = resegmented[-3 - segment_count : -3]
@@ -265,32 +269,33 @@ def test_retransmission_of_other_bytes_does_not_hide_a_late_request(late_client,
     start, early, late_rest = build_diverging_routes(late_client, frames)
     result = read_ip_packets([*start, *early[SECOND_REQUEST:FIRST_FIN], *PAUSE, early[retransmitted], *late_rest])
     # A route that is moved to a new connection lists its retransmitted request again, without a response.
-    complete_pairs = [(request, response) for request, response in pairs(result) if response is not None]
+    complete_pairs = [(request, response) for request, response in list_frame_pairs(result) if response is not None]
     assert complete_pairs == PAIRS + changed_pairs[1:]
 
 
 @pytest.mark.parametrize("skipped", [0, FIRST_REQUEST], ids=["with handshake", "without"])
 def test_equal_traffic_after_the_end_is_not_a_copy(skipped):
-    result = read_ip_packets(connection(FRAMES)[skipped:] + connection(FRAMES, MASQUERADED)[skipped:])
+    result = read_ip_packets(build_connection(FRAMES)[skipped:] + build_connection(FRAMES, MASQUERADED)[skipped:])
     assert list_by_client(result) == {CLIENT: PAIRS, MASQUERADED: PAIRS}
 
 
 def test_equal_traffic_with_one_counted_number_past_16_mib_is_not_a_copy():
     routes = [
-        connection(FRAMES, client, numbers=(2**24 + 5000, 70_000))[FIRST_REQUEST:] for client in (CLIENT, MASQUERADED)
+        build_connection(FRAMES, client, numbers=(2**24 + 5000, 70_000))[FIRST_REQUEST:]
+        for client in (CLIENT, MASQUERADED)
     ]
     assert list_by_client(read_ip_packets(interleave(*routes))) == {CLIENT: PAIRS, MASQUERADED: PAIRS}
 
 
 def test_connection_that_starts_where_another_one_stands_is_not_its_continuation():
-    first = connection(FRAMES[:2], numbers=(2**30, 2**31))[:FIRST_FIN]
-    second = connection(FRAMES[2:], MASQUERADED, numbers=(2**30 + len(FRAMES[0]), 2**31 + len(FRAMES[1])))
+    first = build_connection(FRAMES[:2], numbers=(2**30, 2**31))[:FIRST_FIN]
+    second = build_connection(FRAMES[2:], MASQUERADED, numbers=(2**30 + len(FRAMES[0]), 2**31 + len(FRAMES[1])))
     assert list_by_client(read_ip_packets(first + second)) == {CLIENT: PAIRS[:1], MASQUERADED: PAIRS[1:]}
 
 
 def test_keep_alive_does_not_separate_copies():
     def send(client):
-        packets = connection(FRAMES, client, numbers=(2**30, 2**31))
+        packets = build_connection(FRAMES, client, numbers=(2**30, 2**31))
         packets.insert(FIRST_RESPONSE, builders.tcp(client, SERVER, 2**30 + len(FRAMES[0]), 2**31 + 1, ACK, b"?"))
         return packets
 
@@ -299,18 +304,18 @@ def test_keep_alive_does_not_separate_copies():
 
 def test_retransmission_with_other_bytes_is_reported():
     frames, _ = change_frame(0)
-    result = read_ip_packets(interleave(connection(FRAMES), connection(frames)))
-    assert pairs(result) == PAIRS
+    result = read_ip_packets(interleave(build_connection(FRAMES), build_connection(frames)))
+    assert list_frame_pairs(result) == PAIRS
     assert "connection 1: 1 repeated packets differ from their first copies, which were used" in result.notes
 
 
 @pytest.mark.parametrize("size", [1, 10, len(FRAMES[0])])
 def test_data_in_a_syn_is_read(size):
-    result = read_ip_packets(connection([FRAMES[0][size:], *FRAMES[1:]], syn_data=FRAMES[0][:size]))
-    assert pairs(result) == PAIRS
+    result = read_ip_packets(build_connection([FRAMES[0][size:], *FRAMES[1:]], syn_data=FRAMES[0][:size]))
+    assert list_frame_pairs(result) == PAIRS
     assert result.notes == []
 
 
 def test_data_in_a_syn_counts_once_if_the_client_sends_it_again():
-    syn = connection([], syn_data=FRAMES[0])[0]
-    assert pairs(read_ip_packets([syn, *connection(FRAMES)[1:]])) == PAIRS
+    syn = build_connection([], syn_data=FRAMES[0])[0]
+    assert list_frame_pairs(read_ip_packets([syn, *build_connection(FRAMES)[1:]])) == PAIRS

@@ -137,7 +137,7 @@ async def read_frame(stream: trio.abc.Stream) -> bytes:
     return bytes(frame)
 
 
-def cluster(
+def build_cluster_response(
     active_id: int, *nodes: tuple[int, Address], endpoint_type: int = CONTROLLER_ENDPOINTS
 ) -> DescribeClusterResponse:
     """Build a DescribeCluster response that lists the nodes, each given as an id and an address."""
@@ -183,7 +183,7 @@ class Network:
 
 
 @contextmanager
-def tcp_nodes(*nodes: ScriptedNode) -> Iterator[list[Address]]:
+def serve_over_tcp(*nodes: ScriptedNode) -> Iterator[list[Address]]:
     """Serve the nodes on ports of 127.0.0.1 in a thread, and yield their addresses."""
     ready = threading.Event()
     addresses: list[Address] = []

@@ -49,9 +49,9 @@ from tests.unit.client.scripted import (
     SILENCE,
     Network,
     ScriptedNode,
+    build_cluster_response,
     build_unregister_broker_response,
     build_unregister_controller_response,
-    cluster,
 )
 
 A = Address("a", 1)
@@ -64,9 +64,9 @@ VOTER_NOT_FOUND = RemoveRaftVoterResponse(error_code=ErrorCode.VOTER_NOT_FOUND)
 DUPLICATE_VOTER = AddRaftVoterResponse(error_code=ErrorCode.DUPLICATE_VOTER)
 UNREGISTERED = build_unregister_controller_response()
 NOT_CONTROLLER = build_unregister_controller_response(ErrorCode.NOT_CONTROLLER)
-SOLE_CONTROLLER = cluster(1, (1, A))
-A_IS_ACTIVE = cluster(1, (1, A), (2, B))
-B_IS_ACTIVE = cluster(2, (1, A), (2, B))
+SOLE_CONTROLLER = build_cluster_response(1, (1, A))
+A_IS_ACTIVE = build_cluster_response(1, (1, A), (2, B))
+B_IS_ACTIVE = build_cluster_response(2, (1, A), (2, B))
 
 
 def make_controller(*, describe, unregister) -> ScriptedNode:
@@ -87,7 +87,7 @@ def make_broker_client(network: Network, *bootstrap: Address) -> AdminClient:
 
 
 async def test_describe_cluster_at_a_controller_lists_controllers_by_id(nursery: trio.Nursery) -> None:
-    node = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: cluster(3000, (3001, B), (3000, A))})
+    node = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(3000, (3001, B), (3000, A))})
     async with make_controller_client(Network(nursery, {A: node}), A) as admin:
         description = await admin.describe_cluster()
     assert description.cluster_id == CLUSTER_ID
@@ -199,9 +199,9 @@ async def test_not_controller_is_retried_with_backoff_until_the_deadline(
 @pytest.mark.parametrize(
     ("description", "reason"),
     [
-        (cluster(-1), "no node is listed"),
-        (cluster(-1, (1, A)), "no controller is active"),
-        (cluster(9, (1, A)), "active controller 9 is not registered"),
+        (build_cluster_response(-1), "no node is listed"),
+        (build_cluster_response(-1, (1, A)), "no controller is active"),
+        (build_cluster_response(9, (1, A)), "active controller 9 is not registered"),
     ],
 )
 async def test_call_waits_for_an_active_controller_until_the_deadline(
@@ -231,7 +231,7 @@ async def test_describe_cluster_times_out_if_no_broker_is_listed(
     broker = ScriptedNode(
         apis=BROKER_APIS,
         handlers={
-            ApiKey.DESCRIBE_CLUSTER: cluster(-1, endpoint_type=BROKER_ENDPOINTS),
+            ApiKey.DESCRIBE_CLUSTER: build_cluster_response(-1, endpoint_type=BROKER_ENDPOINTS),
             ApiKey.UNREGISTER_CONTROLLER: UNREGISTERED,
         },
     )
@@ -373,7 +373,7 @@ async def test_closed_idle_connection_is_replaced_before_sending(nursery):
 
 
 async def test_stale_address_never_leads_to_another_cluster(nursery, autojump_clock):
-    foreign = cluster(2, (2, B))
+    foreign = build_cluster_response(2, (2, B))
     foreign.cluster_id = "another"
     own_node = ScriptedNode(
         handlers={ApiKey.DESCRIBE_CLUSTER: A_IS_ACTIVE, ApiKey.UNREGISTER_CONTROLLER: [NOT_CONTROLLER, UNREGISTERED]}
@@ -408,7 +408,7 @@ async def test_bootstrap_addresses_are_tried_in_turn(
     nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
 ) -> None:
     """The first refuses the connection, the second hangs, and the third accepts."""
-    node = make_controller(describe=cluster(1, (1, C)), unregister=UNREGISTERED)
+    node = make_controller(describe=build_cluster_response(1, (1, C)), unregister=UNREGISTERED)
     network = Network(nursery, {A: OSError(errno.ECONNREFUSED, "x"), B: None, C: node})
     start = trio.current_time()
     async with make_controller_client(network, A, B, C) as admin:
@@ -468,7 +468,7 @@ async def test_changes_are_sent_to_any_broker(nursery: trio.Nursery) -> None:
             ApiKey.UNREGISTER_BROKER: build_unregister_broker_response(ErrorCode.BROKER_ID_NOT_REGISTERED, "unknown"),
         },
     )
-    broker.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(7, (7, A), endpoint_type=BROKER_ENDPOINTS)
+    broker.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(7, (7, A), endpoint_type=BROKER_ENDPOINTS)
     async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
         await admin.decommission_controller(5)
         with pytest.raises(AdminError, match="BROKER_ID_NOT_REGISTERED"):
@@ -478,7 +478,8 @@ async def test_changes_are_sent_to_any_broker(nursery: trio.Nursery) -> None:
 
 async def test_describe_cluster_at_a_broker_can_include_fenced_brokers(nursery: trio.Nursery) -> None:
     broker = ScriptedNode(
-        apis=BROKER_APIS, handlers={ApiKey.DESCRIBE_CLUSTER: cluster(7, (7, A), endpoint_type=BROKER_ENDPOINTS)}
+        apis=BROKER_APIS,
+        handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(7, (7, A), endpoint_type=BROKER_ENDPOINTS)},
     )
     async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
         assert (await admin.describe_cluster(include_fenced_brokers=True)).nodes == (Node(7, "a", 1),)

@@ -42,8 +42,8 @@ from tests.unit.client.scripted import (
     SILENCE,
     Raw,
     ScriptedNode,
+    build_cluster_response,
     build_unregister_controller_response,
-    cluster,
 )
 
 ADDRESS = Address("controller", 9093)
@@ -137,7 +137,8 @@ async def test_handshake_error_closes_the_connection(connect: Opener) -> None:
 
 async def test_request_goes_in_the_highest_common_version(connect: Opener) -> None:
     node = ScriptedNode(
-        apis={**CONTROLLER_APIS, ApiKey.DESCRIBE_CLUSTER: (0, 1)}, handlers={ApiKey.DESCRIBE_CLUSTER: cluster(3000)}
+        apis={**CONTROLLER_APIS, ApiKey.DESCRIBE_CLUSTER: (0, 1)},
+        handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(3000)},
     )
     connection = await connect(node)
     await connection.handshake()

@@ -157,7 +157,7 @@ def test_stale_address_gets_no_client_certificate(tmp_path):
     certificates = Certificates(tmp_path, trustme.CA())
     path = certificates.write_controller_properties("127.0.0.1", client_auth="required")
     config = ClientConfig.from_properties(
-        {"security.protocol": "SSL", **certificates.trust(), **certificates.key("me")}
+        {"security.protocol": "SSL", **certificates.write_trust_store(), **certificates.write_key_store("me")}
     )
     with running(config=path) as other, running(config=path) as mock:
         listener = Listener(name="CONTROLLER", host=other.host, port=other.port, security_protocol=SecurityProtocol.SSL)

@@ -46,8 +46,8 @@ from tests.unit.client.scripted import (
     Raw,
     ScriptedNode,
     build_api_keys,
+    build_cluster_response,
     build_unregister_controller_response,
-    cluster,
 )
 
 FOLLOWER = Address("follower", 9090)
@@ -80,7 +80,7 @@ def make_controller(node_id, advertised=(FOLLOWER, LEADER), voter_list=""):
     handlers = {
         ApiKey.DESCRIBE_CONFIGS: describe_configs,
         ApiKey.DESCRIBE_QUORUM: DescribeQuorumResponse(topics=[TopicData(partitions=[partition])]),
-        ApiKey.DESCRIBE_CLUSTER: cluster(2, *enumerate(advertised, 1), (9, STALE)),
+        ApiKey.DESCRIBE_CLUSTER: build_cluster_response(2, *enumerate(advertised, 1), (9, STALE)),
         ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
             ErrorCode.NONE if node_id == 2 else ErrorCode.NOT_CONTROLLER
         ),
@@ -170,7 +170,7 @@ async def test_reader_of_the_log_waits_for_a_starting_controllers_authorizer(nur
 async def test_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
     leader = make_starting_controller(NOT_LOADED, NOT_LOADED, LOADED)
     rejection = leader.handlers[ApiKey.DESCRIBE_CLUSTER]
-    leader.handlers[ApiKey.DESCRIBE_CLUSTER] = [rejection, rejection, cluster(2, (2, LEADER))]
+    leader.handlers[ApiKey.DESCRIBE_CLUSTER] = [rejection, rejection, build_cluster_response(2, (2, LEADER))]
     errors = []
     await unregister(Network(nursery, {LEADER: leader}), LEADER, on_retry=errors.append)
     assert [str(error) for error in errors] == ["the metadata is not loaded yet, says leader:9090"] * 2
@@ -347,7 +347,7 @@ def tls_mock(tmp_path):
     certificates = Certificates(tmp_path, trustme.CA())
     canonical_name, _ = socket.getnameinfo(("127.0.0.1", 0), 0)
     with running(config=certificates.write_controller_properties("controller.invalid", canonical_name)) as mock:
-        yield mock, {"security.protocol": "SSL", **certificates.trust()}
+        yield mock, {"security.protocol": "SSL", **certificates.write_trust_store()}
 
 
 def find_leader_id(bootstrap, config):

@@ -19,7 +19,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from kafkaproto.records.snapshot import SnapshotId
-from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, cluster
+from tests.unit.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, build_cluster_response
 
 A = Address("a", 1)
 B = Address("b", 2)
@@ -77,7 +77,9 @@ async def test_observer_finds_the_leader_and_waits_for_its_high_watermark(
     """A newly elected leader reports a high watermark of -1."""
     follower = ScriptedNode(apis=APIS, handlers={ApiKey.FETCH: build_fetch_response(ErrorCode.FENCED_LEADER_EPOCH)})
     leader = make_leader(build_fetch_response(high_watermark=-1), build_fetch_response())
-    follower.handlers[ApiKey.DESCRIBE_CLUSTER] = leader.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(2, (1, A), (2, B))
+    follower.handlers[ApiKey.DESCRIBE_CLUSTER] = leader.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
+        2, (1, A), (2, B)
+    )
     async with MetadataObserver(str(A), connect=Network(nursery, {A: follower, B: leader}).connect) as observer:
         assert (await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)).high_watermark == HIGH_WATERMARK
         assert observer.leader_id == 2

@@ -37,8 +37,8 @@ from tests.unit.client.scripted import (
     Network,
     ScriptedNode,
     ScriptedResponse,
+    build_cluster_response,
     build_unregister_controller_response,
-    cluster,
 )
 
 A = Address("a", 1)
@@ -221,7 +221,7 @@ async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nu
         apis=APIS,
         handlers={
             ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE),
-            ApiKey.DESCRIBE_CLUSTER: [CLOSE, cluster(1, (1, A))],
+            ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(1, (1, A))],
         },
     )
     async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: sasl_node}).connect) as admin:

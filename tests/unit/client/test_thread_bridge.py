@@ -20,7 +20,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.unit.client.scripted import SILENCE, ScriptedNode, ScriptedResponse, tcp_nodes
+from tests.unit.client.scripted import SILENCE, ScriptedNode, ScriptedResponse, serve_over_tcp
 
 REQUEST = UnregisterControllerRequest(controller_id=9990)
 
@@ -89,7 +89,7 @@ def test_cancelled_asyncio_call_closes_its_connection() -> None:
         loop = asyncio.get_running_loop()
         request_received = asyncio.Event()
         node = make_silent_node(lambda: loop.call_soon_threadsafe(request_received.set))
-        with tcp_nodes(node) as addresses:
+        with serve_over_tcp(node) as addresses:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
                 for _ in range(2):
                     call = asyncio.create_task(admin.describe_cluster())

@@ -41,7 +41,7 @@ def catch_decode_error(call: Callable[[], object]) -> kafkaproto.DecodeError:
     raise AssertionError(f"no DecodeError, but {result!r}")
 
 
-def varint(value: int) -> bytes:
+def encode_varint(value: int) -> bytes:
     """Encode an unsigned varint, as used by compact lengths and tags."""
     encoded = bytearray()
     while value > 0x7F:

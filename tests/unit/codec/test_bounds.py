@@ -20,7 +20,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
 from tests.unit.codec.memory import measure_peak_memory
-from tests.unit.codec.samples import catch_decode_error, varint
+from tests.unit.codec.samples import catch_decode_error, encode_varint
 
 FIXED_OVERHEAD = 64 * 1024
 """The bytes that rejecting any input may allocate: the error, its text and a few objects."""
@@ -67,17 +67,17 @@ def test_every_request_handles_a_maximal_array_length_without_elements(array_len
 
 def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
     dense_inputs: dict[str, tuple[type[kafkaproto.Message], int, bytes]] = {
-        "structs of 3 bytes": (DescribeQuorumRequest, 0, varint(2001) + b"\x01\x01\x00" * 2000 + b"\0"),
+        "structs of 3 bytes": (DescribeQuorumRequest, 0, encode_varint(2001) + b"\x01\x01\x00" * 2000 + b"\0"),
         "structs of 2 bytes": (
             CreatePartitionsRequest,
             3,
-            b"\x02\x01\0\0\0\0" + varint(3001) + b"\x01\0" * 3000 + bytes(7),
+            b"\x02\x01\0\0\0\0" + encode_varint(3001) + b"\x01\0" * 3000 + bytes(7),
         ),
         "empty names": (MetadataRequest, 0, (3000).to_bytes(4, "big") + b"\0\0" * 3000),
         "empty tags": (
             UnregisterControllerRequest,
             0,
-            bytes(4) + varint(3000) + b"".join(varint(n) + b"\0" for n in range(3000)),
+            bytes(4) + encode_varint(3000) + b"".join(encode_varint(n) + b"\0" for n in range(3000)),
         ),
     }
     for label, (message_class, version, data) in dense_inputs.items():
@@ -88,8 +88,8 @@ def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
 
 def decode_request_with_tags(count: int) -> UnregisterControllerRequest:
     controller_id = bytes(4)
-    empty_tags = b"".join(varint(tag) + b"\0" for tag in range(count))
-    return kafkaproto.decode(UnregisterControllerRequest, 0, controller_id + varint(count) + empty_tags)
+    empty_tags = b"".join(encode_varint(tag) + b"\0" for tag in range(count))
+    return kafkaproto.decode(UnregisterControllerRequest, 0, controller_id + encode_varint(count) + empty_tags)
 
 
 def test_tagged_fields_are_limited_to_ten_thousand() -> None:

@@ -26,7 +26,7 @@ def explain(source: Path | str, *arguments: str, version: str = "4.2") -> int:
         return int(str(exit_request.code))
 
 
-def report_of(capsys, source, *arguments, version="4.2"):
+def read_json_report(capsys, source, *arguments, version="4.2"):
     """Return the JSON report with a plan, after checking that the exit code agrees with it."""
     code = explain(source, "--plan", "--format", "json", *arguments, version=version)
     report = json.loads(capsys.readouterr().out)

@@ -21,7 +21,7 @@ from tests.unit.storage.config_logs import (
     alter,
     upgrade,
 )
-from tests.unit.storage.samples import fingerprints
+from tests.unit.storage.samples import fingerprint_files
 
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
 SECRETS_NOTE = (
@@ -52,7 +52,7 @@ def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
 
 def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
     """It also lists what could not be audited, shows no secret, and changes no file."""
-    before = fingerprints(directory)
+    before = fingerprint_files(directory)
     assert explain(directory, *rules, version="4.4-IV0") == BLOCKED
     out, err = capsys.readouterr()
     lines = out.replace(":\n", ": ").lower().splitlines()
@@ -75,7 +75,7 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tu
         assert any(all(fact in line for fact in facts) for line in lines), facts
     assert f"  - {SECRETS_NOTE} 31\n  - {NO_CONFIGS_NOTE} 31\n" in out
     assert CANARY not in out
-    assert fingerprints(directory) == before
+    assert fingerprint_files(directory) == before
 
 
 def test_json_report_lists_violations_and_unaudited_brokers(

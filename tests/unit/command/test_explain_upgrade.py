@@ -30,7 +30,7 @@ from kafkaproto.records.log import LogWriter
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
 from mockcontroller import running, running_cluster
 from mockcontroller.metadata.quorum import Voter as RecordedVoter
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, report_of
+from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain, read_json_report
 from tests.unit.decisions.features.contexts import RANGES_4_0, RANGES_4_4, build_broker, build_controller
 from tests.unit.upgrade.config_records import build_config
 
@@ -100,14 +100,14 @@ def test_static_voters_default_to_those_of_the_last_election(tmp_path: Path, cap
 def test_static_list_is_the_voter_set_of_a_static_quorum(tmp_path: Path, capsys: Capture) -> None:
     """A node that is missing from the list is not a voter, even if it was one in the last election."""
     root = write_log(tmp_path, build_controller(3001, RANGES_4_0), dynamic=False)
-    report = report_of(capsys, root)
+    report = read_json_report(capsys, root)
     assert report["obstacles"][0]["role"] == "voter"
-    report = report_of(capsys, root, "--static-voters", "3000")
+    report = read_json_report(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "registration without a voter"
 
     # In a dynamic quorum the log says who the voters are.
     root = write_log(tmp_path / "dynamic", build_controller(3001, RANGES_4_0))
-    report = report_of(capsys, root, "--static-voters", "3000")
+    report = read_json_report(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "voter"
 
 
@@ -126,9 +126,9 @@ def test_api_versions_reveal_the_fork(tmp_path, behaviour, code):
 
 def test_unregistered_controllers_are_asked_or_reported_as_unchecked(tmp_path, capsys):
     with running(data_dir=tmp_path, release="4.2", metadata_version="3.6") as mock:
-        report = report_of(capsys, mock.bootstrap, version="4.4")
+        report = read_json_report(capsys, mock.bootstrap, version="4.4")
         assert report["obstacles"][0]["supported"] == {"min": 7, "max": 29}
-    report = report_of(capsys, tmp_path, version="4.4")
+    report = read_json_report(capsys, tmp_path, version="4.4")
     assert "the check is incomplete" in report["verdict"]
     assert any(line.startswith("The release of node 3000") for line in report["notChecked"])
 
@@ -139,7 +139,7 @@ def test_truncated_log_gives_an_incomplete_report(tmp_path, capsys):
         log.append(metadata_batch([(stale, 0)], base_offset=0, leader_epoch=1, timestamp=0), 1)
     (segment,) = tmp_path.rglob("*.log")
     segment.write_bytes(segment.read_bytes()[:-9])
-    report = report_of(capsys, tmp_path)
+    report = read_json_report(capsys, tmp_path)
     assert report["complete"] is False
     assert "not blocked" not in report["verdict"]
     assert "truncated" in report["notChecked"][0]
@@ -247,7 +247,7 @@ def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
         nodes="3000=4.4/vanilla", voters="3000,9991", register=["9990=4.0", "9991=4.1"], metadata_version="3.9"
     ) as cluster:
         assert explain(cluster.bootstrap, "--gone", "3000") == NO_VERDICT
-        report = report_of(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
+        report = read_json_report(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
         steps = json.dumps(report["steps"]).replace("--fallback ", "")
         assert json.loads(steps) == report["plan"]
         for step in report["plan"]:

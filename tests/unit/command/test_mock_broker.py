@@ -15,7 +15,7 @@ from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
 from tests.compatibility.commands import reserve_address
-from tests.unit.mock_broker.process import ExitResult, run, started, until
+from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
 CANARY = "canary-5f2e"
 
@@ -33,7 +33,7 @@ def list_broker_events(mock: MockController) -> list[str]:
 
 @pytest.mark.parametrize("signal_number", [signal.SIGTERM, signal.SIGINT])
 def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: signal.Signals) -> None:
-    with running() as mock, started("-C", mock.bootstrap, "--id", "5") as process:
+    with running() as mock, running_broker_process("-C", mock.bootstrap, "--id", "5") as process:
         ready = process.ready()
         (epoch,) = (record.broker_epoch for record in mock.records if isinstance(record, RegisterBrokerRecord))
         assert ready == {
@@ -57,7 +57,7 @@ def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: sig
 def test_stay_fenced_option_keeps_the_broker_fenced() -> None:
     with (
         running() as mock,
-        started("-C", mock.bootstrap, "--id", "5", "--stay-fenced", "--max-version", "2") as process,
+        running_broker_process("-C", mock.bootstrap, "--id", "5", "--stay-fenced", "--max-version", "2") as process,
     ):
         ready = process.ready()
         assert ready["state"] == "registered"
@@ -67,7 +67,10 @@ def test_stay_fenced_option_keeps_the_broker_fenced() -> None:
 
 
 def test_controlled_shutdown_timeout_exits_with_1() -> None:
-    with running() as mock, started("-C", mock.bootstrap, "--id", "5", "--shutdown-timeout", "0.2") as process:
+    with (
+        running() as mock,
+        running_broker_process("-C", mock.bootstrap, "--id", "5", "--shutdown-timeout", "0.2") as process,
+    ):
         process.ready()
         mock.hold_commits()
         assert process.end().code == 1
@@ -75,8 +78,8 @@ def test_controlled_shutdown_timeout_exits_with_1() -> None:
 
 
 def test_signal_before_registration_exits_with_0() -> None:
-    with reserve_address() as closed_address, started("-C", closed_address, "--id", "1") as process:
-        until(lambda: f"can't reach {closed_address}" in process.log())
+    with reserve_address() as closed_address, running_broker_process("-C", closed_address, "--id", "1") as process:
+        poll_until(lambda: f"can't reach {closed_address}" in process.log())
         assert process.end() == ExitResult(code=0, stdout="")
         assert "stopped: it was not registered yet" in process.log()
 
@@ -118,7 +121,10 @@ def test_invalid_broker_options_are_reported_in_one_line(
 def test_c8_secret_appears_in_no_output_or_record(tmp_path: Path) -> None:
     path = tmp_path / "server.properties"
     path.write_text(f"node.id=5\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n")
-    with running() as mock, started("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
+    with (
+        running() as mock,
+        running_broker_process("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process,
+    ):
         assert CANARY not in str(process.ready())
         assert process.end().code == 0
         assert CANARY not in process.log()
@@ -139,7 +145,7 @@ def test_static_configs_reach_the_log(tmp_path: Path) -> None:
         f"node.id=5\nlog.segment.bytes=20000000\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n"
     )
     with running(static_configs=True, data_dir=tmp_path / "data") as mock:
-        with started("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
+        with running_broker_process("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
             ready = process.ready()
             assert ready["state"] == "unfenced"
             assert ready["registration_version"] == 6
@@ -165,7 +171,7 @@ def test_static_configs_reach_the_log(tmp_path: Path) -> None:
 def test_c1_version_4_broker_registers_without_static_configs() -> None:
     with (
         running(static_configs=True) as mock,
-        started("-C", mock.bootstrap, "--id", "5", "--max-version", "4") as process,
+        running_broker_process("-C", mock.bootstrap, "--id", "5", "--max-version", "4") as process,
     ):
         ready = process.ready()
         assert ready["registration_version"] == 4
@@ -177,7 +183,7 @@ def test_c1_version_4_broker_registers_without_static_configs() -> None:
 def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
         options = ("--id", "5", "--override", "broker.heartbeat.interval.ms=50")
-        with started("-C", cluster.bootstrap, *options) as process:
+        with running_broker_process("-C", cluster.bootstrap, *options) as process:
             process.ready()
             for node in cluster.nodes.values():
                 node.received.with_polling = True
@@ -190,7 +196,7 @@ def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> No
             new_leader = cluster.wait_for(lambda: max(cluster.active_id, 0))
             assert new_leader != old_leader
             leader = cluster.nodes[new_leader]
-            until(lambda: any(request.api_key == ApiKey.BROKER_HEARTBEAT for request in leader.received))
+            poll_until(lambda: any(request.api_key == ApiKey.BROKER_HEARTBEAT for request in leader.received))
             assert process.end().code == 0
         assert [record.NAME for record in cluster.records].count("RegisterBrokerRecord") == 1
 
@@ -215,7 +221,7 @@ def test_broker_authenticates_with_client_properties(tmp_path: Path) -> None:
     """L3: failed authentication is reported at once, without the password."""
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
         options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
-        with started(*options, mock.client_properties) as process:
+        with running_broker_process(*options, mock.client_properties) as process:
             assert process.ready()["state"] == "unfenced"
             assert process.end().code == 0
 
@@ -234,5 +240,5 @@ def test_broker_authenticates_with_client_properties(tmp_path: Path) -> None:
 def test_config_alone_registers_at_a_mock(tmp_path, setting):
     with running() as mock:
         (tmp_path / "server.properties").write_text(f"node.id=5\n{setting}{mock.bootstrap}\n")
-        with started("--config", str(tmp_path / "server.properties")) as process:
+        with running_broker_process("--config", str(tmp_path / "server.properties")) as process:
             assert process.ready()["state"] == "unfenced"

@@ -61,8 +61,8 @@ def iter_secrets() -> Iterator[str]:
 def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None:
     certificates = Certificates(tmp_path, trustme.CA())
     settings = {
-        **certificates.key("127.0.0.1"),
-        **certificates.trust(),
+        **certificates.write_key_store("127.0.0.1"),
+        **certificates.write_trust_store(),
         "listener.security.protocol.map": "CONTROLLER:SASL_SSL",
         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         "listener.name.controller.plain.sasl.jaas.config": f'{LOGIN_MODULE} required user_bob="{CANARY}-bob";',
@@ -75,7 +75,7 @@ def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None
         successes = 0
         for credentials in CREDENTIALS:
             config = ClientConfig(
-                tls=ssl_context(certificates.trust(), server_side=False), login=credentials, retries=0
+                tls=ssl_context(certificates.write_trust_store(), server_side=False), login=credentials, retries=0
             )
             with suppress(ClientError):
                 async with AdminClient(bootstrap_controllers=f"127.0.0.1:{port}", config=config) as client:

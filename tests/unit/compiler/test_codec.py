@@ -27,7 +27,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.classes import class_of
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from tests.property.all_paths import codec_of, read_by_all, written_by_all
+from tests.property.all_paths import decode_with_all, encode_with_all, get_codec
 
 SAMPLE_API_KEY = 901
 
@@ -79,7 +79,7 @@ class CountingCodec(Codec):
     @property
     def reference(self) -> Any:
         type(self).runs += 1
-        return codec_of(self.layout.message, self.layout.version).reference
+        return get_codec(self.layout.message, self.layout.version).reference
 
 
 def make_counting_codec(message_class: type[kafkaproto.Message], version: int) -> CountingCodec:
@@ -118,18 +118,18 @@ def test_only_unusual_messages_are_encoded_by_the_reference_path() -> None:
 @pytest.mark.parametrize("version", [0, 12])
 def test_strings_round_trip_at_varint_length_boundaries(length: int, version: int) -> None:
     message = MetadataRequest(topics=[MetadataRequestTopic(name="a" * length)] * 2)
-    data = written_by_all(message, version)
+    data = encode_with_all(message, version)
     assert isinstance(data, bytes)
-    result = read_by_all("MetadataRequest", version, data)
+    result = decode_with_all("MetadataRequest", version, data)
     assert result == (message, len(data))
 
 
 def test_oversized_string_is_rejected_in_both_directions() -> None:
     for version in (0, 12):
         message = MetadataRequest(topics=[MetadataRequestTopic(name="a" * 32768)])
-        assert isinstance(written_by_all(message, version), kafkaproto.EncodeError)
+        assert isinstance(encode_with_all(message, version), kafkaproto.EncodeError)
     oversized = b"\x02" + bytes(16) + b"\x81\x80\x02" + b"a" * 32768 + bytes(4)
-    assert read_by_all("MetadataRequest", 12, oversized) is None
+    assert decode_with_all("MetadataRequest", 12, oversized) is None
 
 
 @pytest.mark.parametrize(
@@ -150,8 +150,8 @@ def test_oversized_string_is_rejected_in_both_directions() -> None:
 def test_declared_length_is_not_allocated(message_class: type[kafkaproto.Message], version: int, hex_data: str) -> None:
     """K5: an array of 2³¹ items or a string of 2 GB in a few bytes."""
     data = bytes.fromhex(hex_data) + bytes(20)
-    read_by_all(message_class.NAME, version, data)
-    codec = codec_of(message_class.NAME, version)
+    decode_with_all(message_class.NAME, version, data)
+    codec = get_codec(message_class.NAME, version)
     tracemalloc.start()
     with suppress(*REFUSALS):
         codec.read(data, 0)

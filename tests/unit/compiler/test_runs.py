@@ -16,7 +16,7 @@ from kafkaproto.compiler.runtime import Shape, Shapes
 from kafkaproto.messages import ApiVersionsResponse, MetadataResponse
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
-from tests.property.all_paths import codec_of, read_by_all
+from tests.property.all_paths import decode_with_all, get_codec
 
 
 def draw_node_ids(rng: random.Random, count: int) -> list[int]:
@@ -49,7 +49,7 @@ def build_metadata(
 def check_round_trip(message: Message, version: int) -> bytes:
     """Check that every codec decodes the message from the middle of a buffer, and return its bytes."""
     data = kafkaproto.encode(message, version)
-    result = read_by_all(type(message).NAME, version, b"\x01" + data + b"\x00\x00", 1)
+    result = decode_with_all(type(message).NAME, version, b"\x01" + data + b"\x00\x00", 1)
     assert result is not None
     assert result == (message, 1 + len(data))
     return data
@@ -75,7 +75,7 @@ def test_every_sequence_of_shapes_round_trips(shape: str, seed: int) -> None:
 
 def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) -> None:
     rng = random.Random(seed)
-    codec = codec_of("MetadataResponse", 12)
+    codec = get_codec("MetadataResponse", 12)
     check_round_trip(build_metadata(rng, SHAPES["all alike"], [100] * 3), 12)
     data = check_round_trip(build_metadata(rng, SHAPES["all alike"], [40]), 12)
     for end in range(len(data)):
@@ -85,7 +85,7 @@ def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) 
         damaged = bytearray(data)
         damaged[offset] = rng.choice((0, 1, 2, 3, 5, 127, 128, 255))
         if offset % 7 == 0:
-            read_by_all("MetadataResponse", 12, bytes(damaged))
+            decode_with_all("MetadataResponse", 12, bytes(damaged))
 
 
 def test_unknown_tags_inside_a_run_are_kept(seed: int) -> None:
@@ -103,7 +103,7 @@ def test_runs_of_fixed_size_elements_round_trip(seed: int) -> None:
         data = check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 4)
         check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 0)
         for end in range(0, len(data), 5):
-            assert read_by_all("ApiVersionsResponse", 4, data[:end]) is None
+            assert decode_with_all("ApiVersionsResponse", 4, data[:end]) is None
     keys[7].unknown_tagged_fields = (UnknownTag(3, b"abc"),)
     keys[299].unknown_tagged_fields = (UnknownTag(0, b""), UnknownTag(2**31 - 2, bytes(200)))
     check_round_trip(ApiVersionsResponse(api_keys=keys), 4)

@@ -14,10 +14,10 @@ from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records import Compression, Record, encode_batch, iter_batches
 from kafkaproto.records.batch import LENGTH_AT, MAGIC_AT, RecordBatch
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.golden.corpora import rows
+from tests.golden.corpora import load_rows
 from tests.property.random_messages import BUNDLED
 from tests.unit.records.compression_samples import build_legacy_message
-from tests.unit.records.samples import RECORDS_AT, sealed
+from tests.unit.records.samples import RECORDS_AT, seal
 from tests.unit.user_files.samples import DATA
 
 BATCH = encode_batch([Record(b"hello", timestamp=1_700_000_000_000)])
@@ -95,7 +95,7 @@ def test_length_that_was_never_filled_in_is_an_error(capsys):
 
 def test_invalid_compressed_record_is_an_error(capsys):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
-    output = explain(capsys, sealed(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
+    output = explain(capsys, seal(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
     assert output["fault"]["path"] == "records"
     assert output["fault"]["offset"] == RECORDS_AT
 
@@ -211,7 +211,7 @@ def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
 
 
 def test_no_recorded_frame_is_taken_for_a_batch():
-    frames = [with_length(bytes.fromhex(row["hex"])) for row in rows("messages")]
-    frames += [bytes.fromhex(row["hex"]) for row in rows("frames") if "hex" in row]
+    frames = [with_length(bytes.fromhex(row["hex"])) for row in load_rows("messages")]
+    frames += [bytes.fromhex(row["hex"]) for row in load_rows("frames") if "hex" in row]
     assert len(frames) > 6000
     assert not any(starts_with_batch(frame) or resembles_batch(frame) for frame in frames)

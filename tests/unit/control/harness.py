@@ -28,7 +28,7 @@ class Port(NamedTuple):
 
     url: str
 
-    def ask(self, method: str, path: str, body: object = None, **headers: str) -> HttpResponse:
+    def request(self, method: str, path: str, body: object = None, **headers: str) -> HttpResponse:
         """Send a request. A body other than bytes is encoded as JSON. In header names, ``_`` stands for ``-``."""
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         request_headers = {"Content-Type": "application/json"} if data is not None else {}
@@ -41,9 +41,9 @@ class Port(NamedTuple):
             with error:
                 return HttpResponse(error.code, _parse_body(error.read()))
 
-    def make(self, **options: object) -> dict[str, Any]:
+    def start_cluster(self, **options: object) -> dict[str, Any]:
         """Start a cluster, and return its description."""
-        status, body = self.ask("POST", "/clusters", options)
+        status, body = self.request("POST", "/clusters", options)
         assert status == 201, body
         assert isinstance(body, dict)
         return body

@@ -21,29 +21,29 @@ from tests.unit.control.harness import Port, control_port
     ],
 )
 def test_request_that_a_web_page_can_send_is_rejected(port: Port, headers: dict[str, str], status: int) -> None:
-    cluster_count = len(port.ask("GET", "/clusters").body)
-    assert port.ask("POST", "/clusters", b"{}", **headers).status == status
-    assert len(port.ask("GET", "/clusters").body) == cluster_count
+    cluster_count = len(port.request("GET", "/clusters").body)
+    assert port.request("POST", "/clusters", b"{}", **headers).status == status
+    assert len(port.request("GET", "/clusters").body) == cluster_count
 
 
 def test_json_content_type_may_have_a_charset(port: Port) -> None:
-    cluster_count = len(port.ask("GET", "/clusters").body)
-    assert port.ask("POST", "/clusters", b"{}", Content_Type="application/json; charset=utf-8").status == 201
-    assert len(port.ask("GET", "/clusters").body) == cluster_count + 1
+    cluster_count = len(port.request("GET", "/clusters").body)
+    assert port.request("POST", "/clusters", b"{}", Content_Type="application/json; charset=utf-8").status == 201
+    assert len(port.request("GET", "/clusters").body) == cluster_count + 1
 
 
 def test_own_origin_and_localhost_are_accepted(port: Port) -> None:
-    assert port.ask("GET", "/clusters", Origin=port.url).status == 200
+    assert port.request("GET", "/clusters", Origin=port.url).status == 200
     localhost_header = port.url.replace("127.0.0.1", "localhost").removeprefix("http://")
-    assert port.ask("GET", "/clusters", Host=localhost_header).status == 200
+    assert port.request("GET", "/clusters", Host=localhost_header).status == 200
 
 
 def test_token_is_required_and_allows_any_host_header() -> None:
     with control_port("open sesame") as port:
-        assert port.ask("GET", "/clusters").status == 401
-        assert port.ask("GET", "/clusters", Authorization="Bearer open").status == 401
-        assert port.ask("GET", "/openapi.json").status == 401
-        assert port.ask("GET", "/clusters", Authorization="Bearer open sesame", Host="mock.example").status == 200
+        assert port.request("GET", "/clusters").status == 401
+        assert port.request("GET", "/clusters", Authorization="Bearer open").status == 401
+        assert port.request("GET", "/openapi.json").status == 401
+        assert port.request("GET", "/clusters", Authorization="Bearer open sesame", Host="mock.example").status == 200
 
 
 @pytest.mark.parametrize(
@@ -63,7 +63,7 @@ def test_token_is_required_and_allows_any_host_header() -> None:
 def test_invalid_request_reports_reason(
     port: Port, method: str, path: str, body: bytes | None, status: int, error: str
 ) -> None:
-    response = port.ask(method, path, body)
+    response = port.request(method, path, body)
     assert response.status == status
     assert error in response.body["error"]
 
@@ -75,4 +75,4 @@ def test_malformed_http_does_not_affect_other_clients(port: Port, data: bytes) -
     host, _, tcp_port = port.url.removeprefix("http://").partition(":")
     with socket.create_connection((host, int(tcp_port)), timeout=30) as client:
         client.sendall(data)
-    assert port.ask("GET", "/clusters").status == 200
+    assert port.request("GET", "/clusters").status == 200

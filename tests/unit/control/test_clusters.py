@@ -22,80 +22,80 @@ async def unregister(cluster: dict[str, Any], controller_id: int) -> None:
 
 
 def list_registered_ids(port: Port, cluster: dict[str, Any]) -> set[int]:
-    state = port.ask("GET", f"/clusters/{cluster['id']}/state").body
+    state = port.request("GET", f"/clusters/{cluster['id']}/state").body
     return {record["controllerId"] for record in state["metadata"]["RegisterControllerRecord"]}
 
 
 async def test_cluster_is_started_reset_and_stopped(port: Port) -> None:
-    cluster = port.make(register=["9990=4.0"])
+    cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}"
-    assert port.ask("GET", path).body == cluster
-    assert cluster in port.ask("GET", "/clusters").body
+    assert port.request("GET", path).body == cluster
+    assert cluster in port.request("GET", "/clusters").body
     assert list_registered_ids(port, cluster) == {3000, 9990}
     await unregister(cluster, 9990)
     assert list_registered_ids(port, cluster) == {3000}
 
-    assert port.ask("POST", f"{path}/reset").body == cluster
+    assert port.request("POST", f"{path}/reset").body == cluster
     assert list_registered_ids(port, cluster) == {3000, 9990}
-    assert port.ask("DELETE", path).status == 204
-    assert port.ask("GET", path) == (404, {"error": f"there is no cluster {cluster['id']}"})
+    assert port.request("DELETE", path).status == 204
+    assert port.request("GET", path) == (404, {"error": f"there is no cluster {cluster['id']}"})
 
 
 async def test_fork_starts_with_the_same_state_and_changes_independently(port: Port) -> None:
-    cluster = port.make(register=["9990=4.0", "9991=4.0"])
+    cluster = port.start_cluster(register=["9990=4.0", "9991=4.0"])
     await unregister(cluster, 9991)
-    forked = port.ask("POST", f"/clusters/{cluster['id']}/fork").body
+    forked = port.request("POST", f"/clusters/{cluster['id']}/fork").body
     assert forked["cluster_id"] == cluster["cluster_id"]
     assert list_registered_ids(port, forked) == {3000, 9990}
     await unregister(forked, 9990)
     assert list_registered_ids(port, forked) == {3000}
     assert list_registered_ids(port, cluster) == {3000, 9990}
-    other = port.ask("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": True}).body
+    other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": True}).body
     assert other["cluster_id"] != cluster["cluster_id"]
 
 
 def test_nodes_are_killed_started_and_elected(port: Port) -> None:
-    cluster = port.make(nodes=NODES)
+    cluster = port.start_cluster(nodes=NODES)
     path = f"/clusters/{cluster['id']}"
     assert cluster["node_id"] == 3000
     assert set(cluster["nodes"]) == {"3000", "3001", "3002"}
-    assert port.ask("POST", f"{path}/nodes/3000/kill").status == 200
-    state = port.ask("GET", f"{path}/state").body
+    assert port.request("POST", f"{path}/nodes/3000/kill").status == 200
+    state = port.request("GET", f"{path}/state").body
     assert [node["id"] for node in state["nodes"] if not node["runs"]] == [3000]
-    assert port.ask("POST", f"{path}/nodes/3000/elect").status == 409
-    assert port.ask("POST", f"{path}/nodes/3000/start").status == 200
-    assert port.ask("POST", f"{path}/nodes/3000/elect").body["node_id"] == 3000
-    assert port.ask("POST", f"{path}/nodes/3000/start") == (409, {"error": "node 3000 runs"})
+    assert port.request("POST", f"{path}/nodes/3000/elect").status == 409
+    assert port.request("POST", f"{path}/nodes/3000/start").status == 200
+    assert port.request("POST", f"{path}/nodes/3000/elect").body["node_id"] == 3000
+    assert port.request("POST", f"{path}/nodes/3000/start") == (409, {"error": "node 3000 runs"})
 
 
 def test_upgrade_report_names_the_blocking_controller(port: Port) -> None:
-    cluster = port.make(metadata_version="4.0", register=["9990=4.0"])
+    cluster = port.start_cluster(metadata_version="4.0", register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/upgrade"
-    report = port.ask("GET", path).body
+    report = port.request("GET", path).body
     assert report["blocked"] is True
     assert report["obstacles"][0]["nodeId"] == 9990
     assert "--controller-id 9990 --reregister" in "".join(report["lines"])
-    assert port.ask("GET", f"{path}?release_version=4.0").body["blocked"] is False
-    assert port.ask("GET", f"{path}?release_version=5.0").status == 400
+    assert port.request("GET", f"{path}?release_version=4.0").body["blocked"] is False
+    assert port.request("GET", f"{path}?release_version=5.0").status == 400
 
 
 def test_invalid_option_is_reported_by_its_keyword(port: Port) -> None:
-    assert port.ask("POST", "/clusters", {"nods": NODES}) == (
+    assert port.request("POST", "/clusters", {"nods": NODES}) == (
         400,
         {"error": "unknown option 'nods' (did you mean nodes?)"},
     )
-    assert port.ask("POST", "/clusters", {"log_level": "debug"}) == (
+    assert port.request("POST", "/clusters", {"log_level": "debug"}) == (
         400,
         {"error": "log_level: available only on the command line"},
     )
 
 
 def test_directory_or_address_in_use_is_a_conflict(port: Port, tmp_path: Path) -> None:
-    cluster = port.make(data_dir=str(tmp_path))
-    status, body = port.ask("POST", "/clusters", {"data_dir": str(tmp_path)})
+    cluster = port.start_cluster(data_dir=str(tmp_path))
+    status, body = port.request("POST", "/clusters", {"data_dir": str(tmp_path)})
     assert status == 409
     assert str(tmp_path) in body["error"]
-    status, body = port.ask("POST", "/clusters", {"listen": cluster["bootstrap_controller"]})
+    status, body = port.request("POST", "/clusters", {"listen": cluster["bootstrap_controller"]})
     assert status == 409
     assert "can't listen" in body["error"]
 

@@ -10,7 +10,7 @@ from tests.unit.control.harness import Port
 
 
 def test_the_description_is_valid_and_complete(port: Port) -> None:
-    description = port.ask("GET", "/openapi.json").body
+    description = port.request("GET", "/openapi.json").body
     validate(description)
     described = {(method.upper(), path) for path, item in description["paths"].items() for method in item}
     assert described == {(operation.method, operation.path) for operation in OPERATIONS}

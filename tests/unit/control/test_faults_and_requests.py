@@ -20,10 +20,10 @@ def connect(cluster) -> Client:
 
 
 async def test_fault_is_injected_triggered_and_removed(port: Port) -> None:
-    cluster = port.make(register=["9990=4.0"])
+    cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/faults"
     parameters = {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": None}
-    status, fault = port.ask("POST", path, parameters)
+    status, fault = port.request("POST", path, parameters)
     assert status == 201
     assert fault["hits"] == 0
     assert fault["words"] == parameters
@@ -31,8 +31,8 @@ async def test_fault_is_injected_triggered_and_removed(port: Port) -> None:
 
     def remove(error: Exception) -> None:
         failures.append(error)
-        assert port.ask("GET", f"{path}/{fault['id']}?hits=1&wait=30").body["hits"] == 1
-        assert port.ask("DELETE", f"{path}/{fault['id']}").status == 204
+        assert port.request("GET", f"{path}/{fault['id']}?hits=1&wait=30").body["hits"] == 1
+        assert port.request("DELETE", f"{path}/{fault['id']}").status == 204
 
     config = ClientConfig(retry_backoff_ms=1)
     async with AdminClient(
@@ -41,16 +41,16 @@ async def test_fault_is_injected_triggered_and_removed(port: Port) -> None:
         await admin.unregister_controller(9990)
     (failure,) = failures
     assert "NOT_CONTROLLER" in str(failure)
-    assert port.ask("GET", path).body == []
-    assert port.ask("GET", f"{path}/{fault['id']}").status == 404
+    assert port.request("GET", path).body == []
+    assert port.request("GET", f"{path}/{fault['id']}").status == 404
 
 
 def test_request_and_its_record_are_listed_until_the_history_is_cleared(port: Port) -> None:
-    cluster = port.make(register=["9990=4.0"])
+    cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/requests"
     with ThreadPoolExecutor() as pool, connect(cluster) as client:
-        pending_query = pool.submit(port.ask, "GET", f"{path}?api={ApiKey.UNREGISTER_CONTROLLER:d}&wait=30")
-        client.listed()
+        pending_query = pool.submit(port.request, "GET", f"{path}?api={ApiKey.UNREGISTER_CONTROLLER:d}&wait=30")
+        client.list_controller_ports()
         assert client.retire(9990) == ErrorCode.NONE
         (received,) = pending_query.result().body
     assert received.pop("time") > 0
@@ -65,47 +65,47 @@ def test_request_and_its_record_are_listed_until_the_history_is_cleared(port: Po
         "node": 3000,
         "body": {"controllerId": 9990},
     }
-    assert [request["api"] for request in port.ask("GET", path).body] == ["DescribeCluster", "UnregisterController"]
+    assert [request["api"] for request in port.request("GET", path).body] == ["DescribeCluster", "UnregisterController"]
 
-    explained = port.ask("GET", f"{path}/1").body
+    explained = port.request("GET", f"{path}/1").body
     assert [row["value"] for row in explained["rows"] if row["path"] == "body.controller_id"] == [9990]
-    assert port.ask("GET", f"{path}/2").status == 404
+    assert port.request("GET", f"{path}/2").status == 404
 
-    (record,) = port.ask("GET", f"/clusters/{cluster['id']}/records?type=UnregisterControllerRecord").body
+    (record,) = port.request("GET", f"/clusters/{cluster['id']}/records?type=UnregisterControllerRecord").body
     assert record["data"] == {"controllerId": 9990}
     later_records = f"/clusters/{cluster['id']}/records?offset={record['offset'] + 1}"
-    assert port.ask("GET", later_records).body == []
-    assert port.ask("GET", f"{later_records}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
+    assert port.request("GET", later_records).body == []
+    assert port.request("GET", f"{later_records}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
 
-    assert port.ask("DELETE", path).status == 204
-    assert port.ask("GET", path).body == []
-    assert port.ask("GET", f"{path}?api=DescribeCluster&wait=0.01") == (
+    assert port.request("DELETE", path).status == 204
+    assert port.request("GET", path).body == []
+    assert port.request("GET", f"{path}?api=DescribeCluster&wait=0.01") == (
         408,
         {"error": "no DescribeCluster arrived within 0.01 s"},
     )
 
 
 def test_a_fault_holds_until_it_is_released(port: Port) -> None:
-    cluster = port.make(register=["9990=4.0"])
+    cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/faults"
-    fault = port.ask("POST", path, {"api": ApiKey.UNREGISTER_CONTROLLER, "hold": True}).body
+    fault = port.request("POST", path, {"api": ApiKey.UNREGISTER_CONTROLLER, "hold": True}).body
     with ThreadPoolExecutor() as pool, connect(cluster) as client:
         error_code = pool.submit(client.retire, 9990)
-        assert port.ask("GET", f"{path}/{fault['id']}?wait=30").body["hits"] == 1
+        assert port.request("GET", f"{path}/{fault['id']}?wait=30").body["hits"] == 1
         assert not error_code.done()
-        assert port.ask("POST", f"{path}/{fault['id']}/release").status == 200
+        assert port.request("POST", f"{path}/{fault['id']}/release").status == 200
         assert error_code.result() == ErrorCode.NONE
 
 
 def test_secrets_are_hidden(port: Port) -> None:
-    cluster = port.make()
+    cluster = port.start_cluster()
     canary = "swordfish"
     config = AlterableConfig(name="ssl.keystore.password", config_operation=ConfigOperation.SET, value=canary)
     resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="", configs=[config])
     with connect(cluster) as client:
         client.ask(IncrementalAlterConfigsRequest(resources=[resource]), 1)
     for route in ("requests", "records", "state"):
-        text = str(port.ask("GET", f"/clusters/{cluster['id']}/{route}").body)
+        text = str(port.request("GET", f"/clusters/{cluster['id']}/{route}").body)
         assert "ssl.keystore.password" in text
         assert "[hidden]" in text
         assert canary not in text

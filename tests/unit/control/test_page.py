@@ -13,13 +13,13 @@ from kafkaproto.client import blocking
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.browser import fits_its_window, keep_picture, wait_for_text
+from tests.browser import fits_its_window, save_screenshot, wait_for_text
 from tests.unit.control.harness import Port, control_port
 from tests.unit.storage.client import Client
 
 
 def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdriver.Chrome) -> None:
-    cluster = port.make(
+    cluster = port.start_cluster(
         nodes="3000=4.4,3001=4.4,3002=4.4",
         metadata_version="4.0",
         register=["9990=4.0"],
@@ -42,7 +42,7 @@ def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdr
         admin.describe_cluster()
     wait_for_text(browser, "#requests summary", "DescribeCluster")
     wait_for_text(browser, "#faults tr", "1 Remove")
-    keep_picture(browser, "live-page")
+    save_screenshot(browser, "live-page")
     wait_for_text(browser, "#requests summary", "ms NOT_CONTROLLER (41)").send_keys(Keys.ENTER)
     wait_for_text(browser, "#requests tr", "9990")
     browser.find_element(By.ID, "verdict").click()
@@ -56,7 +56,9 @@ def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdr
 def test_history_and_topics_are_bounded(browser):
     with control_port(max_request_history=2) as port:
         topics = [f"topic-{number}" for number in range(150)]
-        cluster = port.make(topic=topics, broker_listen="127.0.0.1:0", broker_rack="<b>rack", cluster_id="<b>id")
+        cluster = port.start_cluster(
+            topic=topics, broker_listen="127.0.0.1:0", broker_rack="<b>rack", cluster_id="<b>id"
+        )
         browser.get(port.url)
         wait_for_text(browser, "#topic-count", "first 100 of 150")
         browser.find_element(By.ID, "topic-filter").send_keys("-99")
@@ -65,11 +67,11 @@ def test_history_and_topics_are_bounded(browser):
             frame = encode_request(ApiVersionsRequest(), 0, client_id="<b>client")
             connection.sendall(frame * 5)
             wait_for_text(browser, "#history", "newest 2 of 5; 3 evicted")
-            port.ask("DELETE", "/clusters/1/requests")
-            fault = port.ask("POST", "/clusters/1/faults", {"api": "ApiVersions hold"}).body
+            port.request("DELETE", "/clusters/1/requests")
+            fault = port.request("POST", "/clusters/1/faults", {"api": "ApiVersions hold"}).body
             connection.sendall(frame)
             request = wait_for_text(browser, "#requests summary", "pending")
-            port.ask("POST", f"/clusters/1/faults/{fault['id']}/release")
+            port.request("POST", f"/clusters/1/faults/{fault['id']}/release")
             wait_for_text(browser, "#requests summary", "NONE (0)")
 
         # Markup in the rack, the cluster id and the client id stays text.
@@ -83,7 +85,7 @@ def test_history_and_topics_are_bounded(browser):
 
 
 def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> None:
-    port.make()
+    port.start_cluster()
     browser.get(port.url)
     wait_for_text(browser, "#nodes tr", "leader")
     browser.find_element(By.ID, "parameters").send_keys("UnregisterControler hold", Keys.ENTER)
@@ -91,7 +93,7 @@ def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> 
 
 
 def test_page_fits_a_narrow_window(port: Port, browser: webdriver.Chrome) -> None:
-    port.make(nodes="3000=4.4,3001=4.4,3002=4.4")
+    port.start_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
     # Discard what earlier pages logged.
     browser.get("about:blank")
     browser.get_log("browser")  # type: ignore[no-untyped-call]

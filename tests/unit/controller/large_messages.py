@@ -43,16 +43,16 @@ class Number(int):
         return int.__hash__(self)
 
 
-Plausible = Mapping[str, Callable[[int, int], object]]
+FieldFactories = Mapping[str, Callable[[int, int], object]]
 """Maps ``attribute`` or ``Class.attribute`` to a function that returns its value for an item index and array size."""
 
 
-def large_message(
+def build_large_message(
     schema_set: SchemaSet,
     message_class: type[Message],
     version: int,
     size: int,
-    factories: Plausible,
+    factories: FieldFactories,
     *,
     nested: bool = False,
     index: int = 0,

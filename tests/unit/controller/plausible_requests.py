@@ -16,14 +16,14 @@ from kafkaproto.constants import (
 from kafkaproto.messages.base import ZERO_UUID
 
 from .harness import CONTROLLER_ENDPOINTS, Peer
-from .large_messages import Plausible, Text
+from .large_messages import FieldFactories, Text
 
 # Topic configs whose values are lists.
 LEADER_THROTTLE = "leader.replication.throttled.replicas"
 FOLLOWER_THROTTLE = "follower.replication.throttled.replicas"
 
 
-def plausible(peer: Peer) -> Plausible:
+def build_field_factories(peer: Peer) -> FieldFactories:
     """Return factories for values that pass the first validation and refer to resources that exist."""
     features = ["kraft.version", *peer.controller.state.pending.features]
     return {

@@ -21,10 +21,10 @@ from mockcontroller.logs.formatters import TextFormatter
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.state.raft import Raft
-from tests.unit.controller.plausible_requests import plausible
+from tests.unit.controller.plausible_requests import build_field_factories
 
 from .harness import Peer, running
-from .large_messages import large_message
+from .large_messages import build_large_message
 
 MAX_GROWTH = 14
 """The factor by which work may grow for ten times the size. It allows for sorting, but not for quadratic work."""
@@ -73,7 +73,7 @@ async def count_calls(peer: Peer, key: int, version: int, size: int, *, nested: 
     """Count the calls needed to handle one request, format its log line and encode its response."""
     controller = peer.controller
     schemas = controller.schema_set
-    body = large_message(schemas, schemas.request(key), version, size, plausible(peer), nested=nested)
+    body = build_large_message(schemas, schemas.request(key), version, size, build_field_factories(peer), nested=nested)
     header = RequestHeader(request_api_key=key, request_api_version=version)
     context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", "10.0.0.1"))
     with CallCounter() as calls:
@@ -89,13 +89,15 @@ async def build_image(count: int) -> Image:
     """Build the image of a cluster with ``count`` resources of each type."""
     async with running(quorum="static") as peer:
         schemas = peer.controller.schema_set
-        values = plausible(peer)
+        values = build_field_factories(peer)
         for name in RESOURCE_RECORDS:
             version = schemas.schema(name).valid_versions.highest
             records = []
             for index in range(count):
                 array_size = count if index == 0 else 1
-                records.append(large_message(schemas, schemas.message(name), version, array_size, values, index=index))
+                records.append(
+                    build_large_message(schemas, schemas.message(name), version, array_size, values, index=index)
+                )
             await peer.controller.append(PendingBatch.data(*records))
         return peer.controller.state.committed
 

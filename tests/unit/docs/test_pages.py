@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from mockcontroller import running
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 
 from .console import ROOT, Session
 from .pages import Reader
@@ -73,7 +73,7 @@ def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
 def test_traffic_examples_print_what_the_page_shows(tmp_path: Path) -> None:
     """The section on Wireshark is left to the interop tests."""
     for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
-        (tmp_path / name).write_bytes(capture(name))
+        (tmp_path / name).write_bytes(load_capture(name))
     page, _, _ = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
     assert page.count("$ kafkaproto explain ") == 5
     with Session(tmp_path) as session:

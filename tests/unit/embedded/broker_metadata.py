@@ -9,17 +9,17 @@ from kafkaproto.messages import (
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from tests.unit.storage.client import Client
 
-ANYWHERE = "127.0.0.1:0"
+ANY_PORT = "127.0.0.1:0"
 
 
-def port_of(server: str) -> int:
+def parse_port(server: str) -> int:
     return int(server.rpartition(":")[2])
 
 
-def metadata(server: str, *topics: str) -> MetadataResponse:
+def request_metadata(server: str, *topics: str) -> MetadataResponse:
     """Return the Metadata response of the broker at that address."""
     requested_topics = [MetadataRequestTopic(name=name) for name in topics]
-    with Client(port_of(server)) as client:
+    with Client(parse_port(server)) as client:
         response = client.ask(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), 12)
     assert isinstance(response, MetadataResponse)
     return response

@@ -30,17 +30,17 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
-from tests.unit.embedded.broker_metadata import ANYWHERE, metadata, port_of
+from tests.unit.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
 from tests.unit.storage.broker_sample import BROKER
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import cluster_directory
+from tests.unit.storage.samples import write_cluster_directory
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
 
 
 def create_topic(server: str, name: str) -> None:
     request = CreateTopicsRequest(topics=[CreatableTopic(name=name, num_partitions=1, replication_factor=1)])
-    with Client(port_of(server)) as client:
+    with Client(parse_port(server)) as client:
         response = client.ask(request, 7)
     assert isinstance(response, CreateTopicsResponse)
     assert [topic.error_code for topic in response.topics] == [ErrorCode.NONE]
@@ -48,21 +48,21 @@ def create_topic(server: str, name: str) -> None:
 
 def list_leaders(server: str, topic: str) -> list[int]:
     """Return the leader of each partition. An unknown topic has none."""
-    return [partition.leader_id for partition in metadata(server, topic).topics[0].partitions]
+    return [partition.leader_id for partition in request_metadata(server, topic).topics[0].partitions]
 
 
 def list_brokers(server: str) -> dict[int, str]:
     """Return the brokers' addresses by id."""
-    response = metadata(server)
+    response = request_metadata(server)
     assert response.controller_id in {broker.node_id for broker in response.brokers}
     return {broker.node_id: f"{broker.host}:{broker.port}" for broker in response.brokers}
 
 
 def test_single_node_is_a_broker_that_forwards_decommissioning() -> None:
-    with running(broker_listen=ANYWHERE, register=["9990=4.0"]) as mock:
+    with running(broker_listen=ANY_PORT, register=["9990=4.0"]) as mock:
         assert list_brokers(mock.bootstrap_server) == {3000: mock.bootstrap_server}
         assert mock.bootstrap_server != mock.bootstrap
-        with Client(port_of(mock.bootstrap_server)) as client:
+        with Client(parse_port(mock.bootstrap_server)) as client:
             description = client.ask(DescribeClusterRequest(), 2)
             assert isinstance(description, DescribeClusterResponse)
             assert [f"{broker.broker_id}={broker.host}:{broker.port}" for broker in description.brokers] == [
@@ -78,13 +78,13 @@ def test_single_node_is_a_broker_that_forwards_decommissioning() -> None:
 
 
 def test_metadata_has_the_advertised_address() -> None:
-    with running(broker_listen=ANYWHERE, broker_advertise="mock.example:0") as mock:
+    with running(broker_listen=ANY_PORT, broker_advertise="mock.example:0") as mock:
         port = mock.bootstrap_server.rpartition(":")[2]
         assert list_brokers(mock.bootstrap_server) == {3000: f"mock.example:{port}"}
 
 
 def test_each_node_is_a_broker_until_its_session_expires() -> None:
-    with running_cluster(nodes=NODES, broker_listen=ANYWHERE, broker_session_timeout_ms=100) as cluster:
+    with running_cluster(nodes=NODES, broker_listen=ANY_PORT, broker_session_timeout_ms=100) as cluster:
         servers = dict(zip(cluster.nodes, cluster.bootstrap_server.split(","), strict=True))
         assert {node_id: node.bootstrap_server for node_id, node in cluster.nodes.items()} == servers
         assert [list_brokers(server) for server in servers.values()] == [servers] * 3
@@ -95,7 +95,7 @@ def test_each_node_is_a_broker_until_its_session_expires() -> None:
 
 
 def test_fork_keeps_the_topics_at_its_own_address_and_reset_deletes_them() -> None:
-    with running_cluster(nodes="3000=4.4", broker_listen=ANYWHERE) as cluster:
+    with running_cluster(nodes="3000=4.4", broker_listen=ANY_PORT) as cluster:
         create_topic(cluster.bootstrap_server, "t")
         fork = cluster.fork()
         assert list_brokers(fork.bootstrap_server) == {3000: fork.bootstrap_server}
@@ -110,12 +110,12 @@ def test_broker_addresses_require_a_broker_listener() -> None:
     with running() as mock, pytest.raises(LookupError, match="broker_listen"):
         mock.bootstrap_server  # noqa: B018 – it raises
     with pytest.raises(OptionError, match="broker_advertise requires broker_listen"):
-        running(broker_advertise=ANYWHERE).__enter__()
+        running(broker_advertise=ANY_PORT).__enter__()
 
 
 def test_broker_unregisters_when_the_mock_stops(tmp_path: Path) -> None:
     """A registration that is left behind blocks upgrades."""
-    with running(data_dir=tmp_path, broker_listen=ANYWHERE):
+    with running(data_dir=tmp_path, broker_listen=ANY_PORT):
         pass
     with running(data_dir=tmp_path) as mock:
         assert sum(isinstance(record, UnregisterBrokerRecord) for record in mock.records) == 1
@@ -123,14 +123,14 @@ def test_broker_unregisters_when_the_mock_stops(tmp_path: Path) -> None:
 
 def test_no_client_is_sent_to_a_broker_that_was_copied(tmp_path: Path) -> None:
     """It would write to the real cluster."""
-    root = cluster_directory(tmp_path, more=[BROKER])
-    with running(from_=root, broker_listen=ANYWHERE) as mock:
+    root = write_cluster_directory(tmp_path, more=[BROKER])
+    with running(from_=root, broker_listen=ANY_PORT) as mock:
         assert list_brokers(mock.bootstrap_server) == {1: mock.bootstrap_server}
 
 
 def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
-    with running(broker_listen=ANYWHERE) as mock, Client(port_of(mock.bootstrap_server)) as client:
+    with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
         groups = client.ask(ListGroupsRequest(), 5)
         assert isinstance(groups, ListGroupsResponse)
         assert groups.error_code == ErrorCode.NONE
@@ -148,7 +148,7 @@ def test_appending_to_a_list_without_a_default_is_a_server_error() -> None:
     """A real broker fails in the same way for process.roles."""
     change = AlterableConfig(name="process.roles", config_operation=ConfigOperation.APPEND, value="x")
     resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="", configs=[change])
-    with running(broker_listen=ANYWHERE) as mock, Client(port_of(mock.bootstrap_server)) as client:
+    with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
         response = client.ask(IncrementalAlterConfigsRequest(resources=[resource]), 1)
     assert isinstance(response, IncrementalAlterConfigsResponse)
     (result,) = response.responses

@@ -20,7 +20,7 @@ from mockcontroller import arunning_cluster
 from mockcontroller.embedded.cluster import MockCluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.testing.plugin import AsyncMakeMockCluster, MakeMockCluster
-from tests.unit.storage.samples import CLUSTER_ID, cluster_directory, fingerprints
+from tests.unit.storage.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 
 MIXED_NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
 STALE = 9990
@@ -148,21 +148,21 @@ def test_nodes_run_on_a_copy_without_changing_its_directory(
     make_mock_cluster: MakeMockCluster, tmp_path: Path, dynamic: bool
 ) -> None:
     """Requirements S3 and D16."""
-    root = cluster_directory(tmp_path, dynamic=dynamic)
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path, dynamic=dynamic)
+    before = fingerprint_files(root)
     cluster = make_mock_cluster(nodes="2=4.2/patched,3=4.2/vanilla", from_=root)
     assert cluster.cluster_id == CLUSTER_ID
     assert cluster.active_id == 2
     cluster.elect(3)
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
-    assert fingerprints(root) == before
+    assert fingerprint_files(root) == before
     with pytest.raises(OptionError, match=r"data.dir"):
         make_mock_cluster(nodes="2=4.2", data_dir=tmp_path / "new")  # type: ignore[call-arg]
 
 
 def test_copy_without_a_majority_is_readable(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
     """Requirements S3 and S4."""
-    cluster = make_mock_cluster(nodes="2=4.2", from_=cluster_directory(tmp_path), absent_voters="down")
+    cluster = make_mock_cluster(nodes="2=4.2", from_=write_cluster_directory(tmp_path), absent_voters="down")
     assert cluster.cluster_id == CLUSTER_ID
     assert cluster.active_id == NO_LEADER
     assert read_leader_id(cluster.bootstrap) == NO_LEADER
@@ -268,7 +268,7 @@ def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluste
 
 def test_a_copy_is_reset_and_forked_without_its_directory(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
     """Requirements P2 and S3."""
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     cluster = make_mock_cluster(nodes="2=4.2/patched,3=4.2", from_=root)
     shutil.rmtree(root)
     initial_ids = {*cluster.registrations}

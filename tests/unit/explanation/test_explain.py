@@ -19,7 +19,7 @@ from kafkaproto.messages import ApiVersionsRequest, MetadataRequest, MetadataRes
 from kafkaproto.messages import metadata_request as metadata
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.model import MessageKind
-from tests.golden.corpora import format_row, report, rows
+from tests.golden.corpora import format_failures, format_row, load_rows
 from tests.unit.codec.samples import build_definition, build_field, catch_decode_error, dump_definition
 
 UNTAGGED_SAMPLE = "00 0000000000000000 00000000000000000000000000000000 00 00 ff 0100"
@@ -79,7 +79,7 @@ def find_wrong_values(explanation: Explanation, schema_name: str, expected: dict
 @pytest.mark.extended
 def test_every_recorded_message_is_explained_completely_with_kafkas_values() -> None:
     failures = []
-    for row in rows("messages"):
+    for row in load_rows("messages"):
         data = bytes.fromhex(row["hex"])
         explanation = kafkaproto.explain(row["schema"], row["version"], data)
         problems = list(find_gaps(explanation))
@@ -88,13 +88,13 @@ def test_every_recorded_message_is_explained_completely_with_kafkas_values() -> 
         problems += find_wrong_values(explanation, row["schema"], row["value"])
         if problems:
             failures.append(f"{'; '.join(problems)}\n  {format_row(row)}")
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)
 
 
 @pytest.mark.extended
 def test_every_mutated_message_reports_the_same_error_as_decoding() -> None:
     failures = []
-    for row in rows("mutated"):
+    for row in load_rows("mutated"):
         data = bytes.fromhex(row["hex"])
         explanation = kafkaproto.explain(row["schema"], row["version"], data)
         problems = list(find_gaps(explanation))
@@ -119,7 +119,7 @@ def test_every_mutated_message_reports_the_same_error_as_decoding() -> None:
             problems.append("the view contains control characters")
         if problems:
             failures.append(f"{'; '.join(problems)}\n  {format_row(row)}")
-    assert not failures, report(failures)
+    assert not failures, format_failures(failures)
 
 
 def test_row_has_position_bytes_name_type_and_value() -> None:

@@ -22,7 +22,7 @@ from kafkaproto.tools.inspect import json_stream
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from kafkaproto.tools.runner import json_text
 from tests.bench.large_messages import SHAPES, build_produce_frame
-from tests.property.random_messages import BUNDLED, PAIRS, layout_of, random_damage, random_message
+from tests.property.random_messages import BUNDLED, PAIRS, get_layout, random_damage, random_message
 from tests.seeding import SEED
 
 
@@ -148,7 +148,7 @@ def test_fields_that_describe_nested_content_come_before_it():
     checked = 0
     for name, version in PAIRS:
         containers = []
-        for path, field, _ in fields_of(layout_of(name, version)):
+        for path, field, _ in fields_of(get_layout(name, version)):
             parent = path.rpartition(".")[0]
             if field.attribute in expand._CONTEXT_FIELDS:
                 assert not any(container.startswith(parent) for container in containers), (name, version, path)

@@ -10,7 +10,7 @@ from selenium.webdriver.common.keys import Keys
 from kafkaproto.client import ClientConfig, blocking
 from mockcontroller import MockCluster, every_fault
 from mockcontroller.failure_points.page import write_page
-from tests.browser import fits_its_window, keep_picture, wait_for_text
+from tests.browser import fits_its_window, save_screenshot, wait_for_text
 
 
 def unregister_without_retries(cluster: MockCluster) -> None:
@@ -57,7 +57,7 @@ def test_a_cell_opens_its_case(browser: webdriver.Chrome, tmp_path: Path) -> Non
     wait_for_text(browser, ".case summary", "UnregisterController").click()
     wait_for_text(browser, ".case pre", '"controllerId": 9990')
     browser.execute_script("scrollTo(0, 0)")
-    keep_picture(browser, "failure-points")
+    save_screenshot(browser, "failure-points")
 
     browser.set_window_size(500, 800)
     assert fits_its_window(browser)

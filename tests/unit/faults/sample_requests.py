@@ -16,8 +16,8 @@ from mockcontroller import AsyncMockCluster
 from mockcontroller.embedded.handle import AsyncMockFault
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from tests.unit.controller.harness import Peer
-from tests.unit.controller.large_messages import large_message
-from tests.unit.controller.plausible_requests import plausible
+from tests.unit.controller.large_messages import build_large_message
+from tests.unit.controller.plausible_requests import build_field_factories
 
 STALE = 9990
 SILENCE_S = 20
@@ -109,12 +109,12 @@ async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[Sam
     """Yield an exchange without faults for the latest version of each API, at each kind of listener."""
     controller = cluster._cluster.nodes[3000].controller
     codec = controller.schema_set
-    values = dict(plausible(Peer(controller)))
+    values = dict(build_field_factories(Peer(controller)))
     for name, value in WRITE_VALUES.items():
         values[name] = lambda *_, value=value: value
     for listener in LISTENER_KINDS:
         for key, (_, version) in controller.gates[listener].items():
-            body = large_message(codec, codec.request(key), version, 1, values, nested=True)
+            body = build_large_message(codec, codec.request(key), version, 1, values, nested=True)
             frame = codec.encode_request(body, version, correlation_id=7, client_id="test")
             async with connect(cluster, listener) as client:
                 await client.send(frame)

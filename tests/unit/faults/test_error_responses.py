@@ -11,7 +11,7 @@ from mockcontroller.exchange.errors import error_response
 from mockcontroller.faults.error_responses import InjectedErrorBuilder, can_deliver_error
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.options.api_versions import list_api_versions
-from tests.unit.controller.large_messages import large_message
+from tests.unit.controller.large_messages import build_large_message
 from tests.unit.faults.raw_exchange import exchange
 
 CODEC = SchemaSet.bundled()
@@ -20,7 +20,7 @@ CODEC = SchemaSet.bundled()
 def build_request(key, version, **values):
     """Build a request with two items in each array. Of the nested arrays, only the first item's have two."""
     plausible = {name: lambda *_, value=value: value for name, value in values.items()}
-    body = large_message(CODEC, CODEC.request(key), version, 2, plausible, nested=True)
+    body = build_large_message(CODEC, CODEC.request(key), version, 2, plausible, nested=True)
     return CODEC.decode_request(CODEC.encode_request(body, version))
 
 

@@ -108,9 +108,9 @@ def test_the_warning_is_logged_and_explains_the_untriggered_fault(caplog):
 
 def test_the_control_port_shows_the_warning():
     with control_port() as port:
-        path = f"/clusters/{port.make()['id']}/faults"
-        assert "--broker-listen" in port.ask("POST", path, {"api": "Produce", "hold": True}).body["warning"]
-        assert "warning" not in port.ask("POST", path, {"api": "DescribeCluster", "hold": True}).body
+        path = f"/clusters/{port.start_cluster()['id']}/faults"
+        assert "--broker-listen" in port.request("POST", path, {"api": "Produce", "hold": True}).body["warning"]
+        assert "warning" not in port.request("POST", path, {"api": "DescribeCluster", "hold": True}).body
 
 
 def test_kill_without_an_id_is_not_taken_for_real_broker_1():

@@ -13,7 +13,7 @@ from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.controller.fetching import decode_batches, fetch
 from tests.unit.controller.harness import HOST, running
-from tests.unit.storage.samples import PARTITION, cluster_directory
+from tests.unit.storage.samples import PARTITION, write_cluster_directory
 
 # The log of the sample directory ends at this offset and epoch, and so does the snapshot of its copy.
 SNAPSHOT_END = 9
@@ -27,7 +27,7 @@ CHUNK_BYTES = 100
 async def run_copy(tmp_path, *, on_disk):
     """Run node 1 as the leader of a copy of the sample directory."""
     data_dir = tmp_path / "copy" if on_disk else None
-    store = open_store({}, StorageOptions(data_dir=data_dir, source=cluster_directory(tmp_path / "source")))
+    store = open_store({}, StorageOptions(data_dir=data_dir, source=write_cluster_directory(tmp_path / "source")))
     try:
         options = {"node_id": 1, "voters": (1, 2, 3), "cluster_id": store.config.cluster_id}
         async with running(options, raft=store.raft, committer=store.committer()) as peer:

@@ -35,7 +35,7 @@ def other_authority(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 
 
 def build_server(controller: PrincipalRecorder, certificates: Certificates, **settings: str) -> Server:
-    properties = certificates.key("localhost") | certificates.trust()
+    properties = certificates.write_key_store("localhost") | certificates.write_trust_store()
     properties |= {name.replace("_", "."): value for name, value in settings.items()}
     listener = CONTROLLER._replace(protocol="SSL", settings=properties)
     return Server(controller, access={"CONTROLLER": ListenerSecurity(listener)})
@@ -49,7 +49,7 @@ def wrap_in_tls(client: Client, settings: dict[str, str]) -> trio.SSLStream[trio
 async def test_client_without_a_certificate_is_anonymous(certificates: Certificates) -> None:
     controller = PrincipalRecorder()
     async with open_client(build_server(controller, certificates)) as client:
-        async with wrap_in_tls(client, certificates.trust()) as stream:
+        async with wrap_in_tls(client, certificates.write_trust_store()) as stream:
             await stream.send_all(build_requests(1, 2))
             assert await stream.receive_some() == build_responses(1, 2)
         await client.ended.wait()
@@ -59,7 +59,7 @@ async def test_client_without_a_certificate_is_anonymous(certificates: Certifica
 async def test_principal_is_mapped_from_the_client_certificate(certificates: Certificates) -> None:
     controller = PrincipalRecorder()
     rules = {"ssl_client_auth": "required", "ssl_principal_mapping_rules": "RULE:^OU=Testing cert.*$/tester/"}
-    settings = certificates.trust() | certificates.key("alice")
+    settings = certificates.write_trust_store() | certificates.write_key_store("alice")
     async with (
         open_client(build_server(controller, certificates, **rules)) as client,
         wrap_in_tls(client, settings) as stream,
@@ -108,7 +108,7 @@ async def test_rejected_certificate_gets_an_alert_and_is_logged(
 ) -> None:
     """Without the alert, the client would retry for a minute."""
     controller = PrincipalRecorder()
-    context = ssl_context(certificates.trust(), server_side=False)
+    context = ssl_context(certificates.write_trust_store(), server_side=False)
     context.maximum_version = version
     if certificate == "untrusted":
         other_authority.authority.issue_cert("alice").configure_cert(context)
@@ -142,7 +142,7 @@ async def test_client_that_distrusts_the_listener_is_logged(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
-        stream = wrap_in_tls(client, other_authority.trust())
+        stream = wrap_in_tls(client, other_authority.write_trust_store())
         with pytest.raises(trio.BrokenResourceError):
             await stream.do_handshake()
         if sends_alert:
@@ -161,7 +161,7 @@ async def test_port_probe_is_not_logged(certificates: Certificates, caplog: pyte
 
 async def test_only_one_handshake_runs_per_turn_of_the_event_loop(certificates: Certificates) -> None:
     """Otherwise connected clients would wait for all pending handshakes."""
-    context = ssl_context(certificates.key("localhost"), server_side=True)
+    context = ssl_context(certificates.write_key_store("localhost"), server_side=True)
     turns = list[int]()
     turn = 0
 

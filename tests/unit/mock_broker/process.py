@@ -48,7 +48,7 @@ class Process:
 
 
 @contextmanager
-def started(*options: str) -> Iterator[Process]:
+def running_broker_process(*options: str) -> Iterator[Process]:
     """Start a mock broker, and kill it on exit if it still runs."""
     with tempfile.TemporaryFile("w+", encoding="utf-8") as log:
         process = Process(log, *options)
@@ -68,7 +68,7 @@ def run(*options: str) -> tuple[int, str, str]:
     return result.returncode, result.stdout, result.stderr
 
 
-def until(condition: Callable[[], bool]) -> None:
+def poll_until(condition: Callable[[], bool]) -> None:
     """Poll until the condition holds, and fail after ``TIMEOUT_S``."""
     deadline = time.monotonic() + TIMEOUT_S
     while not condition():

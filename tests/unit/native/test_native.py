@@ -28,9 +28,9 @@ from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.native import backend
 from kafkaproto.records import BatchError, Header, Record, decode_batch, encode_batch
 from kafkaproto.records.batch import HEADER
-from tests.property.all_paths import codec_of
+from tests.property.all_paths import get_codec
 from tests.property.random_messages import PAIRS, random_damage, random_message
-from tests.unit.codec.samples import varint
+from tests.unit.codec.samples import encode_varint
 
 pytestmark = pytest.mark.skipif(backend == "pure", reason="the codec in C was not built, or is turned off")
 
@@ -38,14 +38,14 @@ ROOT = Path(__file__).parents[3]
 
 
 def read_in_c(name: str, version: int, data: bytes) -> Any:
-    native = codec_of(name, version).native
+    native = get_codec(name, version).native
     assert native is not None
     message, _ = native.decode(data, 0)
     return message
 
 
 def write_in_c(message: Message, version: int) -> bytes:
-    native = codec_of(type(message).NAME, version).native
+    native = get_codec(type(message).NAME, version).native
     assert native is not None
     return native.encode(message)
 
@@ -65,7 +65,12 @@ def run_python(program: str) -> str:
         ("MetadataRequest", 0, MAX_TEXT, lambda size: b"\0\0\0\1" + size.to_bytes(2, "big") + b"x" * size),
         ("MetadataRequest", 0, MAX_ELEMENTS, lambda count: count.to_bytes(4, "big") + bytes(2 * count)),
         # A response without API keys, whose unknown tagged fields are empty. Their number is a varint of two bytes.
-        ("ApiVersionsResponse", 3, MAX_TAGS, lambda count: b"\0\0\1" + bytes(4) + varint(count) + b"\x64\0" * count),
+        (
+            "ApiVersionsResponse",
+            3,
+            MAX_TAGS,
+            lambda count: b"\0\0\1" + bytes(4) + encode_varint(count) + b"\x64\0" * count,
+        ),
     ],
     ids=["text", "elements", "tags"],
 )
@@ -248,7 +253,7 @@ def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
     class Fresh(UnregisterControllerRequest):
         __slots__ = ()
 
-    codec = program(codec_of("UnregisterControllerRequest", 0).layout, {"UnregisterControllerRequest": Fresh})
+    codec = program(get_codec("UnregisterControllerRequest", 0).layout, {"UnregisterControllerRequest": Fresh})
     assert type(codec.decode(bytes(5), 0)[0]) is Fresh
     Fresh.kept = codec  # type: ignore[attr-defined]
     class_reference = weakref.ref(Fresh)
@@ -264,17 +269,17 @@ def test_any_failed_allocation_raises_memory_error() -> None:
 import _testcapi, random
 from kafkaproto.records import Record, Header
 from kafkaproto.records.backend import _in_c
-from tests.golden.corpora import structs
-from tests.property.all_paths import codec_of
+from tests.golden.corpora import walk_structs
+from tests.property.all_paths import get_codec
 from tests.property.random_messages import random_message
 
 rng = random.Random(5)
 calls = []
 for name, version in (("MetadataResponse", 12), ("ApiVersionsResponse", 4), ("CreateTopicsRequest", 7)):
     message = random_message(rng, name, version)
-    for _, struct in structs(message):
+    for _, struct in walk_structs(message):
         struct.unknown_tagged_fields = ()
-    native = codec_of(name, version).native
+    native = get_codec(name, version).native
     data = native.encode(message)
     calls += [(native.encode, (message,)), (native.decode, (data, 0))]
 records = [Record(b"x" * 3000, key=b"key", headers=(Header("a", b"b"),), offset=offset) for offset in range(5)]
@@ -296,7 +301,7 @@ print(failed > 100)
 
 
 def test_only_bytes_are_read() -> None:
-    native = codec_of("MetadataRequest", 0).native
+    native = get_codec("MetadataRequest", 0).native
     assert native is not None
     for value in (bytearray(4), "text", None):
         with pytest.raises(TypeError, match="where bytes belong"):

@@ -101,15 +101,18 @@ async def test_tls_dir_keeps_the_authority_for_later_mocks(tmp_path: Path) -> No
 async def test_own_pkcs12_stores_work_with_principal_mapping(tmp_path: Path) -> None:
     certificates = Certificates(tmp_path, trustme.CA())
     settings = {
-        **certificates.key("127.0.0.1"),
-        **certificates.trust(),
+        **certificates.write_key_store("127.0.0.1"),
+        **certificates.write_trust_store(),
         "listener.security.protocol.map": "CONTROLLER:SSL",
         "ssl.client.auth": "requested",
         "ssl.principal.mapping.rules": "RULE:^.*OU=Testing cert .*$/operator/",
     }
     async with arunning(override=[f"{name}={value}" for name, value in settings.items()]) as mock:
-        assert await authenticate(mock, certificates.trust() | certificates.key("client")) == "User:operator"
-        assert await authenticate(mock, certificates.trust()) == "User:ANONYMOUS"
+        assert (
+            await authenticate(mock, certificates.write_trust_store() | certificates.write_key_store("client"))
+            == "User:operator"
+        )
+        assert await authenticate(mock, certificates.write_trust_store()) == "User:ANONYMOUS"
 
 
 async def test_every_node_of_a_cluster_requires_authentication() -> None:
@@ -177,14 +180,18 @@ async def test_authorizer_sees_the_authenticated_principal() -> None:
 
 async def test_rejected_connection_is_logged_promptly(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     company = Certificates(tmp_path, trustme.CA())
-    expired = company.key("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
-    server = {**company.key("127.0.0.1"), **company.trust(), "ssl.client.auth": "required"}
+    expired = company.write_key_store("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
+    server = {**company.write_key_store("127.0.0.1"), **company.write_trust_store(), "ssl.client.auth": "required"}
     tls = ["listener.security.protocol.map=CONTROLLER:SSL", *(f"{name}={value}" for name, value in server.items())]
     invalid_login = {"security.protocol": "SASL_PLAINTEXT", **build_credentials("PLAIN", "wrong")}
     cases: list[tuple[dict[str, Any], Mapping[str, str], str]] = [
         ({"sasl_user": USER}, invalid_login, "its PLAIN authentication failed: 'alice' sent an invalid password"),
         ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
-        ({"override": tls}, {**company.trust(), **expired}, "its certificate is rejected: certificate has expired"),
+        (
+            {"override": tls},
+            {**company.write_trust_store(), **expired},
+            "its certificate is rejected: certificate has expired",
+        ),
         ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
         ({}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext"),
     ]

@@ -120,8 +120,8 @@ def test_missing_java_fails_the_start(install_java):
     assert result.stdout == ""
     assert result.stderr.splitlines()[-1].startswith("mock-controller: cannot start real brokers: java: JAVA_HOME")
     with control_port() as port:
-        assert port.ask("POST", "/clusters", {"real_brokers": 1}).status == HTTPStatus.CONFLICT
-        assert port.ask("GET", "/clusters").body == []
+        assert port.request("POST", "/clusters", {"real_brokers": 1}).status == HTTPStatus.CONFLICT
+        assert port.request("GET", "/clusters").body == []
 
 
 def test_quorum_without_a_leader_fails_the_start(install_java):

@@ -8,7 +8,7 @@ import cramjam
 
 from kafkaproto.records import Compression, Record, encode_batch
 from kafkaproto.records.compression import LZ4_MAGIC, XERIAL_MAGIC, compress
-from tests.unit.records.samples import RECORDS_AT, sealed
+from tests.unit.records.samples import RECORDS_AT, seal
 
 RECORDS = [Record(b"value" * 4)]
 PLAIN = encode_batch(RECORDS)[RECORDS_AT:]
@@ -27,7 +27,7 @@ DICTIONARY_ID = 0x01
 
 def wrap(compression, data):
     """Return a batch with a valid header around already compressed records."""
-    return sealed(encode_batch(RECORDS, compression=compression)[:RECORDS_AT] + data)
+    return seal(encode_batch(RECORDS, compression=compression)[:RECORDS_AT] + data)
 
 
 def xxhash32(data):
@@ -172,7 +172,7 @@ def _frame_as_lz4(rng, pieces):
 _FRAMERS = {Compression.LZ4: _frame_as_lz4, Compression.SNAPPY: _frame_as_snappy, Compression.ZSTD: _frame_as_zstd}
 
 
-def random_framing(rng):
+def draw_framing(rng):
     """Return a batch whose records are split over random blocks, frames or streams, some of them empty."""
     cuts = sorted(rng.choices([0, 1, 5, 9, len(PLAIN)], k=rng.randrange(3)))
     pieces = [PLAIN[start:end] for start, end in zip([0, *cuts], [*cuts, len(PLAIN)], strict=True)]

@@ -37,7 +37,7 @@ def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last
     return struct.pack(">hqqqq", version, producer_id, first_offset, last_offset, last_stable_offset)
 
 
-def random_producer(rng):
+def draw_producer(rng):
     """Draw a producer with or without a last batch and an open transaction. Its sequences may wrap around."""
     offset = rng.randrange(2**40)
     last_batch = (rng.choice([0, 1, 7, 2**31 - 1]), offset, rng.choice([0, 3, 500]))

@@ -22,7 +22,7 @@ COUNT_AT = 57
 RECORDS_AT = 61
 
 
-def sealed(data: bytes | bytearray) -> bytes:
+def seal(data: bytes | bytearray) -> bytes:
     """Correct the length and checksum of a batch, so that they do not mask its other defects."""
     fixed = bytearray(data)
     struct.pack_into(">i", fixed, LENGTH_AT, len(fixed) - LEADER_EPOCH_AT)
@@ -32,7 +32,7 @@ def sealed(data: bytes | bytearray) -> bytes:
 
 def replace_count(data: bytes, count: int) -> bytes:
     """Return the batch with another record count and a valid checksum."""
-    return sealed(data[:COUNT_AT] + struct.pack(">i", count) + data[RECORDS_AT:])
+    return seal(data[:COUNT_AT] + struct.pack(">i", count) + data[RECORDS_AT:])
 
 
 def draw_records(rng: random.Random) -> list[Record]:

@@ -37,7 +37,7 @@ from tests.unit.records.samples import (
     RECORDS_AT,
     draw_records,
     replace_count,
-    sealed,
+    seal,
 )
 
 if TYPE_CHECKING:
@@ -308,7 +308,7 @@ VALID_BODY = build_record()[1:]
 )
 def test_invalid_record_reports_path_offset_and_reason(record: bytes, path: str, offset: int, reason: str) -> None:
     valid_record = build_record()
-    data = sealed(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 2) + valid_record + record)
+    data = seal(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 2) + valid_record + record)
     batch = decode_batch(data)
     with pytest.raises(BatchError, match=reason) as caught:
         batch.records()
@@ -318,7 +318,7 @@ def test_invalid_record_reports_path_offset_and_reason(record: bytes, path: str,
 
 def test_any_negative_length_is_null_and_an_overlong_header_count_is_read() -> None:
     record = build_record(key=b"\3", value=b"\5", headers=b"\x80\0")
-    data = sealed(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 3) + record * 3)
+    data = seal(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 3) + record * 3)
     assert [(decoded.key, decoded.value, tuple(decoded.headers)) for decoded in decode_batch(data)] == [
         (None, None, ())
     ] * 3
@@ -336,7 +336,7 @@ def test_invalid_utf8_in_a_header_key_is_replaced(key: bytes, text: str) -> None
     """As in Java, each malformed sequence becomes one U+FFFD, in both short and long keys."""
     placeholder = Header("k" * len(key), b"v")
     data = encode_batch([Record(b"", headers=[placeholder])]).replace(placeholder.key.encode(), key)
-    assert decode_batch(sealed(data)).records()[0].headers == (Header(text, b"v"),)
+    assert decode_batch(seal(data)).records()[0].headers == (Header(text, b"v"),)
 
 
 def test_only_lone_surrogates_in_a_header_key_are_replaced() -> None:
@@ -347,7 +347,7 @@ def test_only_lone_surrogates_in_a_header_key_are_replaced() -> None:
 def test_iteration_yields_records_before_it_reaches_a_corrupt_chunk() -> None:
     records = [Record(b"value", offset=number, timestamp=number % 7) for number in range(5000)]
     data = encode_batch(records)
-    batch = decode_batch(sealed(data[:-1] + b"\2"))
+    batch = decode_batch(seal(data[:-1] + b"\2"))
     iterator = iter(batch)
     assert [next(iterator) for _ in range(3000)] == records[:3000]
     with pytest.raises(BatchError):

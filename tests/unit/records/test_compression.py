@@ -14,7 +14,7 @@ import pytest
 
 from kafkaproto.records import BatchError, Compression, DecompressedSizeError, Record, decode_batch, encode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, TooLargeError, compress, decompress
-from tests.unit.records.samples import ATTRIBUTES_AT, COUNT_AT, RECORDS_AT, sealed
+from tests.unit.records.samples import ATTRIBUTES_AT, COUNT_AT, RECORDS_AT, seal
 
 CODECS = [codec for codec in Compression if codec is not Compression.NONE]
 MIB = 1024 * 1024
@@ -84,7 +84,7 @@ def _build_batch(codec: Compression, compressed: bytes, count: int = 1) -> bytes
     """Build a batch with a valid checksum around arbitrary bytes."""
     head = bytearray(encode_batch([Record(b"x")], compression=codec)[:RECORDS_AT])
     struct.pack_into(">i", head, COUNT_AT, count)
-    return sealed(bytes(head) + compressed)
+    return seal(bytes(head) + compressed)
 
 
 def build_zstd_bomb(size: int) -> bytes:
@@ -140,6 +140,6 @@ def test_unknown_codec_is_rejected(number: int) -> None:
     data = bytearray(encode_batch([Record(b"x")]))
     data[ATTRIBUTES_AT + 1] = number
     with pytest.raises(BatchError, match=f"unknown compression codec {number}") as caught:
-        decode_batch(sealed(data)).records()
+        decode_batch(seal(data)).records()
     assert caught.value.path == "attributes"
     assert caught.value.offset == ATTRIBUTES_AT

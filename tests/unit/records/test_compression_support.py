@@ -6,7 +6,7 @@ import kafkaproto
 from kafkaproto.records import decode_batch
 from kafkaproto.records.segment import segment_name
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.bench.traffic import produce
+from tests.bench.traffic import build_produce_exchange
 from tests.unit.records.compression_samples import BATCHES, RECORDS
 
 
@@ -15,7 +15,7 @@ def test_tools_report_what_kafka_cannot_decompress(data, reason, tmp_path, capsy
     assert [record.value for record in decode_batch(data, legacy=True)] == [RECORDS[0].value]
     segment = tmp_path / segment_name(0)
     segment.write_bytes(data)
-    request, _, version = produce(data)
+    request, _, version = build_produce_exchange(data)
     batch_exit_code = 1 if reason else 0
     exit_codes = {
         ("dump-log", str(segment)): batch_exit_code,

@@ -85,7 +85,7 @@ def _use_inline_pem(_directory: Path, leaf: trustme.LeafCert) -> Settings:
 @pytest.mark.parametrize("use_key_store", [_use_pem_file, _use_encrypted_pem_file, _use_inline_pem])
 def test_pem_key_store_is_loaded(use_key_store, certificates: Certificates, tmp_path: Path) -> None:
     server = use_key_store(tmp_path, certificates.authority.issue_cert("localhost"))
-    client, _ = shake_hands(certificates.trust(), server)
+    client, _ = shake_hands(certificates.write_trust_store(), server)
     assert client.version() == "TLSv1.3"
 
 
@@ -103,7 +103,7 @@ def test_pkcs12_store_is_detected_without_its_type_setting(certificates: Certifi
         )
     )
     trust_store = {"ssl.truststore.location": str(path), "ssl.truststore.password": PASSWORD}
-    shake_hands(trust_store, certificates.key("localhost"))
+    shake_hands(trust_store, certificates.write_key_store("localhost"))
 
 
 def test_chain_is_sorted_from_leaf_to_root(certificates: Certificates, tmp_path: Path) -> None:
@@ -117,7 +117,7 @@ def test_chain_is_sorted_from_leaf_to_root(certificates: Certificates, tmp_path:
     identity = load_identity(settings)
     assert identity is not None
     assert "".join(certificate.public_bytes(Encoding.PEM).decode() for certificate in identity.chain) == chain
-    shake_hands(certificates.trust(), settings)
+    shake_hands(certificates.write_trust_store(), settings)
 
 
 def test_leaf_certificate_in_a_trust_store_is_trusted(certificates: Certificates) -> None:
@@ -129,8 +129,8 @@ def test_leaf_certificate_in_a_trust_store_is_trusted(certificates: Certificates
 
 
 def test_client_verifies_the_host_name_unless_disabled(certificates: Certificates) -> None:
-    server = certificates.key("elsewhere.example")
-    client = certificates.trust()
+    server = certificates.write_key_store("elsewhere.example")
+    client = certificates.write_trust_store()
     with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
         shake_hands(client, server)
     shake_hands(client | {"ssl.endpoint.identification.algorithm": ""}, server)
@@ -138,19 +138,19 @@ def test_client_verifies_the_host_name_unless_disabled(certificates: Certificate
 
 @pytest.mark.parametrize(("client_auth", "is_sent"), [("required", True), ("requested", True), ("none", False)])
 def test_client_certificate_is_sent_on_request(certificates: Certificates, client_auth: str, is_sent: bool) -> None:
-    alice = certificates.trust() | certificates.key("alice")
-    server = certificates.trust() | certificates.key("localhost")
+    alice = certificates.write_trust_store() | certificates.write_key_store("alice")
+    server = certificates.write_trust_store() | certificates.write_key_store("localhost")
     _, server_side = shake_hands(alice, server | {"ssl.client.auth": client_auth})
     assert (server_side.getpeercert() is not None) is is_sent
 
 
 def test_client_without_a_certificate_is_rejected_only_if_one_is_required(certificates: Certificates) -> None:
-    server = certificates.trust() | certificates.key("localhost")
+    server = certificates.write_trust_store() | certificates.write_key_store("localhost")
     with pytest.raises(ssl.SSLError, match="PEER_DID_NOT_RETURN_A_CERTIFICATE"):
-        shake_hands(certificates.trust(), server | {"ssl.client.auth": "required"})
+        shake_hands(certificates.write_trust_store(), server | {"ssl.client.auth": "required"})
 
     for client_auth in ("requested", "none"):
-        _, server_side = shake_hands(certificates.trust(), server | {"ssl.client.auth": client_auth})
+        _, server_side = shake_hands(certificates.write_trust_store(), server | {"ssl.client.auth": client_auth})
         assert server_side.getpeercert() is None
 
 
@@ -173,7 +173,9 @@ def test_client_without_a_certificate_is_rejected_only_if_one_is_required(certif
 def test_settings_select_the_version_and_cipher(
     settings: Settings, version: str, cipher: str | None, certificates: Certificates
 ) -> None:
-    client, _ = shake_hands(certificates.trust() | settings, certificates.key("localhost") | settings)
+    client, _ = shake_hands(
+        certificates.write_trust_store() | settings, certificates.write_key_store("localhost") | settings
+    )
     negotiated_cipher, _, _ = client.cipher()
     assert client.version() == version
     if cipher is not None:
@@ -191,7 +193,7 @@ def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, mo
         unlink(path)
 
     monkeypatch.setattr(Path, "unlink", record_and_unlink)
-    ssl_context(certificates.key("localhost"), server_side=True)
+    ssl_context(certificates.write_key_store("localhost"), server_side=True)
     [(mode, text)] = deleted_files
     assert mode == 0o600
     assert "BEGIN ENCRYPTED PRIVATE KEY" in text
@@ -203,7 +205,7 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
     """C8: neither a password nor a part of a key is in them."""
     key, chain = _encode_pem(certificates.authority.issue_cert("localhost"), PASSWORD)
     broken = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
-    in_pkcs12 = Path(certificates.key("localhost")["ssl.keystore.location"]).read_bytes()
+    in_pkcs12 = Path(certificates.write_key_store("localhost")["ssl.keystore.location"]).read_bytes()
     files = {
         "old store.jks": b"\xce\xce\xce\xce\0\0",
         "text": b"hello",

@@ -78,7 +78,7 @@ class Client:
         response = self.ask(DecommissionControllerRequest(controller_id=node_id), version=0)
         return int(response.error_code)  # type: ignore[attr-defined]
 
-    def listed(self) -> dict[int, int]:
+    def list_controller_ports(self) -> dict[int, int]:
         """Return the port of each registered controller, by id."""
         response = self.ask(DescribeClusterRequest(endpoint_type=_CONTROLLER_ENDPOINTS), version=1)
         assert isinstance(response, DescribeClusterResponse)

@@ -89,7 +89,7 @@ def write_batch(
     return log.append(data, epoch)
 
 
-def cluster_directory(
+def write_cluster_directory(
     root: Path,
     *,
     voters: Sequence[int] = (1, 2, 3),
@@ -133,7 +133,7 @@ def cluster_directory(
     return root
 
 
-def fingerprints(root: Path) -> dict[str, tuple[str, int]]:
+def fingerprint_files(root: Path) -> dict[str, tuple[str, int]]:
     """Return the hash and modification time of each file, by relative path."""
     return {
         str(path.relative_to(root)): (hashlib.sha256(path.read_bytes()).hexdigest(), path.stat().st_mtime_ns)

@@ -23,7 +23,7 @@ from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 from tests.unit.storage.broker_sample import BROKER, COPIED_HOST
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import cluster_directory
+from tests.unit.storage.samples import write_cluster_directory
 
 DESCRIBE_QUORUM = DescribeQuorumRequest(
     topics=[TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]
@@ -54,12 +54,12 @@ def collect_responses(port: int) -> bytes:
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: bool) -> None:
     """The mock's own address replaces them, also after a restart and with several nodes."""
-    root = cluster_directory(tmp_path / "source", dynamic=dynamic, more=[BROKER])
+    root = write_cluster_directory(tmp_path / "source", dynamic=dynamic, more=[BROKER])
     copy = tmp_path / "copy"
     starts: list[dict[str, Any]] = [{"from_": root}, {"from_": root, "data_dir": copy}, {"data_dir": copy}]
     for options in starts:
         with running(**options) as mock, Client(mock.port) as client:
-            assert client.listed() == dict.fromkeys((1, 2, 3, 9990, 9991), mock.port)
+            assert client.list_controller_ports() == dict.fromkeys((1, 2, 3, 9990, 9991), mock.port)
             responses = collect_responses(mock.port)
         assert COPIED_HOST.encode() not in responses
         assert LEFT_OUT_HOST.encode() not in responses
@@ -71,17 +71,17 @@ def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: boo
 
 
 def test_new_registration_keeps_its_address(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "source")
+    root = write_cluster_directory(tmp_path / "source")
     with running(from_=root, data_dir=tmp_path / "copy") as mock, Client(mock.port) as client:
         assert client.register(2, port=19093) == ErrorCode.NONE
-        assert client.listed() == dict.fromkeys((1, 3, 9990, 9991), mock.port) | {2: 19093}
+        assert client.list_controller_ports() == dict.fromkeys((1, 3, 9990, 9991), mock.port) | {2: 19093}
         # The voters' record still lacks the address; the registration has it.
         assert COPIED_HOST.encode() in client.frame(DESCRIBE_QUORUM, version=2)
     with running(data_dir=tmp_path / "copy") as restarted, Client(restarted.port) as client:
-        assert client.listed() == dict.fromkeys((1, 3, 9990, 9991), restarted.port) | {2: 19093}
+        assert client.list_controller_ports() == dict.fromkeys((1, 3, 9990, 9991), restarted.port) | {2: 19093}
 
 
 def test_continued_directory_keeps_its_addresses(tmp_path: Path) -> None:
     """It is not a copy: the mock stands in for a node of that cluster."""
-    with running(data_dir=cluster_directory(tmp_path)) as mock, Client(mock.port) as client:
-        assert client.listed() == {1: mock.port, 2: 9002, 3: 9003, 9990: 18990, 9991: 18991}
+    with running(data_dir=write_cluster_directory(tmp_path)) as mock, Client(mock.port) as client:
+        assert client.list_controller_ports() == {1: mock.port, 2: 9002, 3: 9003, 9990: 18990, 9991: 18991}

@@ -15,7 +15,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.storage.lock import DirectoryLock
 from tests.unit.command.process import MockProcess, run
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import CLUSTER_ID, cluster_directory, fingerprints
+from tests.unit.storage.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 
 
 def get_start_error(*options: str | Path, code: int) -> str:
@@ -49,7 +49,7 @@ def test_restarted_process_continues_the_directory(tmp_path: Path) -> None:
         assert restarted.ready["cluster_id"] == cluster_id
         assert restarted.ready["node_id"] == 7
         with Client(restarted.port) as client:
-            assert client.listed() == {7: restarted.port, 9990: 1, 5: 55}
+            assert client.list_controller_ports() == {7: restarted.port, 9990: 1, 5: 55}
         result = restarted.end()
         assert result.returncode == 0
         assert "continuing" in result.stderr
@@ -57,31 +57,31 @@ def test_restarted_process_continues_the_directory(tmp_path: Path) -> None:
 
 
 def test_copy_leaves_its_source_unchanged(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path)
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path)
+    before = fingerprint_files(root)
     with MockProcess("--from", str(root), "--release", "4.2") as mock:
         assert mock.ready["cluster_id"] == CLUSTER_ID
         assert mock.ready["node_id"] == 1
         with Client(mock.port) as client:
             assert client.retire(9990) == ErrorCode.NONE
-            assert set(client.listed()) == {1, 2, 3, 9990, 9991}
-    assert fingerprints(root) == before
+            assert set(client.list_controller_ports()) == {1, 2, 3, 9990, 9991}
+    assert fingerprint_files(root) == before
 
 
 def test_copy_can_run_several_nodes(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     with MockProcess("--from", str(root), "--nodes", "2=4.2/patched,3=4.2/vanilla") as mock:
         assert mock.ready["cluster_id"] == CLUSTER_ID
         assert mock.ready["node_id"] == 2
         ports = {node_id: Address.parse(address).port for node_id, address in mock.ready["nodes"].items()}
         with Client(ports["2"]) as leader, Client(ports["3"]) as follower:
             assert leader.retire(9990) == ErrorCode.NONE
-            assert leader.listed() == follower.listed()
-            assert set(leader.listed()) == {1, 2, 3, 9990, 9991}
+            assert leader.list_controller_ports() == follower.list_controller_ports()
+            assert set(leader.list_controller_ports()) == {1, 2, 3, 9990, 9991}
 
 
 def test_conflicting_options_exit_with_2(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "d")
+    root = write_cluster_directory(tmp_path / "d")
     meta = root / "meta.properties"
     help_hint = " (see mock-controller --help)"
     error = get_start_error("--data-dir", root, "--node-id", "3000", code=2)
@@ -93,7 +93,7 @@ def test_conflicting_options_exit_with_2(tmp_path: Path) -> None:
 
 
 def test_unusable_directory_exits_with_1(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "d")
+    root = write_cluster_directory(tmp_path / "d")
     missing = tmp_path / "nowhere"
     assert get_start_error("--from", missing, code=1) == f"{missing}: there is no such directory"
     assert "is neither empty nor a metadata directory" in get_start_error("--data-dir", tmp_path, code=1)
@@ -125,4 +125,4 @@ def test_full_disk_rejects_writes_and_keeps_committed_ones(tmp_path: Path) -> No
         mock.process.kill()
 
     with MockProcess("--data-dir", str(tmp_path)) as restarted, Client(restarted.port) as client:
-        assert client.listed() == {3000: restarted.port, 1: 11, 3: 33}
+        assert client.list_controller_ports() == {3000: restarted.port, 1: 11, 3: 33}

@@ -46,7 +46,7 @@ from tests.unit.storage.config_logs import (
     send_request,
     upgrade,
 )
-from tests.unit.storage.samples import fingerprints
+from tests.unit.storage.samples import fingerprint_files
 
 STATIC_CONFIGS = (("num.io.threads", "8"), ("ssl.key.password", None))
 SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
@@ -86,7 +86,7 @@ def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Pat
 
     with pytest.raises(DirectoryError, match=r"RegisterBrokerRecord.* not 5: .*--static-configs"):
         load(MetadataDirectory.find(data_dir))
-    before = fingerprints(data_dir)
+    before = fingerprint_files(data_dir)
     for options in (
         ("--data-dir", data_dir),
         ("--from", data_dir),
@@ -97,7 +97,7 @@ def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Pat
         assert result.stdout == ""
         assert result.stderr.count("\n") == 1
         assert "--static-configs" in result.stderr
-    assert fingerprints(data_dir) == before
+    assert fingerprint_files(data_dir) == before
 
 
 def audit_and_fix(mock: MockController) -> None:
@@ -128,7 +128,7 @@ def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool
         if snapshot:
             assert mock.snapshot() is not None
 
-    before = fingerprints(source)
+    before = fingerprint_files(source)
     options: Any = {"static_configs": True, "config_constraints": rules}
     if persistent:
         options["data_dir"] = tmp_path / "copy"
@@ -148,7 +148,7 @@ def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool
         audit_and_fix(mock)
         assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
 
-    assert fingerprints(source) == before
+    assert fingerprint_files(source) == before
     if persistent:
         with running(**options) as mock:
             assert describe_config(mock, BROKER, "2", "num.io.threads") == ("8", FROM_CLUSTER)

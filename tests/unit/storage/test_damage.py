@@ -28,17 +28,17 @@ from tests.unit.storage.samples import (
     PARTITION,
     build_feature,
     build_registration,
-    cluster_directory,
-    fingerprints,
+    fingerprint_files,
     write_batch,
+    write_cluster_directory,
 )
 
 
 def get_start_error(root: Path) -> str:
     """Return the error line of a failed start, and check that no file has changed."""
-    before = fingerprints(root)
+    before = fingerprint_files(root)
     result = run("--listen", "127.0.0.1:0", "--log-level", "error", "--data-dir", str(root))
-    after = fingerprints(root)
+    after = fingerprint_files(root)
     after.pop(".lock", None)
     assert result.returncode == 1
     assert result.stdout == ""
@@ -50,7 +50,7 @@ def get_start_error(root: Path) -> str:
 @pytest.mark.parametrize("segments", [1, 2])
 def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path: Path, segments: int) -> None:
     """Only the user may decide to give up the records after the damage."""
-    partition = cluster_directory(tmp_path / "a b") / PARTITION
+    partition = write_cluster_directory(tmp_path / "a b") / PARTITION
     with LogWriter(partition) as log:
         if segments == 2:
             log.roll()
@@ -78,13 +78,13 @@ def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path:
 
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_log_without_meta_properties_is_rejected(tmp_path: Path, dynamic: bool) -> None:
-    root = cluster_directory(tmp_path, dynamic=dynamic, meta=False)
+    root = write_cluster_directory(tmp_path, dynamic=dynamic, meta=False)
     assert get_start_error(root).startswith(f"{root / 'meta.properties'}: is missing, so the log's owner is unknown")
     assert not (root / ".lock").exists()
 
 
 def test_voter_without_a_directory_id_is_rejected(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1))
     assert "has no directory.id, but the voter 1 in the log has " in get_start_error(root)
 
@@ -111,7 +111,7 @@ def damage(data: bytes, rng: random.Random) -> bytes:
 def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed: int) -> None:
     """A rejected directory stays unchanged."""
     rng = random.Random(seed)
-    root = cluster_directory(tmp_path / "whole")
+    root = write_cluster_directory(tmp_path / "whole")
     loaded = load(MetadataDirectory.of(root))
     write_snapshot(root / PARTITION, loaded.image, epoch=loaded.epoch, timestamp=NOW_MS)
     with SnapshotWriter(root, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
@@ -124,14 +124,14 @@ def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed
         shutil.copytree(root, target)
         path = target / rng.choice(files)
         path.write_bytes(damage(path.read_bytes(), rng))
-        before = fingerprints(target)
+        before = fingerprint_files(target)
         message = None
         try:
             open_store({}, StorageOptions(target)).close()
         except (DirectoryError, OptionError) as error:
             message = str(error)
         if message is not None:
-            after = fingerprints(target)
+            after = fingerprint_files(target)
             del after[".lock"]
             assert after == before
             assert "\n" not in message

@@ -35,7 +35,13 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import CLUSTER_ID, PARTITION, build_registration, cluster_directory, fingerprints
+from tests.unit.storage.samples import (
+    CLUSTER_ID,
+    PARTITION,
+    build_registration,
+    fingerprint_files,
+    write_cluster_directory,
+)
 
 SELF = 3000
 STALE = 9990
@@ -113,7 +119,7 @@ def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) 
 
 @pytest.mark.parametrize("copied", [False, True])
 def test_d9_static_voter_can_be_retired_after_a_restart_without_it_in_the_list(tmp_path: Path, copied: bool) -> None:
-    root = cluster_directory(tmp_path / "d", voters=(1, STALE), dynamic=False, leader_id=1)
+    root = write_cluster_directory(tmp_path / "d", voters=(1, STALE), dynamic=False, leader_id=1)
     options: MockOptions = {"release": "4.2"}
     if copied:
         options["from_"] = root
@@ -139,7 +145,7 @@ def test_d9_static_voter_can_be_retired_after_a_restart_without_it_in_the_list(t
 
 def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> None:
     """With the static-list guard off, the live-voter guard uses the list too."""
-    root = cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)
+    root = write_cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)
     for static_voters, code in ((f"1,{STALE}", ErrorCode.INVALID_REQUEST), ("1", ErrorCode.NONE)):
         with (
             running(from_=root, static_voters=static_voters, guards="live", release="4.2") as mock,
@@ -149,7 +155,7 @@ def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> 
 
 
 def test_d17_decommissioned_id_in_the_static_list_blocks_feature_updates(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path, dynamic=False)
+    root = write_cluster_directory(tmp_path, dynamic=False)
     for static_voters, code in (("1,2,3", ErrorCode.NONE), ("1,2,3,9991", ErrorCode.INVALID_UPDATE_VERSION)):
         with running(from_=root, static_voters=static_voters, release="4.2") as mock, Client(mock.port) as client:
             request = UpdateFeaturesRequest(
@@ -220,11 +226,11 @@ def test_node_recovers_from_a_temporary_disk_failure(
         full = True
         assert client.register(2, port=7) == ErrorCode.NOT_CONTROLLER
         assert client.register(3, port=7) == ErrorCode.NOT_CONTROLLER
-        assert 1 in client.listed()
+        assert 1 in client.list_controller_ports()
 
         full = False
         assert register_when_active(client, 4) == ErrorCode.NONE
-        assert set(client.listed()) == {SELF, 1, 4}
+        assert set(client.list_controller_ports()) == {SELF, 1, 4}
 
     errors = [record for record in caplog.records if record.levelno >= logging.ERROR]
     (message,) = [record.getMessage() for record in errors]
@@ -282,7 +288,7 @@ def test_d13_marker_survives_a_snapshot_and_a_restart(tmp_path: Path) -> None:
 
 def test_d19_patched_and_unpatched_write_equal_snapshots(tmp_path: Path) -> None:
     """Both continue the same log. The records that each writes about itself are not compared."""
-    root = cluster_directory(tmp_path / "source")
+    root = write_cluster_directory(tmp_path / "source")
     contents = {}
     for behaviour in ("patched", "vanilla"):
         target = tmp_path / behaviour
@@ -318,7 +324,7 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     with running(data_dir=tmp_path, **options) as mock, Client(mock.port) as client:  # type: ignore[arg-type]
         for number in range(150):
             assert client.register(100 + number % 10, port=1 + number) == ErrorCode.NONE
-        listed = client.listed()
+        listed = client.list_controller_ports()
 
     snapshot_paths = snapshots(partition)
     oldest = snapshot_id(snapshot_paths[0])
@@ -330,14 +336,14 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     assert not list(partition.glob("*.part"))
 
     with running(data_dir=tmp_path) as restarted, Client(restarted.port) as client:
-        listed_again = client.listed()
+        listed_again = client.list_controller_ports()
         del listed[SELF], listed_again[SELF]
         assert listed_again == listed
 
 
 def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "source")
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path / "source")
+    before = fingerprint_files(root)
     with running(from_=root) as mock, Client(mock.port) as client:
         assert mock.cluster_id == CLUSTER_ID
         assert mock.node_id == 1
@@ -354,11 +360,11 @@ def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Pa
         assert client.retire(2) == ErrorCode.INVALID_REQUEST
         assert client.retire(7) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
         assert list_record_names(mock)[3:] == ["RegisterControllerRecord"]
-    assert fingerprints(root) == before
+    assert fingerprint_files(root) == before
 
 
 def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "source", dynamic=False)
+    root = write_cluster_directory(tmp_path / "source", dynamic=False)
     with running(from_=root, data_dir=tmp_path / "copy") as mock, Client(mock.port) as client:
         assert client.retire(9990) == ErrorCode.NONE
         marked = mock.registrations[9990]
@@ -370,7 +376,7 @@ def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
 
 def test_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
     """As in Kafka, the next leader's first record aborts it."""
-    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
+    root = write_cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
     for preceding_record in ("AbortTransactionRecord", "VotersRecord"):
         with running(data_dir=root) as mock:
             assert 7 not in mock.registrations
@@ -386,12 +392,12 @@ def wait_for_new_snapshot(partition: Path, previous: Path | None, client: Client
         if paths and paths[-1] != previous:
             return paths[-1]
         assert time.monotonic() < deadline
-        client.listed()
+        client.list_controller_ports()
 
 
 def test_snapshot_is_written_after_the_interval(tmp_path: Path) -> None:
     """Records from before the start count too."""
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     with running(data_dir=tmp_path, metadata_log_max_snapshot_interval_ms=20) as mock, Client(mock.port) as client:
         first = wait_for_new_snapshot(partition, None, client)
         assert client.register(5, port=5) == ErrorCode.NONE

@@ -13,14 +13,14 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import build_directory_id, cluster_directory, fingerprints
+from tests.unit.storage.samples import build_directory_id, fingerprint_files, write_cluster_directory
 
 META = MetaProperties("", 1, build_directory_id(1))
 
 
 @pytest.fixture
 def source(tmp_path: Path) -> Path:
-    root = cluster_directory(tmp_path / "source")
+    root = write_cluster_directory(tmp_path / "source")
     write_meta_properties(root / "meta.properties", META)
     return root
 
@@ -52,7 +52,7 @@ def test_copy_takes_the_given_id(source: Path) -> None:
 
 
 def test_mock_does_not_continue_the_directory_itself(source: Path) -> None:
-    before = fingerprints(source)
+    before = fingerprint_files(source)
     with pytest.raises(DirectoryError, match=r"cluster\.id is empty, and a mock needs one; start a copy with --from"):
         open_store({}, StorageOptions(source))
-    assert before.items() <= fingerprints(source).items()
+    assert before.items() <= fingerprint_files(source).items()

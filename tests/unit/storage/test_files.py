@@ -22,7 +22,14 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.storage.samples import CLUSTER_ID, NOW_MS, PARTITION, build_registration, cluster_directory, write_batch
+from tests.unit.storage.samples import (
+    CLUSTER_ID,
+    NOW_MS,
+    PARTITION,
+    build_registration,
+    write_batch,
+    write_cluster_directory,
+)
 
 
 @pytest.fixture
@@ -108,7 +115,7 @@ class WindowsSimulator:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the simulation needs /proc")
 def test_store_works_under_the_file_rules_of_windows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    source = cluster_directory(tmp_path / "source")
+    source = write_cluster_directory(tmp_path / "source")
     windows = WindowsSimulator(monkeypatch)
     for options in (StorageOptions(tmp_path / "copy", source), StorageOptions(tmp_path / "copy", segment_bytes=300)):
         store = open_store({}, options)

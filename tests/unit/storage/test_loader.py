@@ -35,9 +35,9 @@ from tests.unit.storage.samples import (
     build_feature,
     build_registration,
     build_voters,
-    cluster_directory,
-    fingerprints,
+    fingerprint_files,
     write_batch,
+    write_cluster_directory,
 )
 
 
@@ -46,7 +46,7 @@ def load_directory(root: Path) -> LoadResult:
 
 
 def test_log_is_replayed_from_its_start(tmp_path: Path) -> None:
-    loaded = load_directory(cluster_directory(tmp_path))
+    loaded = load_directory(write_cluster_directory(tmp_path))
     assert loaded.end_offset == END_OFFSET
     assert loaded.epoch == LOG_EPOCH
     assert loaded.timestamp == NOW_MS
@@ -64,7 +64,7 @@ def test_log_is_replayed_from_its_start(tmp_path: Path) -> None:
 @pytest.mark.parametrize("keeps_old_log", [True, False])
 def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_old_log: bool) -> None:
     """The log before the snapshot is not read, whether or not it still exists."""
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     before = load_directory(tmp_path)
     write_snapshot(partition, before.image, epoch=before.epoch, timestamp=NOW_MS)
     with LogWriter(partition) as log:
@@ -88,7 +88,7 @@ def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
     """D13: byte for byte, repeated names and odd ranges included."""
     odd = build_registration(5, marked=True)
     odd.features += [odd.features[0], odd.features[1]]
-    image = load_directory(cluster_directory(tmp_path / "a", more=[odd])).image
+    image = load_directory(write_cluster_directory(tmp_path / "a", more=[odd])).image
     first = tmp_path / "b" / PARTITION
     first.mkdir(parents=True)
     path = write_snapshot(first, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
@@ -102,29 +102,29 @@ def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
 
 
 def test_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
-    loaded = load_directory(cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
+    loaded = load_directory(write_cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
     assert loaded.image.quorum.kraft_version == 0
     assert loaded.announced_voters == (4, 5)
 
 
 def test_torn_tail_is_skipped_and_reported(tmp_path: Path) -> None:
     """A crash, or a copy of a running node, leaves such a tail. The files stay unchanged."""
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     valid_size = (partition / segment_name(0)).stat().st_size
     with (partition / segment_name(0)).open("ab") as file:
         file.write(encode_batch([Record(b"x", offset=END_OFFSET)])[:-1])
-    before = fingerprints(tmp_path)
+    before = fingerprint_files(tmp_path)
 
     loaded = load_directory(tmp_path)
     assert loaded.end_offset == END_OFFSET
     assert loaded.dropped is not None
     assert loaded.dropped.valid_bytes == valid_size
     assert loaded.dropped.next_offset == END_OFFSET
-    assert fingerprints(tmp_path) == before
+    assert fingerprint_files(tmp_path) == before
 
 
 def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
-    loaded = load_directory(cluster_directory(tmp_path, more=[BeginTransactionRecord(), build_registration(7)]))
+    loaded = load_directory(write_cluster_directory(tmp_path, more=[BeginTransactionRecord(), build_registration(7)]))
     assert loaded.image.in_transaction
     loaded.image.abort_transaction()
     assert 7 not in loaded.image.registrations
@@ -132,7 +132,7 @@ def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
 
 def write_raw_records(root: Path, *values: bytes, control: bool = False, key: bytes | None = None) -> Path:
     """Write the sample directory, and append one batch with these record values."""
-    cluster_directory(root)
+    write_cluster_directory(root)
     records = [Record(value, key=key, offset=offset) for offset, value in enumerate(values)]
     with LogWriter(root / PARTITION) as log:
         log.append(encode_batch(records, control=control), LOG_EPOCH)
@@ -215,7 +215,7 @@ def test_truncated_snapshot_is_rejected(tmp_path: Path, cut: int) -> None:
 
 
 def test_directory_is_found_from_itself_its_partition_or_its_parent(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "data" / "kraft")
+    root = write_cluster_directory(tmp_path / "data" / "kraft")
     for path in (root, root / PARTITION, root.parent):
         directory = MetadataDirectory.find(path)
         assert directory.root == root
@@ -225,7 +225,7 @@ def test_directory_is_found_from_itself_its_partition_or_its_parent(tmp_path: Pa
         assert directory.quorum_state is not None
         assert directory.quorum_state.leader_epoch == QUORUM_STATE_EPOCH
 
-    cluster_directory(root.parent / "other")
+    write_cluster_directory(root.parent / "other")
     with pytest.raises(DirectoryError, match=r"more than one metadata directory; name one of them: .*kraft, .*other"):
         MetadataDirectory.find(root.parent)
 
@@ -257,7 +257,7 @@ def test_path_without_usable_metadata_is_rejected(tmp_path: Path) -> None:
 
 def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
     """A running node may delete a segment before the loader reaches it."""
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     image = load_directory(tmp_path).image
     with LogWriter(partition) as log:
         log.roll()
@@ -281,7 +281,7 @@ def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
 
 
 def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_path: Path) -> None:
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     old_snapshot = write_snapshot(partition, load_directory(tmp_path).image, epoch=LOG_EPOCH, timestamp=NOW_MS)
     with LogWriter(partition) as log:
         log.roll()
@@ -303,7 +303,7 @@ def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_pat
 
 
 def test_load_restarts_a_limited_number_of_times(tmp_path: Path) -> None:
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     (partition / segment_name(20)).write_bytes(encode_batch([Record(NO_OP, offset=20)]))
     starts: list[int] = []
 
@@ -319,7 +319,7 @@ def test_load_restarts_a_limited_number_of_times(tmp_path: Path) -> None:
 
 def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None:
     """A log of many times the size of its image is loaded in the memory of a few batches."""
-    partition = cluster_directory(tmp_path) / PARTITION
+    partition = write_cluster_directory(tmp_path) / PARTITION
     with LogWriter(partition) as log:
         for _ in range(120):
             messages: list[Message] = [build_registration(number % 5) for number in range(50)]
@@ -338,13 +338,13 @@ def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None
 
 def test_progress_is_reported_after_each_batch(tmp_path: Path) -> None:
     reports: list[tuple[int, int]] = []
-    cluster_directory(tmp_path)
+    write_cluster_directory(tmp_path)
     load(MetadataDirectory.find(tmp_path), report=lambda progress: reports.append((progress.records, progress.bytes)))
     assert [records for records, _ in reports] == [3, 4, 7, 9]
     assert reports == sorted(reports)
 
 
 def test_topic_records_are_loaded_beside_registrations(tmp_path: Path) -> None:
-    loaded = load_directory(cluster_directory(tmp_path, more=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))]))
+    loaded = load_directory(write_cluster_directory(tmp_path, more=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))]))
     assert loaded.end_offset == END_OFFSET + 1
     assert isinstance(loaded.image.registrations[1].record(), RegisterControllerRecord)

@@ -28,7 +28,7 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.storage.replay import Progress
-from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, tcp_nodes
+from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, serve_over_tcp
 
 TOPICS = [f"topic-{number}:20" for number in range(30)]
 SHORT_TIMEOUTS = ClientConfig(request_timeout_ms=50, default_api_timeout_ms=50)
@@ -159,7 +159,7 @@ def test_controllers_are_discovered_through_a_broker() -> None:
                 ApiKey.DESCRIBE_CLUSTER: [DescribeClusterResponse(cluster_id=mock.cluster_id)],
             },
         )
-        with tcp_nodes(broker) as [address]:
+        with serve_over_tcp(broker) as [address]:
             assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)
             with pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"):
                 read_cluster(str(address), brokers=True)

@@ -45,9 +45,9 @@ from tests.unit.storage.samples import (
     build_leader_change,
     build_registration,
     build_voters,
-    cluster_directory,
-    fingerprints,
+    fingerprint_files,
     write_batch,
+    write_cluster_directory,
 )
 
 
@@ -104,7 +104,7 @@ def test_seed_gives_no_two_voters_one_directory_id(tmp_path: Path) -> None:
 
 def test_existing_log_determines_ids_voters_and_features(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """Options that apply only to a new log are ignored, which is logged."""
-    root = cluster_directory(tmp_path / "d")
+    root = write_cluster_directory(tmp_path / "d")
     with (
         caplog.at_level(logging.INFO),
         using_store(root, metadata_version=15, register=["5=4.0"], release="4.2") as store,
@@ -128,7 +128,7 @@ def test_existing_log_determines_ids_voters_and_features(tmp_path: Path, caplog:
 
 
 def test_existing_static_quorum_keeps_its_voters(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path, dynamic=False)
+    root = write_cluster_directory(tmp_path, dynamic=False)
     with using_store(root) as store:
         assert store.config.quorum == "static"
         assert store.config.voters == (1, 2, 3)
@@ -150,7 +150,7 @@ def test_static_quorums_voters_are_the_nodes_own_list(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, options: dict[str, Any]
 ) -> None:
     """At kraft.version 0 the configuration is the voter set, whatever the last leader named in the log."""
-    root = cluster_directory(tmp_path, dynamic=False)
+    root = write_cluster_directory(tmp_path, dynamic=False)
     with caplog.at_level(logging.INFO), using_store(root, **options) as store:
         assert store.config.voters == (1, 9990)
         assert store.config.static_voters == (1, 9990)
@@ -166,7 +166,7 @@ def test_static_quorums_voters_are_the_nodes_own_list(
 
 def test_copy_of_a_static_quorum_runs_as_one_of_the_listed_voters(tmp_path: Path) -> None:
     """S3: the default is the directory's owner, then the last leader, then the lowest id."""
-    root = cluster_directory(tmp_path / "source", dynamic=False)
+    root = write_cluster_directory(tmp_path / "source", dynamic=False)
     for options, node_id in (
         ({"static_voters": "1"}, 1),
         ({"voters": [3, 2]}, 2),
@@ -198,14 +198,14 @@ def test_copy_of_a_static_quorum_runs_as_one_of_the_listed_voters(tmp_path: Path
 def test_id_that_contradicts_meta_properties_is_rejected(
     tmp_path: Path, option: str, value: object, stored: str
 ) -> None:
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     options: dict[str, Any] = {option: value}
     text = get_open_error(root, **options)
     assert text == f"--{option.replace('_', '-')} {value}: {root / 'meta.properties'} says {stored}"
 
 
 def test_unusable_meta_properties_is_rejected(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "a")
+    root = write_cluster_directory(tmp_path / "a")
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1, uuid.UUID(int=5)))
     assert "this is a different directory of that node" in get_open_error(root)
 
@@ -227,7 +227,7 @@ def test_directory_with_unrelated_files_is_rejected(tmp_path: Path) -> None:
 
 def test_directory_is_locked_while_in_use(tmp_path: Path) -> None:
     """The lock also applies within a process. It ends with the store, or with the process."""
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     with using_store(root):
         text = get_open_error(root)
         assert "another process uses it, and holds the lock on .lock" in text
@@ -257,7 +257,7 @@ def test_second_release_does_not_free_another_lock(tmp_path: Path) -> None:
 
 
 def test_torn_tail_and_partial_files_are_removed(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     segment = root / PARTITION / "00000000000000000000.log"
     valid_size = segment.stat().st_size
     with segment.open("ab") as file:
@@ -276,7 +276,7 @@ def test_torn_tail_and_partial_files_are_removed(tmp_path: Path, caplog: pytest.
 @pytest.mark.parametrize("torn", [False, True])
 def test_log_stays_readable_after_an_empty_segment_beyond_its_end(tmp_path: Path, torn: bool) -> None:
     """A power cut took the end of the segment before it, so the name of the empty one is beyond the end of the log."""
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     if torn:
         (segment,) = (root / PARTITION).glob("*.log")
         os.truncate(segment, segment.stat().st_size - 5)
@@ -291,7 +291,7 @@ def test_log_stays_readable_after_an_empty_segment_beyond_its_end(tmp_path: Path
 
 def test_log_that_lags_its_snapshot_restarts_at_the_snapshot(tmp_path: Path) -> None:
     """A follower that has received a snapshot is in this state."""
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     image = load(MetadataDirectory.of(root)).image
     image.end_offset = 50
     write_snapshot(root / PARTITION, image, epoch=4, timestamp=NOW_MS)
@@ -357,8 +357,8 @@ def test_bootstrap_records_survive_a_kill_after_the_first_election(tmp_path: Pat
 
 
 def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "source")
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path / "source")
+    before = fingerprint_files(root)
     with using_store(source=root) as store:
         assert store.disk_log is None
         assert store.committer() is None
@@ -373,7 +373,7 @@ def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_p
         assert store.raft.epoch == QUORUM_STATE_EPOCH
         assert store.raft.log.start_offset == END_OFFSET
         assert store.raft.log.end_offset == END_OFFSET
-    assert fingerprints(root) == before
+    assert fingerprint_files(root) == before
 
 
 @pytest.mark.parametrize(
@@ -390,7 +390,7 @@ def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_p
 def test_copy_runs_as_the_owner_the_last_leader_or_the_lowest_voter(
     tmp_path: Path, options: dict[str, Any], expected_id: int
 ) -> None:
-    with using_store(source=cluster_directory(tmp_path, **options)) as store:
+    with using_store(source=write_cluster_directory(tmp_path, **options)) as store:
         assert store.config.node_id == expected_id
         assert (store.config.cluster_id == CLUSTER_ID) == options.get("meta", True)
     with using_store(source=tmp_path, node_id="3") as store:
@@ -403,7 +403,7 @@ def test_copy_runs_as_the_owner_the_last_leader_or_the_lowest_voter(
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_new_node_takes_the_place_of_all_voters(tmp_path: Path, dynamic: bool) -> None:
     """N4: this lets the brokers of combined nodes join. The voters' registrations are removed, and stale ones stay."""
-    source = cluster_directory(tmp_path / "a", dynamic=dynamic)
+    source = write_cluster_directory(tmp_path / "a", dynamic=dynamic)
     with using_store(source=source, data_dir=tmp_path / "b", node_id=5) as store:
         image = store.raft.image
         assert image is not None
@@ -418,19 +418,19 @@ def test_new_node_takes_the_place_of_all_voters(tmp_path: Path, dynamic: bool) -
 
 def test_copy_uses_the_clusters_listener_name(tmp_path: Path) -> None:
     """Otherwise it would not list itself among its peers."""
-    with using_store(source=cluster_directory(tmp_path, listener="CTRL")) as store:
+    with using_store(source=write_cluster_directory(tmp_path, listener="CTRL")) as store:
         assert store.config.listener_name == "CTRL"
 
 
 def test_copy_of_node_0_prefers_that_nodes_listener_name(tmp_path):
-    source = cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[build_registration(0, listener="OWN")])
+    source = write_cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[build_registration(0, listener="OWN")])
 
     with using_store(source=source) as store:
         assert store.config.listener_name == "OWN"
 
 
 def test_options_that_contradict_the_copied_log_are_rejected(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path, level=33)
+    root = write_cluster_directory(tmp_path, level=33)
     for option, value in (("metadata_version", 15), ("quorum", "static"), ("voters", "1"), ("register", ["5=4.0"])):
         name = option.replace("_", "-")
         options = {option: value}
@@ -442,17 +442,17 @@ def test_options_that_contradict_the_copied_log_are_rejected(tmp_path: Path) -> 
 
 
 def test_unsupported_finalized_features_are_rejected(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "a", level=99)
+    root = write_cluster_directory(tmp_path / "a", level=99)
     assert "supports metadata.version 7 to" in get_open_error(source=root)
     assert "not 99, which is finalized there, and 4.4 is the newest release known here" in get_open_error(source=root)
-    root = cluster_directory(tmp_path / "b", more=[build_feature("quantum.version", 1)])
+    root = write_cluster_directory(tmp_path / "b", more=[build_feature("quantum.version", 1)])
     assert "supports quantum.version 0 to 0, not 1" in get_open_error(source=root)
 
 
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_copy_into_a_data_directory_starts_with_a_snapshot_and_can_be_continued(tmp_path: Path, dynamic: bool) -> None:
-    root = cluster_directory(tmp_path / "source", dynamic=dynamic)
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path / "source", dynamic=dynamic)
+    before = fingerprint_files(root)
     target = tmp_path / "copy"
     with using_store(target, root, node_id=2) as store:
         original = store.raft.image
@@ -461,7 +461,7 @@ def test_copy_into_a_data_directory_starts_with_a_snapshot_and_can_be_continued(
         assert store.disk_log.start_offset == end_offset
         assert store.raft.epoch == QUORUM_STATE_EPOCH
 
-    assert fingerprints(root) == before
+    assert fingerprint_files(root) == before
     meta = read_meta_properties(target / "meta.properties")
     assert meta.cluster_id == CLUSTER_ID
     assert meta.node_id == 2
@@ -479,16 +479,16 @@ def test_copy_into_a_data_directory_starts_with_a_snapshot_and_can_be_continued(
 
 
 def test_copy_never_goes_into_its_source(tmp_path: Path) -> None:
-    root = cluster_directory(tmp_path / "source")
-    before = fingerprints(root)
+    root = write_cluster_directory(tmp_path / "source")
+    before = fingerprint_files(root)
     for target in (root, root / PARTITION, root / "copy", root / PARTITION / "copy", root / ".." / "source"):
         assert "must not be inside the directory that --from copies" in get_open_error(target, root)
-    assert fingerprints(root) == before
+    assert fingerprint_files(root) == before
 
 
 def test_copy_aborts_an_unfinished_transaction(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """Its leader is gone, so it is aborted, as the next leader would."""
-    root = cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
+    root = write_cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
     with caplog.at_level(logging.INFO), using_store(source=root) as store:
         assert store.raft.image is not None
         assert store.raft.image.in_transaction is False
@@ -498,7 +498,7 @@ def test_copy_aborts_an_unfinished_transaction(tmp_path: Path, caplog: pytest.Lo
 
 def test_directory_in_use_can_be_copied(tmp_path: Path) -> None:
     """The copy takes no lock, and does not wait for later records."""
-    root = cluster_directory(tmp_path)
+    root = write_cluster_directory(tmp_path)
     with using_store(root), LogWriter(root / PARTITION) as log:
         write_batch(log, build_registration(8))
         log.flush()
@@ -510,7 +510,7 @@ def test_directory_in_use_can_be_copied(tmp_path: Path) -> None:
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
     """Otherwise two candidates could get the vote in one epoch."""
-    root = cluster_directory(tmp_path, dynamic=dynamic)
+    root = write_cluster_directory(tmp_path, dynamic=dynamic)
     first_candidate = (2, uuid.UUID(int=2))
     second_candidate = (3, uuid.UUID(int=3))
     with using_store(root) as store:
@@ -527,7 +527,7 @@ def test_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
 
 def test_real_voters_are_remembered_after_a_restart_but_not_in_a_copy(tmp_path: Path) -> None:
     """A node that was removed from the voters may then start, because it can ask them for the leader."""
-    root = cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
+    root = write_cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
     assert "not a voter of the quorum" in get_open_error(root)
 
     MetadataDirectory.of(root).keep_real_voters({3, 2})

@@ -31,7 +31,7 @@ def save(path, data):
     return path
 
 
-def provider_cases(directory, monkeypatch):
+def set_up_provider_cases(directory, monkeypatch):
     """Create variables and files for the providers, and return the cases that use them.
 
     A case is extra provider settings, a value, and its result, which is ``None`` if Kafka cannot resolve it.

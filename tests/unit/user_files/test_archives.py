@@ -10,7 +10,7 @@ import pytest
 from kafkaproto.constants import METADATA_PARTITION
 from mockcontroller.node.plan import Plan
 from mockcontroller.storage.errors import DirectoryError
-from tests.unit.storage.samples import CLUSTER_ID, cluster_directory
+from tests.unit.storage.samples import CLUSTER_ID, write_cluster_directory
 from tests.unit.user_files.samples import save
 
 
@@ -20,7 +20,7 @@ def data_directory(tmp_path, monkeypatch):
     temporary = tmp_path / "tmp"
     temporary.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(temporary))
-    root = cluster_directory(tmp_path / "tree/var/lib/kafka")
+    root = write_cluster_directory(tmp_path / "tree/var/lib/kafka")
     (root / "orders-0").mkdir()
     save(root / "orders-0" / f"{0:020}.log", "a topic")
     yield root

@@ -11,10 +11,10 @@ from kafkaproto.captures.dumps import DumpError, read_dump
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.tools.inspect import command_input
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 from tests.unit.captures.builders import FIRST_REQUEST
-from tests.unit.captures.conversations import BUNDLED, build_packets, pairs
-from tests.unit.tools.inspect.command_runs import FRAME, NAME, failure
+from tests.unit.captures.conversations import BUNDLED, build_packets, list_frame_pairs
+from tests.unit.tools.inspect.command_runs import FRAME, NAME, run_failing
 from tests.unit.tools.inspect.explain_runs import run
 from tests.unit.user_files.pastes import PASTES, REQUEST
 from tests.unit.user_files.samples import DATA, every_encoding, save
@@ -46,8 +46,8 @@ def test_input_file_is_read_in_every_encoding(encode, tmp_path, capsys):
 
 @pytest.mark.parametrize("name", ["broker-start.pcap", "ethernet.pcapng"])
 def test_gzipped_capture_is_read_even_without_its_trailer(name, tmp_path, capsys):
-    expected = run(capsys, "explain", "--file", save(tmp_path / "plain", capture(name)))
-    compressed = gzip.compress(capture(name))
+    expected = run(capsys, "explain", "--file", save(tmp_path / "plain", load_capture(name)))
+    compressed = gzip.compress(load_capture(name))
     for data in (compressed, compressed[:-4]):
         assert run(capsys, "explain", "--file", save(tmp_path / "c.gz", data)) == expected
 
@@ -55,7 +55,7 @@ def test_gzipped_capture_is_read_even_without_its_trailer(name, tmp_path, capsys
 def test_unsupported_or_oversized_compressed_input_reports_the_cause(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(command_input, "MAX_INPUT_BYTES", 2**20)
     for data, cause in ((b"\x28\xb5\x2f\xfd\0", "zstd"), (gzip.compress(bytes(2**21)), "larger than 1 MiB")):
-        assert cause in failure(capsys, 1, "explain", "--file", str(save(tmp_path / "x", data)))
+        assert cause in run_failing(capsys, 1, "explain", "--file", str(save(tmp_path / "x", data)))
 
 
 def test_request_with_trailing_bytes_is_recognized_without_a_handshake():
@@ -64,7 +64,7 @@ def test_request_with_trailing_bytes_is_recognized_without_a_handshake():
     assert exchange.api_key == ApiKey.API_VERSIONS
     assert exchange.answer is not None
     anonymous = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102"), bytes.fromhex("0000000a 00000009 0000 00000000")
-    assert pairs(read_capture(BUNDLED, build_packets(anonymous)[FIRST_REQUEST:])) == [anonymous]
+    assert list_frame_pairs(read_capture(BUNDLED, build_packets(anonymous)[FIRST_REQUEST:])) == [anonymous]
 
 
 def test_declared_header_version_is_used():
@@ -75,7 +75,7 @@ def test_declared_header_version_is_used():
     assert request.header.client_instance_id.bytes == bytes(range(1, 17))
     assert "client_instance_id" in str(schemas.explain_request(frame))
     assert schemas.decode_request(schemas.encode_request(request.body, 0)).body == request.body
-    assert pairs(read_input(schemas, [frame])) == [(frame, None)]
+    assert list_frame_pairs(read_input(schemas, [frame])) == [(frame, None)]
 
 
 @pytest.mark.parametrize("declared", [{"1+": "2"}, {"0": "1", "0+": "2"}, {"0+": "x"}])

@@ -65,8 +65,8 @@ def test_control_port_rejects_oversized_or_invalid_bodies_and_keeps_serving():
     ]
     with control_port() as port:
         for body in bodies:
-            assert port.ask("POST", "/clusters", body).status == HTTPStatus.BAD_REQUEST
-        assert port.ask("GET", "/clusters").status == HTTPStatus.OK
+            assert port.request("POST", "/clusters", body).status == HTTPStatus.BAD_REQUEST
+        assert port.request("GET", "/clusters").status == HTTPStatus.OK
 
 
 def test_limits_themselves_are_accepted():

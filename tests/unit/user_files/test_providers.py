@@ -11,13 +11,13 @@ from mockcontroller import running
 from mockcontroller.mock_broker.settings import BrokerSettings
 from mockcontroller.node.plan import Plan
 from tests.certificates import PASSWORD, Certificates
-from tests.unit.user_files.samples import ANY_PORT, CLUSTER_ID, DATA, PROVIDERS, provider_cases, save
+from tests.unit.user_files.samples import ANY_PORT, CLUSTER_ID, DATA, PROVIDERS, save, set_up_provider_cases
 
 OVERRIDES = [f"{name}={value}" for name, value in PROVIDERS.items()]
 
 
 def test_placeholders_resolve_as_in_kafka(tmp_path, monkeypatch):
-    for extra, value, expected in provider_cases(tmp_path, monkeypatch):
+    for extra, value, expected in set_up_provider_cases(tmp_path, monkeypatch):
         properties = ResolvedProperties(PROVIDERS | extra | {"name": value})
         if expected is not None:
             assert properties["name"] == expected
@@ -58,7 +58,7 @@ def test_passwords_resolve_on_server_and_client(monkeypatch, capsys):
 
 def test_only_used_values_must_resolve(tmp_path, monkeypatch):
     config = DATA / "strimzi.properties"
-    store = Certificates(tmp_path, trustme.CA()).key("localhost")["ssl.keystore.location"]
+    store = Certificates(tmp_path, trustme.CA()).write_key_store("localhost")["ssl.keystore.location"]
     unused = "listener.name.plain-9092.ssl.key.password=${strimzienv:UNSET}"
     options = {"config": config, "override": [f"listener.name.controlplane-9090.ssl.keystore.location={store}", unused]}
     monkeypatch.setenv("RACK", "r1")

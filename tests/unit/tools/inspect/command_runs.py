@@ -12,7 +12,7 @@ NAME = "UnregisterControllerRequest"
 FRAME = "00000012005e00000000000700026d65000000270600"
 
 
-def failure(capsys: Capture, expected_code: int, *arguments: str) -> str:
+def run_failing(capsys: Capture, expected_code: int, *arguments: str) -> str:
     """Run a command that must fail with this exit code and print only one error line, and return that line."""
     try:
         exit_code: object = main(arguments)

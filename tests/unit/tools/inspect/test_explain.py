@@ -12,16 +12,16 @@ import kafkaproto
 from kafkaproto.messages import MetadataResponse, SaslAuthenticateResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.golden.captures import capture
+from tests.golden.captures import load_capture
 from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
-from tests.unit.tools.inspect.command_runs import Capture, failure
+from tests.unit.tools.inspect.command_runs import Capture, run_failing
 from tests.unit.tools.inspect.explain_runs import run
 
 
 @pytest.fixture
 def programs_pcap(tmp_path: Path) -> Path:
     path = tmp_path / "programs.pcap"
-    path.write_bytes(capture("programs.pcap"))
+    path.write_bytes(load_capture("programs.pcap"))
     return path
 
 
@@ -105,4 +105,4 @@ def test_command_suggested_for_a_captured_response_works(capsys: Capture, tmp_pa
     ],
 )
 def test_unrecognized_input_is_a_one_line_error(capsys: Capture, code: int, arguments: list[str], text: str) -> None:
-    assert text in failure(capsys, code, "explain", *arguments)
+    assert text in run_failing(capsys, code, "explain", *arguments)

@@ -18,7 +18,7 @@ from kafkaproto.messages import UnregisterControllerRequest, UnregisterControlle
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, failure
+from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_failing
 
 BODY = "0000270600"
 COMMAND = [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command"]
@@ -188,7 +188,7 @@ def test_full_option_shows_long_values_completely(capsys: Capture) -> None:
     ],
 )
 def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, arguments: list[str], text: str) -> None:
-    assert text in failure(capsys, 1, *arguments)
+    assert text in run_failing(capsys, 1, *arguments)
 
 
 @pytest.mark.parametrize(
@@ -221,18 +221,18 @@ def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, argumen
     ],
 )
 def test_usage_error_prints_one_line_and_exits_with_2(capsys: Capture, arguments: list[str], text: str) -> None:
-    assert text in failure(capsys, 2, *arguments)
+    assert text in run_failing(capsys, 2, *arguments)
 
 
 def test_missing_data_on_a_terminal_is_a_usage_error(capsys: Capture, monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = Stdin(b"")
     monkeypatch.setattr(terminal, "isatty", lambda: True, raising=False)
     monkeypatch.setattr(sys, "stdin", terminal)
-    assert "no DATA is given" in failure(capsys, 2, "decode", NAME, "0")
+    assert "no DATA is given" in run_failing(capsys, 2, "decode", NAME, "0")
 
 
 def test_error_escapes_control_characters_of_the_input(capsys: Capture) -> None:
-    assert "\x1b" not in failure(capsys, 1, "explain", "a\nb\x1b[2J", "0", "00")
+    assert "\x1b" not in run_failing(capsys, 1, "explain", "a\nb\x1b[2J", "0", "00")
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
-from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, failure
+from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_failing
 
 DEFINITION_COUNT = 286
 HEADER_LINES = 1
@@ -143,8 +143,8 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
 
 
 def test_diff_of_an_unknown_source_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
-    assert 'a path, or "bundled"' in failure(capsys, 2, "schemas", "diff", "bundled", str(tmp_path / "none"))
-    assert "no overlay 'none'" in failure(capsys, 2, "schemas", "diff", "bundled", "bundled+none")
+    assert 'a path, or "bundled"' in run_failing(capsys, 2, "schemas", "diff", "bundled", str(tmp_path / "none"))
+    assert "no overlay 'none'" in run_failing(capsys, 2, "schemas", "diff", "bundled", "bundled+none")
 
 
 @pytest.mark.parametrize("option_first", [True, False])
@@ -187,20 +187,22 @@ def test_overlay_option_applies_a_bundled_overlay(capsys: Capture) -> None:
 
 def test_invalid_definition_reports_file_line_field_and_rule(capsys: Capture, definitions: Path) -> None:
     (definitions / "Sample.json").write_text(dump_definition(build_definition(build_field("Number", "int33"))))
-    assert failure(capsys, 1, "--schemas", str(definitions), "schemas", "list") == (
+    assert run_failing(capsys, 1, "--schemas", str(definitions), "schemas", "list") == (
         "definitions/Sample.json:8: Sample.Number: unknown type 'int33', int32 is meant?"
     )
 
 
 def test_trailing_comma_is_reported(capsys: Capture, definitions: Path) -> None:
     (definitions / "Sample.json").write_text('{\n "name": "Sample",\n}\n')
-    error = failure(capsys, 1, "--schemas", str(definitions), "decode", "Sample", "0", "00")
+    error = run_failing(capsys, 1, "--schemas", str(definitions), "decode", "Sample", "0", "00")
     assert error == "definitions/Sample.json:2: not JSON: a comma with nothing after it"
 
 
 def test_conflicting_sources_are_both_reported(capsys: Capture, tmp_path: Path) -> None:
     for name in ("a", "b"):
         shutil.copytree(bundled_directory() / "raft", tmp_path / name)
-    error = failure(capsys, 1, "--schemas", str(tmp_path / "a"), "--schemas", str(tmp_path / "b"), "schemas", "list")
+    error = run_failing(
+        capsys, 1, "--schemas", str(tmp_path / "a"), "--schemas", str(tmp_path / "b"), "schemas", "list"
+    )
     assert "b/" in error
     assert "is defined in a/" in error

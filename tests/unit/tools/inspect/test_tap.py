@@ -23,9 +23,9 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
-from tests.unit.captures.conversations import encode_request, pairs
+from tests.unit.captures.conversations import encode_request, list_frame_pairs
 from tests.unit.captures.skipped_packets import PROBE
-from tests.unit.tools.inspect.command_runs import Capture, failure
+from tests.unit.tools.inspect.command_runs import Capture, run_failing
 
 BUNDLED = SchemaSet.bundled()
 HOST = "127.0.0.1"
@@ -113,7 +113,7 @@ async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nurse
         assert await receive_frame(client) == empty_response
 
     # The capture keeps the original addresses.
-    (saved_request, response), second_exchange = pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
+    (saved_request, response), second_exchange = list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
     assert saved_request == request_frame
     assert response is not None
     assert str(second_address.port) in str(kafkaproto.decode_response(response, ApiKey.METADATA, 12).body)
@@ -200,7 +200,7 @@ async def test_unreachable_node_is_reported(nursery: trio.Nursery) -> None:
     ],
 )
 def test_invalid_argument_reports_reason(capsys: Capture, code: int, arguments: list[str], text: str) -> None:
-    assert text in failure(capsys, code, "tap", *arguments)
+    assert text in run_failing(capsys, code, "tap", *arguments)
 
 
 async def test_nothing_is_kept_of_finished_requests(nursery):
@@ -248,7 +248,7 @@ async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: 
         assert await client.receive_some() == b""
         assert reported == [(original_client or Address(*client.socket.getsockname()), ApiKey.HEARTBEAT)]
     assert tapped.notes == []
-    assert pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
+    assert list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
 
 
 @pytest.mark.parametrize("size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])

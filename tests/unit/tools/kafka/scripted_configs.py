@@ -24,7 +24,14 @@ from kafkaproto.messages.metadata_response import MetadataResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
-from tests.unit.client.scripted import BROKER_APIS, BROKER_ENDPOINTS, CONTROLLER_APIS, ScriptedNode, cluster, tcp_nodes
+from tests.unit.client.scripted import (
+    BROKER_APIS,
+    BROKER_ENDPOINTS,
+    CONTROLLER_APIS,
+    ScriptedNode,
+    build_cluster_response,
+    serve_over_tcp,
+)
 
 CONFIG_APIS = {ApiKey.DESCRIBE_CONFIGS: (1, 4), ApiKey.INCREMENTAL_ALTER_CONFIGS: (0, 1)}
 
@@ -73,9 +80,9 @@ class Cluster:
         controller_address, first_address, second_address = addresses
         self.at_controller = ("--bootstrap-controller", str(controller_address))
         self.at_broker = ("--bootstrap-server", str(first_address))
-        controller.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, controller_address))
+        controller.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(3000, (3000, controller_address))
         for broker in brokers:
-            broker.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(
+            broker.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
                 1, (1, first_address), (2, second_address), endpoint_type=BROKER_ENDPOINTS
             )
             broker.handlers[ApiKey.METADATA] = MetadataResponse(
@@ -95,5 +102,5 @@ def nodes() -> Iterator[Cluster]:
         )
         for _ in range(2)
     ]
-    with tcp_nodes(controller, *brokers) as addresses:
+    with serve_over_tcp(controller, *brokers) as addresses:
         yield Cluster(controller, brokers, addresses)

@@ -9,7 +9,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.kafka.kafka_features import main
 from mockcontroller import running
-from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, tcp_nodes
+from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, serve_over_tcp
 from tests.unit.tools.in_process import run
 
 STATIC_QUORUM = DescribeQuorumResponse(topics=[TopicData(partitions=[PartitionData(current_voters=[ReplicaState()])])])
@@ -39,7 +39,7 @@ def test_levels_are_read_back_after_a_lost_response(tmp_path, drop, code, line):
 @pytest.mark.parametrize(("option", "code"), [("--feature=kraft.version=1", 1), ("--release-version=4.0", 0)])
 def test_accepted_kraft_version_is_checked(quorum, option, code):
     apis = {**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2), ApiKey.UPDATE_FEATURES: (0, 2)}
-    with tcp_nodes(
+    with serve_over_tcp(
         ScriptedNode(
             apis=apis, handlers={ApiKey.DESCRIBE_QUORUM: quorum, ApiKey.UPDATE_FEATURES: UpdateFeaturesResponse()}
         )

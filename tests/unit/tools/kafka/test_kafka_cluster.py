@@ -20,10 +20,10 @@ from tests.unit.client.scripted import (
     CONTROLLER_APIS,
     Raw,
     ScriptedNode,
+    build_cluster_response,
     build_unregister_broker_response,
     build_unregister_controller_response,
-    cluster,
-    tcp_nodes,
+    serve_over_tcp,
 )
 
 Capture = pytest.CaptureFixture[str]
@@ -35,20 +35,20 @@ class ServedNode:
     def __init__(self, node: ScriptedNode, address: Address) -> None:
         self.node = node
         self.bootstrap = str(address)
-        node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, address))
+        node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(3000, (3000, address))
 
 
 @pytest.fixture
 def controller() -> Iterator[ServedNode]:
     node = ScriptedNode()
-    with tcp_nodes(node) as (address,):
+    with serve_over_tcp(node) as (address,):
         yield ServedNode(node, address)
 
 
 @pytest.fixture
 def broker() -> Iterator[ServedNode]:
     node = ScriptedNode(apis=BROKER_APIS)
-    with tcp_nodes(node) as (address,):
+    with serve_over_tcp(node) as (address,):
         yield ServedNode(node, address)
 
 
@@ -95,7 +95,7 @@ def test_list_endpoints_prints_the_state_of_brokers(broker: ServedNode, capsys: 
 
 def test_control_characters_from_a_server_are_escaped(controller: ServedNode, capsys: Capture) -> None:
     host = "a\x1b]0;b\x07\x9b31m\nID"
-    response = cluster(3000, (3000, Address(host, 1)))
+    response = build_cluster_response(3000, (3000, Address(host, 1)))
     response.cluster_id = "\x1b[2J"
     controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = response
     assert main(["cluster-id", "-C", controller.bootstrap]) == 0
@@ -112,7 +112,9 @@ def test_include_fenced_brokers_is_rejected_at_a_controller(controller: ServedNo
 
 def test_api_versions_reports_an_unreachable_node_and_succeeds(controller: ServedNode, capsys: Capture) -> None:
     address = Address("127.0.0.1", int(controller.bootstrap.split(":")[1]))
-    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, address), (9990, Address("127.0.0.1", 1)))
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
+        3000, (3000, address), (9990, Address("127.0.0.1", 1))
+    )
     assert main(["api-versions", "-C", controller.bootstrap]) == 0
     out, err = capsys.readouterr()
     lines = out.splitlines()
@@ -225,7 +227,7 @@ def test_unsupported_unregistration_exits_with_0(controller: ServedNode, capsys:
 
 def test_exit_code_below_metadata_version_15_depends_on_the_command(controller: ServedNode, capsys: Capture) -> None:
     """At those levels a controller rejects DescribeCluster. The exit codes are those of Kafka 4.4.0's tool."""
-    rejection = cluster(-1)
+    rejection = build_cluster_response(-1)
     rejection.error_code = ErrorCode.UNSUPPORTED_VERSION
     rejection.error_message = "metadata.version is too low"
     controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = rejection
@@ -330,7 +332,7 @@ def test_advice_is_omitted_if_the_server_gives_it(
 def test_decommissioning_fails_without_an_active_controller(
     controller: ServedNode, capsys: Capture, one_retry: list[str]
 ) -> None:
-    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(-1, (3000, Address("127.0.0.1", 1)))
+    controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(-1, (3000, Address("127.0.0.1", 1)))
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
     assert "NOT_CONTROLLER (41): no controller is active" in read_error_line(capsys)
 

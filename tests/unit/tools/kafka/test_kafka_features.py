@@ -19,7 +19,7 @@ from kafkaproto.tools.kafka import kafka_cluster
 from kafkaproto.tools.kafka.kafka_features import description_lines, main
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.unit.client.scripted import CONTROLLER_APIS, ScriptedNode, cluster, tcp_nodes
+from tests.unit.client.scripted import CONTROLLER_APIS, ScriptedNode, build_cluster_response, serve_over_tcp
 from tests.unit.tools import in_process
 
 
@@ -220,8 +220,8 @@ def make_controller(max_version: int, response: UpdateFeaturesResponse) -> Scrip
 
 
 def upgrade_at(node: ScriptedNode, *options: str) -> in_process.RunResult:
-    with tcp_nodes(node) as (address,):
-        node.handlers[ApiKey.DESCRIBE_CLUSTER] = cluster(3000, (3000, address))
+    with serve_over_tcp(node) as (address,):
+        node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(3000, (3000, address))
         return run("--bootstrap-controller", str(address), "upgrade", *options)
 
 
