@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mockcontroller.faults.error_responses import InjectedErrorBuilder
 from mockcontroller.faults.patterns import (
@@ -23,13 +23,22 @@ if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from kafkaproto.sets import SchemaSet
 
+_JsonObject = dict[str, Any]
+
+
+class _FailedResult(NamedTuple):
+    """The result of a failed item, and its place in the response."""
+
+    array_name: str
+    position: int
+    form: _JsonObject
+
 
 class ItemErrors:
-    """A request, split into the results of its failed items and the ``remainder`` to handle.
+    """A request, split into the ``results`` of its failed items and the ``remainder`` to handle.
 
-    ``results`` holds the response array, position and JSON form of each. It is empty if the response has no error per
-    item, or if no item matches any more. The caller then fails the whole request. ``proxied`` says that a real broker
-    handles the remainder.
+    There are no results if the response has no error per item, or if no item matches any more. The caller then fails
+    the whole request. ``proxied`` says that a real broker handles the remainder.
     """
 
     def __init__(
@@ -44,46 +53,67 @@ class ItemErrors:
         proxied: bool = False,
     ) -> None:
         self._codec = codec
+        self._request = request
         self._version = request.api_version
-        form: dict[str, Any] = codec.to_json(request.body, self._version)
-        named_form = add_topic_names(form, find_topic)
-        batch = find_batch(named_form, pattern)
-        self.results: list[tuple[str, int, Any]] = []
-        if batch is None:
-            # The topic was deleted while the request was delayed, so its id has no name any more.
-            return
-        without_items = {name: [] if isinstance(value, list) else value for name, value in form.items()}
+        self._request_form: _JsonObject = codec.to_json(request.body, self._version)
+        self._code = code
+        self._message = message
+        self._proxied = proxied
+        self.results: list[_FailedResult] = []
+        self.remainder = request
+        self._nothing_remains = False
 
-        def rebuild(fields: Mapping[str, Any], items: list[Any]) -> Request:
-            return replace(request, body=codec.from_json(type(request.body), self._version, {**fields, batch: items}))
+        named_form = add_topic_names(self._request_form, find_topic)
+        batch_name = find_batch(named_form, pattern)
+        # No batch matches if the topic was deleted while the request was delayed, since its id has no name any more.
+        if batch_name is not None:
+            remaining_items = self._fail_matching_items(batch_name, named_form[batch_name], pattern)
+            self._set_remainder({**self._request_form, batch_name: remaining_items})
 
+    def _fail_matching_items(self, batch_name: str, named_items: list[object], pattern: object) -> list[object]:
+        """Add the matching items of an array to `results`, and return the items and parts of items that remain."""
         remaining_items = []
-        for position, item in enumerate(form[batch]):
-            named_item = named_form[batch][position]
+        for position, item in enumerate(self._request_form[batch_name]):
+            named_item = named_items[position]
             if not matches_item(named_item, pattern):
                 remaining_items.append(item)
                 continue
             failed_part, rest = _split_nested(item, named_item, pattern)
-            failed_request = rebuild(without_items, [failed_part])
-            builder = InjectedErrorBuilder(codec, failed_request, code, message, proxied=proxied)
-            response = builder.build(per_item=True)
-            for name, results in _list_arrays(codec.to_json(response, self._version)):
-                self.results += [(name, position, result) for result in results]
-                # An item with its own error code fails as a whole.
-                if rest is not None and results and not results[0].get("errorCode"):
-                    remaining_items.append(rest)
-        self.remainder = rebuild(form, remaining_items)
-        if proxied:
-            self.remainder = adapt_remainder(request, self.remainder)
-        remaining_arrays = _list_arrays({**form, batch: remaining_items})
-        self._nothing_remains = not any(items for _, items in remaining_arrays)
+            item_results = self._build_results(batch_name, failed_part, position)
+            self.results += item_results
+            # An item with its own error code fails as a whole.
+            fails_in_part = bool(item_results) and not item_results[0].form.get("errorCode")
+            if fails_in_part and rest is not None:
+                remaining_items.append(rest)
+        return remaining_items
+
+    def _build_results(self, batch_name: str, item: object, position: int) -> list[_FailedResult]:
+        """Return the results in the error response to a request that has only this item."""
+        empty_arrays: _JsonObject = {name: [] for name, _ in _list_arrays(self._request_form)}
+        request = self._build_request({**self._request_form, **empty_arrays, batch_name: [item]})
+        builder = InjectedErrorBuilder(self._codec, request, self._code, self._message, proxied=self._proxied)
+        response_form = self._codec.to_json(builder.build(per_item=True), self._version)
+        results = []
+        for array_name, forms in _list_arrays(response_form):
+            results += [_FailedResult(array_name, position, form) for form in forms]
+        return results
+
+    def _set_remainder(self, form: _JsonObject) -> None:
+        self.remainder = self._build_request(form)
+        if self._proxied:
+            self.remainder = adapt_remainder(self._request, self.remainder)
+        self._nothing_remains = not any(items for _, items in _list_arrays(form))
+
+    def _build_request(self, form: _JsonObject) -> Request:
+        body = self._codec.from_json(type(self._request.body), self._version, form)
+        return replace(self._request, body=body)
 
     def merge(self, response: Message) -> Message:
         """Return the response to the remainder, with the failed items at their positions in the request."""
-        form: dict[str, Any] = self._codec.to_json(response, self._version)
+        form: _JsonObject = self._codec.to_json(response, self._version)
         if self._nothing_remains:
             # In some APIs an empty array means all items.
-            form.update({name: [] for name, _, _ in self.results})
+            form.update({result.array_name: [] for result in self.results})
             if "nextCursor" in form:
                 form["nextCursor"] = None
         for name, position, result in self.results:
@@ -98,7 +128,7 @@ class ItemErrors:
         return self._codec.from_json(type(response), self._version, form)
 
 
-def _find_same_item(results: list[Any], result: Mapping[str, Any]) -> Any:
+def _find_same_item(results: list[_JsonObject], result: _JsonObject) -> _JsonObject | None:
     """Return the element of ``results`` that is about the same topic or group, or ``None``."""
     key = {
         field: value
@@ -108,7 +138,7 @@ def _find_same_item(results: list[Any], result: Mapping[str, Any]) -> Any:
     return next((other for other in results if matches(other, key)), None)
 
 
-def _merge_children(handled: list[Any], failed: list[Any]) -> list[Any]:
+def _merge_children(handled: list[_JsonObject], failed: list[_JsonObject]) -> list[_JsonObject]:
     """Join the handled and the failed partitions' results.
 
     A share session also reports on the failed partitions, and a client expects one result for each.
