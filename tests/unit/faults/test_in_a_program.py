@@ -19,7 +19,7 @@ NODES = "3000=4.4,3001=4.4,3002=4.4"
 UNREGISTER_KEY = 94
 
 
-async def test_injected_error_is_returned_once_and_writes_nothing() -> None:
+async def test_injected_error_is_returned_once_and_only_the_retry_writes() -> None:
     async with arunning(register=["9990=4.0"]) as mock:
         fault = mock.fault("UnregisterController", error="NOT_CONTROLLER")
         record_count = len(mock.records)

@@ -449,6 +449,9 @@ async def test_stored_default_that_a_node_cannot_apply_is_not_described(key, val
 )
 async def test_applicable_default_is_described_as_stored_unless_it_is_unknown(key, value, described_value, read_only):
     async with running(metadata_version="3.9") as peer:
+        # Defaults that the node cannot apply must not hide the others.
+        assert await set_config(peer, BROKER, "", "node.id", "8") == ErrorCode.NONE
+        assert await set_config(peer, BROKER, "", "ssl.key.password", "x") == ErrorCode.NONE
         assert await set_config(peer, BROKER, "", key, value) == ErrorCode.NONE
 
         (entry,) = (await describe_by_name(peer, BROKER, "")).values()

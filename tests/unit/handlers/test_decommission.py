@@ -47,6 +47,7 @@ async def test_d2_neither_a_marked_nor_an_unregistered_controller_counts_for_upg
     async with running(release="4.2", register=[STALE_4_0]) as peer:
         registrations = peer.controller.state.committed.registrations
         assert registrations.counts_for_upgrades(STALE)
+        assert not registrations.counts_for_upgrades(UNKNOWN)
 
         await peer.retire(STALE)
 

@@ -149,8 +149,12 @@ async def test_broker_that_leads_nothing_shuts_down_at_once():
 
 
 async def test_brokers_that_shut_down_are_fenced_again_when_their_sessions_expire(autojump_clock):
-    async with run_cluster(brokers=[1, 2, 3], replicas=[2]) as cluster:
+    async with run_cluster(brokers=[1, 2, 3], replicas=[1, 2]) as cluster:
+        # Broker 1 leads, so its shutdown completes only after the others have read the new leader.
         await cluster.send_heartbeat(1, want_shut_down=True)
+        await cluster.send_heartbeat(2)
+        await cluster.send_heartbeat(3)
+        assert await cluster.send_heartbeat(1, want_shut_down=True) == SHUT_DOWN
         await cluster.send_heartbeat(3, want_shut_down=True)
         cluster.take_records()
 

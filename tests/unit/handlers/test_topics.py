@@ -258,7 +258,9 @@ async def test_assignment_to_only_fenced_brokers_is_rejected() -> None:
         await add_broker(peer, 1)
         await add_broker(peer, 3, fenced=True)
 
-        assert await create_topics(peer, build_assigned_topic("t", [3])) == [ErrorCode.INVALID_REPLICA_ASSIGNMENT]
+        codes = await create_topics(peer, build_topic("valid"), build_assigned_topic("t", [3]))
+
+        assert codes == [ErrorCode.NONE, ErrorCode.INVALID_REPLICA_ASSIGNMENT]
 
 
 async def test_create_response_lists_all_configs_with_their_source() -> None:

@@ -1,7 +1,4 @@
-"""Tests the SASL authentication of one connection, request by request (L2).
-
-``tests/interop/test_logins.py`` sends the same requests to a real controller.
-"""
+"""Tests the SASL authentication of one connection, request by request (L2)."""
 
 from __future__ import annotations
 
