@@ -26,6 +26,14 @@ _RESOURCES = {
     GROUP: (AclResourceType.GROUP, ErrorCode.GROUP_AUTHORIZATION_FAILED),
     TRANSACTION: (AclResourceType.TRANSACTIONAL_ID, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
 }
+"""The ACL resource type of each key type, and the error code for a missing permission."""
+
+
+def _hash_key(key: str) -> int:
+    """Return the absolute value of the key's 32-bit Java hash code, or 0 for the lowest int, which has none."""
+    unsigned_hash = hash_string(key)
+    magnitude = min(unsigned_hash, 2**32 - unsigned_hash)
+    return magnitude % 2**31
 
 
 def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int | None:
@@ -34,10 +42,7 @@ def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int
     The coordinator is the leader of the key's partition of the internal topic. If that partition does not exist or has
     no reachable leader, the keys are distributed among the unfenced mock brokers.
     """
-    # The absolute value of Java's hash code, and 0 for the lowest int.
-    unsigned_hash = hash_string(key)
-    key_hash = min(unsigned_hash, 2**32 - unsigned_hash) % 2**31
-
+    key_hash = _hash_key(key)
     brokers = node.committed.brokers
     topic = node.committed.topics.find(TOPICS[key_type])
     if topic and topic.partitions:

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
 from contextlib import aclosing, suppress
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_type_hints
 
@@ -36,26 +37,28 @@ if TYPE_CHECKING:
     from mockcontroller.control.clusters import Clusters
 
 DESCRIPTION = Path(__file__).with_name("openapi.json")
-"""Written by ``make generate``."""
+"""The OpenAPI description, which ``make generate`` writes."""
 
 PAGE = Path(__file__).with_name("page")
+"""The directory of the live page's files."""
 
 _CONTENT_SECURITY_POLICY = (
     "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"
 )
 
 _MAX_BODY_BYTES = 4 * 1024 * 1024
+_INT64_LIMIT = 2**63
 
 _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
-    NotFoundError: 404,
-    TimeoutError: 408,
+    NotFoundError: HTTPStatus.NOT_FOUND.value,
+    TimeoutError: HTTPStatus.REQUEST_TIMEOUT.value,
     # Conflicts with the current state: an address or directory in use, a node that already runs.
-    ListenError: 409,
-    RealBrokerError: 409,
-    DirectoryError: 409,
-    ClientError: 409,
-    ClusterStateError: 409,
-    ValueError: 400,
+    ListenError: HTTPStatus.CONFLICT.value,
+    RealBrokerError: HTTPStatus.CONFLICT.value,
+    DirectoryError: HTTPStatus.CONFLICT.value,
+    ClientError: HTTPStatus.CONFLICT.value,
+    ClusterStateError: HTTPStatus.CONFLICT.value,
+    ValueError: HTTPStatus.BAD_REQUEST.value,
 }
 """The first matching class applies."""
 
@@ -88,10 +91,12 @@ async def serve(
     try:
         while True:
             # Hypercorn closes its sockets when it stops, so it gets duplicates.
-            sockets = [
-                socket.socket.dup().detach() for socket in listener.sockets if isinstance(socket, trio.SocketListener)
+            descriptors = [
+                acceptor.socket.dup().detach()
+                for acceptor in listener.sockets
+                if isinstance(acceptor, trio.SocketListener)
             ]
-            config.bind = [f"fd://{socket}" for socket in sockets]
+            config.bind = [f"fd://{descriptor}" for descriptor in descriptors]
             try:
                 await serve_http(_build_app(clusters, guard), config)  # type: ignore[arg-type]
             except Exception:
@@ -111,6 +116,8 @@ class _Page(StaticFiles):
 
 
 def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
+    """Build the application, in which ``guard`` checks every route except the live page's files."""
+
     async def run_operation(operation: Operation, request: Request) -> Response:
         arguments = await _parse_arguments(operation.run, request)
         result = await operation.run(clusters, **arguments)
@@ -118,7 +125,7 @@ def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
             return Response(status_code=204)
         return JsonStreamResponse(result, operation.status)
 
-    async def describe(_: Request) -> Response:
+    async def serve_openapi(_: Request) -> Response:
         return FileResponse(DESCRIPTION, media_type="application/json")
 
     def build_route(path: str, method: str, respond: Callable[[Request], Awaitable[Response]]) -> Route:
@@ -130,7 +137,7 @@ def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
 
     return Starlette(
         routes=[
-            build_route("/openapi.json", "GET", describe),
+            build_route("/openapi.json", "GET", serve_openapi),
             *(
                 build_route(operation.path, operation.method, partial(run_operation, operation))
                 for operation in OPERATIONS
@@ -149,7 +156,7 @@ async def _respond_to_rejection(_: Request, error: Exception) -> Response:
     """Respond to a request that is invalid or conflicts with the current state."""
     if isinstance(error, HTTPException):
         detail = error.detail
-        if error.status_code in (404, 405):
+        if error.status_code in (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED):
             detail = "unknown route; GET /openapi.json lists all routes"
         return JSONResponse({"error": detail}, error.status_code, error.headers)
     status = next(status for error_type, status in _STATUS_BY_ERROR.items() if isinstance(error, error_type))
@@ -160,7 +167,7 @@ async def _respond_to_rejection(_: Request, error: Exception) -> Response:
 
 async def _respond_to_failure(_: Request, error: Exception) -> Response:
     """Respond to an internal error. The log has the details."""
-    return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, 500)
+    return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, status_code=500)
 
 
 async def _parse_arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
@@ -169,8 +176,8 @@ async def _parse_arguments(run: Callable[..., object], request: Request) -> dict
     texts: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():
         if name not in types or name == "body" or name in texts:
-            known = ", ".join(key for key in types if key != "body" and key not in request.path_params)
-            raise OptionError(f"{name}: unknown or repeated query parameter; expected {known or 'none'}")
+            query_names = ", ".join(key for key in types if key != "body" and key not in request.path_params)
+            raise OptionError(f"{name}: unknown or repeated query parameter; expected {query_names or 'none'}")
         texts[name] = value
     arguments = {name: _parse_parameter(name, text, types[name]) for name, text in texts.items()}
     if "body" in types:
@@ -179,20 +186,22 @@ async def _parse_arguments(run: Callable[..., object], request: Request) -> dict
 
 
 def _parse_parameter(name: str, text: str, type_: Any) -> Any:
+    """Convert a path or query parameter to its annotated type if that is numeric. Raises `OptionError`."""
     if type_ not in _NUMBER_DESCRIPTIONS:
         return text
     with suppress(ValueError):
         number = type_(text)
-        if 0 <= number < 2**63:
+        if 0 <= number < _INT64_LIMIT:
             return number
     raise OptionError(f"{name}={text}: expected {_NUMBER_DESCRIPTIONS[type_]} of at least 0")
 
 
 async def _read_body(request: Request) -> dict[str, Any]:
+    """Read the request's JSON object. An empty body counts as an empty object."""
     data = b""
     async with aclosing(request.stream()) as stream:
-        async for piece in stream:
-            data += piece
+        async for chunk in stream:
+            data += chunk
             if len(data) > _MAX_BODY_BYTES:
                 raise HTTPException(413, f"the body is longer than {_MAX_BODY_BYTES:,} bytes")
     try:

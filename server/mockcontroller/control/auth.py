@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from kafkaproto.protocol.addresses import Address
 
-_LOOPBACK = ("127.0.0.1", "localhost", "[::1]")
+_LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
 
 def is_loopback(host: str) -> bool:
@@ -34,7 +34,7 @@ class Guard:
 
     def __init__(self, address: Address, token: str | None) -> None:
         self._token = token
-        self._allowed_hosts = {str(address), *(f"{host}:{address.port}" for host in _LOOPBACK)}
+        self._allowed_hosts = {str(address), *(f"{host}:{address.port}" for host in _LOOPBACK_HOSTS)}
 
     def check(self, request: Request) -> None:
         """Raise ``HTTPException`` if the request may not be served."""
@@ -46,10 +46,14 @@ class Guard:
             authorization = request.headers.get("authorization", "")
             if not hmac.compare_digest(authorization.encode(), f"Bearer {self._token}".encode()):
                 raise HTTPException(401, "missing or invalid Authorization header: expected Bearer TOKEN")
+
         origin = request.headers.get("origin")
         if origin is not None and origin != f"http://{host}":
             raise HTTPException(403, f"requests from the origin {origin!r} are not allowed")
+
         has_body = request.headers.get("content-length", "0") != "0" or "transfer-encoding" in request.headers
-        media_type = request.headers.get("content-type", "").partition(";")[0].strip().lower()
-        if (media_type or has_body) and request.method != "GET" and media_type != "application/json":
+        media_type, _, _ = request.headers.get("content-type", "").partition(";")
+        media_type = media_type.strip().lower()
+        must_be_json = request.method != "GET" and (has_body or bool(media_type))
+        if must_be_json and media_type != "application/json":
             raise HTTPException(415, "the Content-Type header must be application/json")

@@ -51,7 +51,7 @@ class CommitPipeline:
         self._commit_requested = trio.Event()
         self._commit_scope = trio.CancelScope()
 
-    def commit_by(self, committer: Committer, commit_failed: Callable[[], None]) -> None:
+    def set_committer(self, committer: Committer, commit_failed: Callable[[], None]) -> None:
         """Use this committer from now on.
 
         If a commit fails, ``commit_failed`` is called in the controller's task and must call ``roll_back``.
@@ -84,7 +84,7 @@ class CommitPipeline:
                     logger.warning("resigning leadership: %s", error)
                     apply_result = commit_failed
                 # The next iteration reads the committed offset, so this result has to take effect first.
-                await self._queue.do(partial(self._apply_if_current, term, apply_result))
+                await self._queue.put_and_wait(partial(self._apply_if_current, term, apply_result))
 
     def append(self, drafts: Iterable[PendingBatch]) -> int:
         """Append batches to the log, replay them into the pending image, and return the base offset of the first.
@@ -134,9 +134,9 @@ class CommitPipeline:
         for batch in self.log.between(self._state.committed.end_offset, high_watermark):
             self._state.committed.replay(batch)
             self._state.pending.replay(batch)
-        self._queue.committed()
+        self._queue.notify_commit()
 
-    def count_acknowledged(self) -> None:
+    def commit_acknowledged(self) -> None:
         """Commit the records that a majority of the voters has acknowledged, if this node leads."""
         if self._state.leads:
             high_watermark = self._state.raft.acknowledged_by_majority(self._state.live_voters())
@@ -149,7 +149,7 @@ class CommitPipeline:
         if not raft.real:
             self._advance_high_watermark(end_offset)
         else:
-            self.count_acknowledged()
+            self.commit_acknowledged()
             # Wake the real voters, whose fetches the majority needs.
             raft.wake_fetchers()
 
@@ -160,7 +160,7 @@ class CommitPipeline:
 
         if self._state.committed.end_offset > previous_end_offset:
             self._state.raft.record_commit(self._state.committed.end_offset)
-            self._queue.committed()
+            self._queue.notify_commit()
 
         while self._waiters and self._waiters[0].end_offset <= self._state.committed.end_offset:
             waiter = self._waiters.popleft()
@@ -170,3 +170,7 @@ class CommitPipeline:
         """Apply the result of a commit, unless leadership was lost since the commit began in ``term``."""
         if term == self._term:
             apply_result()
+
+    # Released names.
+    commit_by = set_committer
+    count_acknowledged = commit_acknowledged

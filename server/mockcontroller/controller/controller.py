@@ -212,7 +212,7 @@ class Controller:
         dispatcher = self._dispatcher or self._create_dispatcher()
         if not self._queue.idle:
             handle_request = partial(dispatcher.answer_to, context)
-            return _PendingReply(partial(self._queue.ask, handle_request))
+            return _PendingReply(partial(self._queue.submit, handle_request))
 
         # The controller's task is idle, so its work may run here: see ``event_queue``.
         response = dispatcher.answer(context)
@@ -234,7 +234,7 @@ class Controller:
 
     def commit_by(self, committer: Committer) -> None:
         """Use this committer from now on. Until a committer is set, records are committed at once."""
-        self._pipeline.commit_by(committer, self._leadership.commit_failed)
+        self._pipeline.set_committer(committer, self._leadership.commit_failed)
 
     async def register_brokers(self, hang_up: Callable[[], None] = lambda: None) -> None:
         """Return once the nodes of ``BrokerState.endpoints`` are registered as brokers, unless a real broker serves.
@@ -257,7 +257,7 @@ class Controller:
 
         This also returns if another node was elected first or this node cannot lead, so check the leader afterwards.
         """
-        await self._queue.ask(self._leadership.want)
+        await self._queue.submit(self._leadership.try_to_lead)
 
     def resign(self, leader_id: int = NO_LEADER) -> None:
         """Begin a new epoch with another leader or none, and stay a follower until ``lead``.

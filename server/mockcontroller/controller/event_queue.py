@@ -78,14 +78,14 @@ class EventQueue:
         self._events.append(event)
         self._parking_lot.unpark()
 
-    async def do(self, event: Callable[[], None]) -> None:
+    async def put_and_wait(self, event: Callable[[], None]) -> None:
         """Append an event, and return once it has run."""
         has_run = trio.Event()
         self.put(event)
         self.put(has_run.set)
         await has_run.wait()
 
-    async def ask(self, event: Callable[[Promise[V]], None]) -> V:
+    async def submit(self, event: Callable[[Promise[V]], None]) -> V:
         """Append an event that receives a new promise, and return that promise's result."""
         promise: Promise[V] = Promise()
         self.put(partial(event, promise))
@@ -102,7 +102,7 @@ class EventQueue:
         finally:
             self._unresolved.discard(promise)
 
-    def later(self, seconds: float, event: Callable[[], None]) -> None:
+    def put_later(self, seconds: float, event: Callable[[], None]) -> None:
         """Append an event after a delay."""
 
         async def put_after_delay() -> None:
@@ -120,10 +120,16 @@ class EventQueue:
         """Register a callback for each commit. Callbacks run in registration order."""
         self._commit_callbacks.append(callback)
 
-    def committed(self) -> None:
+    def notify_commit(self) -> None:
         """Call the commit callbacks. The images must already include the committed records."""
         for callback in self._commit_callbacks:
             callback()
+
+    # Released names.
+    do = put_and_wait
+    ask = submit
+    later = put_later
+    committed = notify_commit
 
 
 class Timer:
@@ -148,7 +154,7 @@ class Timer:
         self._is_steady = is_steady
         self._deadline = float("inf")
         self._deadline_changed = trio.Event()
-        task.on_commit(self.look)
+        task.on_commit(self.reschedule)
 
     async def run(self) -> None:
         """Run until cancelled."""
@@ -163,7 +169,7 @@ class Timer:
     async def _fire(self) -> None:
         # The queue discards an event's return value, so the event stores it here.
         results: list[Work | None] = []
-        await self._queue.do(lambda: results.append(self._act()))
+        await self._queue.put_and_wait(lambda: results.append(self._act()))
 
         work = results[0]
         if work is not None:
@@ -171,10 +177,13 @@ class Timer:
             with suppress(NotLeaderError):
                 await work()
 
-    def look(self) -> None:
+    def reschedule(self) -> None:
         """Wake the timer so that it recomputes its deadline, unless it is steady and the deadline is no earlier."""
         if self._is_steady():
             new_deadline = self._get_seconds_left() + trio.current_time()
             if new_deadline + _DEADLINE_TOLERANCE_S >= self._deadline:
                 return
         self._deadline_changed.set()
+
+    # Released names.
+    look = reschedule

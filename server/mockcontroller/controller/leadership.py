@@ -99,7 +99,7 @@ class Leadership:
 
     def lost_broker(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
-        self._queue.put(self._queue.committed)
+        self._queue.put(self._queue.notify_commit)
 
     def step_down(self) -> None:
         self._deactivate()
@@ -123,17 +123,17 @@ class Leadership:
         def on_fetch_timeout() -> None:
             if is_still_leaderless():
                 self.follow(NO_LEADER, epoch)
-                self._queue.later(ELECTION_S, elect)
+                self._queue.put_later(ELECTION_S, elect)
 
         def elect() -> None:
             if is_still_leaderless():
                 raft.elect_next(self, former_leader_id)
 
-        self._queue.later(self._state.config.fetch_timeout_s, on_fetch_timeout)
+        self._queue.put_later(self._state.config.fetch_timeout_s, on_fetch_timeout)
 
     def heard_of(self, voter_id: int) -> None:
-        self._ensure_quorum_check().heard_of(voter_id)
-        self._queue.put(self._pipeline.count_acknowledged)
+        self._ensure_quorum_check().record_contact(voter_id)
+        self._queue.put(self._pipeline.commit_acknowledged)
 
     def advance(self, high_watermark: int) -> None:
         self._pipeline.follow(high_watermark)
@@ -156,7 +156,7 @@ class Leadership:
         self._ensure_election().let_candidates_win_first()
 
     async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
-        return await self._queue.ask(partial(self._write, decide))
+        return await self._queue.submit(partial(self._write, decide))
 
     # -- Called by the controller
 
@@ -167,11 +167,11 @@ class Leadership:
         if not node.config.dynamic and not node.configured_voters:
             node.configured_voters = self._build_initial_voters()
         if node.raft.leader is None or node.leads:
-            self.want(promise)
+            self.try_to_lead(promise)
         else:
             promise.set_result(None)
 
-    def want(self, promise: Promise[None]) -> None:
+    def try_to_lead(self, promise: Promise[None]) -> None:
         """Try to lead. The promise resolves once this node is active, or is known not to lead."""
         if self._state.is_active:
             promise.set_result(None)
@@ -211,7 +211,7 @@ class Leadership:
 
         exponent = min(self._failed_elections, _MAX_BACKOFF_EXPONENT)
         backoff_s = min(ELECTION_BACKOFF_MAX_S, ELECTION_BACKOFF_S * 2.0**exponent)
-        self._queue.later(backoff_s, retry_election)
+        self._queue.put_later(backoff_s, retry_election)
 
     # -- Internals
 
@@ -283,7 +283,7 @@ class Leadership:
             if self._state.epoch == epoch:
                 self.hand_over()
 
-        self._queue.later(RESIGNATION_DELAY_S, resign)
+        self._queue.put_later(RESIGNATION_DELAY_S, resign)
 
     def _is_voter(self) -> bool:
         node = self._state
@@ -412,3 +412,6 @@ class Leadership:
     def _deactivate(self) -> None:
         self._state.is_active = False
         self._pipeline.roll_back()
+
+    # Released names.
+    want = try_to_lead

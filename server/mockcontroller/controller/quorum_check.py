@@ -39,9 +39,9 @@ class QuorumCheck:
         """Restart the check for a new leadership, so that each voter has the full timeout for its first request."""
         self._start_time = trio.current_time()
         self._contact_times.clear()
-        self._timer.look()
+        self._timer.reschedule()
 
-    def heard_of(self, voter_id: int) -> None:
+    def record_contact(self, voter_id: int) -> None:
         """Record that the voter has just been in contact."""
         self._contact_times[voter_id] = trio.current_time()
 
@@ -68,3 +68,6 @@ class QuorumCheck:
             # Without voters to request votes from, the node keeps leading until the next check.
             self.begin()
             self._resign()
+
+    # Released names.
+    heard_of = record_contact

@@ -53,7 +53,7 @@ class QuorumElection:
     @property
     def needed(self) -> bool:
         """Whether there are real voters to ask."""
-        return self._state.ask is not None and bool(self._remote_voters.found())
+        return self._state.ask is not None and bool(self._remote_voters.list_addresses())
 
     def begin(self, after: float = 0.0) -> None:
         """Start polling in ``after`` seconds, until a local node leads. Does nothing if already polling."""
@@ -79,7 +79,7 @@ class QuorumElection:
                 backoff_rounds = rounds_waited = 0
 
             if reported.leader_id not in (NO_LEADER, *raft.members):
-                await self._queue.do(partial(raft.adopt_leader, reported))
+                await self._queue.put_and_wait(partial(raft.adopt_leader, reported))
                 backoff_rounds = rounds_waited = 0
             elif rounds_waited < backoff_rounds:
                 rounds_waited += 1
@@ -91,7 +91,7 @@ class QuorumElection:
                 backoff_rounds = min(2 * backoff_rounds + 1, _MAX_BACKOFF_ROUNDS)
                 rounds_waited = 0
 
-            await self._queue.do(self._on_round_end)
+            await self._queue.put_and_wait(self._on_round_end)
             interval_s = ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S
             await trio.sleep(interval_s)
 
@@ -100,7 +100,7 @@ class QuorumElection:
     async def _query_leader(self) -> LeaderAndEpoch:
         if not self.needed:
             return LeaderAndEpoch(epoch=0)
-        return await self._remote_voters.who_leads()
+        return await self._remote_voters.query_leader()
 
     async def _try_to_win(self, epoch: int) -> bool:
         """Run as a candidate in ``epoch``, and return whether a local node leads as a result."""
@@ -115,7 +115,7 @@ class QuorumElection:
         # Live local and simulated voters always grant their votes.
         votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
         if self.needed:
-            votes |= await self._remote_voters.votes(epoch)
+            votes |= await self._remote_voters.request_votes(epoch)
         if raft.epoch >= epoch:
             # Another candidate got this node's vote for that epoch meanwhile.
             return False
@@ -127,5 +127,5 @@ class QuorumElection:
             logger.warning("this node cannot lead: it needs votes from the remote voters %s", missing_ids)
             return False
 
-        await self._queue.do(partial(self._lead, epoch))
+        await self._queue.put_and_wait(partial(self._lead, epoch))
         return raft.leader is not None

@@ -6,7 +6,7 @@ The voters' addresses come from the log. A copied cluster has redacted addresses
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import trio
 
@@ -25,6 +25,12 @@ ANSWER_TIMEOUT_S = 1.0
 """How long to wait for a voter's response: the default of controller.quorum.election.timeout.ms."""
 
 
+class _VoterAddress(NamedTuple):
+    voter: Voter
+    host: str
+    port: int
+
+
 class RemoteVoters:
     """Sends a request to all real voters concurrently, and ignores the voters that time out."""
 
@@ -33,8 +39,8 @@ class RemoteVoters:
         self.reached = 0
         """How many voters responded to the last leader query."""
 
-    def found(self) -> Sequence[tuple[Voter, str, int]]:
-        """Return ``(voter, host, port)`` for each real voter that has a usable address."""
+    def list_addresses(self) -> Sequence[_VoterAddress]:
+        """Return each real voter that has a usable address, with that address."""
         node = self._state
         addressed_voters = []
         for voter in node.live_voters():
@@ -42,10 +48,10 @@ class RemoteVoters:
                 continue
             for listener_name, host, port in voter.endpoints:
                 if listener_name == node.config.listener_name and host != LEFT_OUT_HOST:
-                    addressed_voters.append((voter, host, port))
+                    addressed_voters.append(_VoterAddress(voter, host, port))
         return addressed_voters
 
-    async def who_leads(self) -> LeaderAndEpoch:
+    async def query_leader(self) -> LeaderAndEpoch:
         """Return the latest epoch that any voter reports, with its leader if any voter knows the leader."""
         from kafkaproto.constants import METADATA_TOPIC_ID
         from kafkaproto.messages import FetchRequest, FetchResponse
@@ -64,7 +70,7 @@ class RemoteVoters:
         # Within an epoch, a known leader sorts after NO_LEADER (-1).
         return max(leaders, default=LeaderAndEpoch(epoch=0), key=lambda leader: (leader.epoch, leader.leader_id))
 
-    async def votes(self, epoch: int) -> set[int]:
+    async def request_votes(self, epoch: int) -> set[int]:
         """Request votes for this node in ``epoch``, and return the ids of the voters that grant them."""
         from kafkaproto.constants import METADATA_TOPIC
         from kafkaproto.messages import VoteRequest, VoteResponse
@@ -102,9 +108,14 @@ class RemoteVoters:
                 responses[voter.voter_id] = response
 
         async with trio.open_nursery() as nursery:
-            for voter, host, port in self.found():
+            for voter, host, port in self.list_addresses():
                 nursery.start_soon(send, voter, host, port)
         return responses
+
+    # Released names.
+    found = list_addresses
+    who_leads = query_leader
+    votes = request_votes
 
 
 def _list_reported_leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
@@ -113,7 +124,8 @@ def _list_reported_leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
     for topic in response.responses:
         for partition in topic.partitions:
             leader = partition.current_leader
-            leaders.append(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)))
+            address = addresses.get(leader.leader_id)
+            leaders.append(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
     return leaders
 
 

@@ -79,7 +79,7 @@ class SelfRegistration:
     async def _register(self) -> None:
         node = self._state
         while True:
-            await self._queue.ask(self._leadership.find_leader)
+            await self._queue.submit(self._leadership.find_leader)
             is_bootstrapped = node.committed.features.metadata_version is not None
             if is_bootstrapped and not self._is_registration_supported:
                 return

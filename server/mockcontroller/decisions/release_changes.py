@@ -119,11 +119,13 @@ JWKS_URL = "sasl.oauthbearer.jwks.endpoint.url"
 NOTICES = (
     Notice("4.0", "nodes need Java 17 and a Log4j 2 configuration, and clients older than 2.1 cannot connect"),
     Notice("4.0", "records over an hour in the future are rejected, unless message.timestamp.after.max.ms is set"),
-    Notice("4.0", _ALLOW_URL, JWKS_URL),
-    Notice("4.0", _ALLOW_URL, "sasl.oauthbearer.token.endpoint.url"),
-    Notice("4.0", "JMX metrics need org.apache.kafka.common.metrics.JmxReporter in the list", "metric.reporters"),
-    Notice("4.2", "the class must implement KafkaPrincipalSerde", "principal.builder.class"),
-    Notice("4.4", "a custom assignor must not have the name of a built-in one", "group.consumer.assignors"),
+    Notice("4.0", _ALLOW_URL, config=JWKS_URL),
+    Notice("4.0", _ALLOW_URL, config="sasl.oauthbearer.token.endpoint.url"),
+    Notice(
+        "4.0", "JMX metrics need org.apache.kafka.common.metrics.JmxReporter in the list", config="metric.reporters"
+    ),
+    Notice("4.2", "the class must implement KafkaPrincipalSerde", config="principal.builder.class"),
+    Notice("4.4", "a custom assignor must not have the name of a built-in one", config="group.consumer.assignors"),
 )
 
 
@@ -140,7 +142,12 @@ class Requirement(NamedTuple):
 
 
 REQUIREMENTS = tuple(
-    Requirement("4.4", JWKS_URL, f"sasl.oauthbearer.expected.{claim}", f"sasl.oauthbearer.allow.unverified.{claim}")
+    Requirement(
+        "4.4",
+        config=JWKS_URL,
+        needs=f"sasl.oauthbearer.expected.{claim}",
+        waiver=f"sasl.oauthbearer.allow.unverified.{claim}",
+    )
     for claim in ("audience", "issuer")
 )
 

@@ -113,7 +113,7 @@ class Nodes(_Handle, Generic[N]):
     def clear(self) -> None:
         """Forget the requests that any node received."""
         for received in (self._all_received, *self._received.values()):
-            received.forget(self._cluster.raft.high_watermark)
+            received.reset(self._cluster.raft.high_watermark)
 
     def hold_commits(self) -> None:
         """Stop committing, whichever node leads. Writes then wait, and so do their responses."""
@@ -142,10 +142,10 @@ class Nodes(_Handle, Generic[N]):
     def _record_request(self, node_id: int, context: RequestContext) -> None:
         if context.client.proxied:
             for received in self._proxy_histories:
-                received.note_proxied(context, node_id)
+                received.record_proxied(context, node_id)
         else:
             for received in (self._received[node_id], self._all_received):
-                received.note(context, self._cluster.nodes[node_id].controller.state)
+                received.record(context, self._cluster.nodes[node_id].controller.state)
         self._cluster.changes.notify()
 
 

@@ -100,7 +100,7 @@ class MockNode(_Handle):
 
     def clear(self) -> None:
         """Forget the requests received. The cluster's state stays. For a fresh state, start a new mock."""
-        self._received.forget(self._cluster.raft.high_watermark)
+        self._received.reset(self._cluster.raft.high_watermark)
 
     def hold_commits(self) -> None:
         """Stop committing. Writes then wait, and so do their responses."""

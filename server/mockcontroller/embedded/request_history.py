@@ -37,12 +37,12 @@ class ReceivedRequests(list[ReceivedRequest]):
     """The offset of the first record since the history was cleared."""
     proxied_ids: Collection[int] = ()
     """The brokers whose proxies report to this history."""
-    _retained: RetainedRecords | None = None
+    _retained_records: RetainedRecords | None = None
 
-    def note(self, context: RequestContext, node: NodeState) -> None:
+    def record(self, context: RequestContext, node: NodeState) -> None:
         """Record a request that the node has just received."""
         request = context.request
-        completion = self._track(context)
+        completion = self._attach_completion(context)
         if self.with_polling or not _is_polling(request.body, node):
             self._add(request, context.client, node.node_id, completion)
         if request.api_key == ApiKey.ENVELOPE and not is_broker_client_id(request.client_id, self.proxied_ids):
@@ -50,11 +50,12 @@ class ReceivedRequests(list[ReceivedRequest]):
             if inner is not None:
                 self._add(inner.request, inner.client, node.node_id, completion)
 
-    def note_proxied(self, context: RequestContext, broker_id: int) -> None:
+    def record_proxied(self, context: RequestContext, broker_id: int) -> None:
         """Record a request that a proxy has just received. That includes Fetch, which there comes from a consumer."""
-        self._add(context.request, context.client, broker_id, self._track(context))
+        self._add(context.request, context.client, broker_id, self._attach_completion(context))
 
-    def _track(self, context: RequestContext) -> Completion | None:
+    def _attach_completion(self, context: RequestContext) -> Completion | None:
+        """Make the request's response finish a new `Completion`, if this history keeps completions."""
         if not self.with_completions:
             return None
         completion = Completion()
@@ -62,9 +63,10 @@ class ReceivedRequests(list[ReceivedRequest]):
         return completion
 
     def _add(self, request: Request, client: Client, node_id: int, completion: Completion | None) -> None:
+        """Append a request, and evict the oldest ones beyond the limit."""
         if request.api_key == ApiKey.PRODUCE:
-            self._retained = self._retained or RetainedRecords()
-            request = replace(request, body=self._retained.retain(request.body))
+            self._retained_records = self._retained_records or RetainedRecords()
+            request = replace(request, body=self._retained_records.retain(request.body))
         self.append(ReceivedRequest.of(request, client, node_id, completion))
         if 0 < self.limit < len(self):
             self.evicted += len(self) - self.limit
@@ -74,12 +76,17 @@ class ReceivedRequests(list[ReceivedRequest]):
         """Return the first request of that API, if there is one."""
         return next((request for request in list(self) if request.api_key == api_key), None)
 
-    def forget(self, end_offset: int) -> None:
+    def reset(self, end_offset: int) -> None:
         """Clear the history at that log end offset."""
         self.clear()
         self.evicted = 0
-        self._retained = None
+        self._retained_records = None
         self.records_since = end_offset
+
+    # Released names.
+    note = record
+    note_proxied = record_proxied
+    forget = reset
 
 
 def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext | None:

@@ -21,40 +21,38 @@ from mockcontroller.upgrade.rendering import build_sections, iter_text_lines
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import UpgradeShape
     from mockcontroller.node.cluster import Cluster
+    from mockcontroller.state.node import NodeState
 
 
 class UpgradeView:
-    """A copy of the leader's state, or of any node's if there is none. Raises ``OptionError``.
+    """Plans an upgrade on a copy of the leader's state, or of any node's if there is no leader.
 
-    Making it is cheap. `render` visits every partition, and may run in another thread.
+    Creating a view is cheap, and raises ``OptionError`` for an invalid ``release_version``. `render` visits every
+    partition, and may run in another thread.
     """
 
     def __init__(self, cluster: Cluster, release_version: str | None) -> None:
         states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
         node = states.get(cluster.active_id, cluster.state)
-        rules = rules_if_checked(node.config.configs)
-        try:
-            self._goal = Goal(
-                release_version=release_version or node.facts.release, config_rules=rules, predicts_kafka=True
-            )
-        except GoalError as error:
-            raise OptionError(str(error).replace("--release-version", "release_version")) from None
+        self._goal = _build_goal(node, release_version)
         self._image = node.pending.clone()
         self._image.abort_transaction()
         self._cluster_id = node.cluster_id
         self._leader_id = cluster.active_id if cluster.active_id >= 0 else None
         self._voter_ids = tuple(node.voter_ids)
-        self._silent_ids = build_feature_context(node).silent_voters
+        self._unreported_voter_ids = build_feature_context(node).silent_voters
+
         self._patched = node.config.behaviour.patched
         self._release_and_patch_by_node = {
             node_id: (state.facts, state.config.behaviour.patched) for node_id, state in states.items()
         }
-        self._configs = {node_id: list_static_configs(state) for node_id, state in states.items()}
+        self._static_configs_by_node = {node_id: list_static_configs(state) for node_id, state in states.items()}
+
         controller_ids = {*self._image.registrations, *self._voter_ids}
         is_connected = node.is_connected or states.__contains__
         self._running_ids = {*states, *filter(is_connected, controller_ids)}
         self._lagging_ids = set(cluster.raft.lagging)
-        self._bootstrap = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
+        self._bootstrap_arguments = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
     def render(self) -> UpgradeShape:
         """Plan the upgrade, and return the report in its JSON form."""
@@ -72,8 +70,10 @@ class UpgradeView:
             facts,
             cluster_id=self._cluster_id,
             quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
-            static_configs={node_id: StaticConfig(values, values) for node_id, values in self._configs.items()},
-            connection=Connection(self._bootstrap, self._bootstrap, self._bootstrap),
+            static_configs={
+                node_id: StaticConfig(values, values) for node_id, values in self._static_configs_by_node.items()
+            },
+            connection=Connection(self._bootstrap_arguments, self._bootstrap_arguments, self._bootstrap_arguments),
         )
         facts = add_listed_controllers(facts, running=False)
         return facts.with_controllers(*map(self._add_live_state, facts.controllers.values()))
@@ -85,10 +85,19 @@ class UpgradeView:
             controller,
             running=is_running,
             caught_up=is_running and node_id not in self._lagging_ids,
-            has_reported=node_id not in self._silent_ids,
+            has_reported=node_id not in self._unreported_voter_ids,
             patched=self._patched,
         )
         if node_id not in self._release_and_patch_by_node:
             return controller
         release, patched = self._release_and_patch_by_node[node_id]
         return replace(controller, ranges=release.feature_ranges(), patched=patched)
+
+
+def _build_goal(node: NodeState, release_version: str | None) -> Goal:
+    """Build the goal of an upgrade to that version, by default the node's own release. Raises ``OptionError``."""
+    rules = rules_if_checked(node.config.configs)
+    try:
+        return Goal(release_version=release_version or node.facts.release, config_rules=rules, predicts_kafka=True)
+    except GoalError as error:
+        raise OptionError(str(error).replace("--release-version", "release_version")) from None

@@ -34,6 +34,8 @@ _PLACEHOLDER = re.compile(
 _OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
 _DISCONNECT_TIMEOUT_S = 1.0
+
+# The errors of an async function that runs in the wrong library.
 _NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
 _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|requires trio; with asyncio")
 
@@ -120,8 +122,8 @@ class Command:
             await _wait_until_disconnected(cluster)
             exit_code = None if timeout_scope.cancelled_caught else process.returncode
             separate_stdout.seek(0)
-            printed = separate_stdout.read().decode("utf-8", "replace")
-            return ClientResult(exit_code, output=printed[-_OUTPUT_BYTES:] + _read_tail(output), value=printed)
+            stdout_text = separate_stdout.read().decode("utf-8", "replace")
+            return ClientResult(exit_code, output=stdout_text[-_OUTPUT_BYTES:] + _read_tail(output), value=stdout_text)
 
 
 class Function:
@@ -153,8 +155,8 @@ class Function:
         result = await self._run_once(cluster, seconds)
         was_known = self._is_library_known
         self._is_library_known = True
-        needs_other = _NEEDS_ASYNCIO if self._in_trio else _NEEDS_TRIO
-        if not was_known and needs_other.search(result.output):
+        wrong_library_pattern = _NEEDS_ASYNCIO if self._in_trio else _NEEDS_TRIO
+        if not was_known and wrong_library_pattern.search(result.output):
             self._in_trio = not self._in_trio
             raise AsyncLibraryError
         return result
@@ -218,7 +220,7 @@ async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
     """Return once the last request of a client that is gone was handled."""
     with trio.move_on_after(_DISCONNECT_TIMEOUT_S):
         for node in cluster.cluster.nodes.values():
-            await node.server.until_deserted()
+            await node.server.wait_until_disconnected()
 
 
 def _read_tail(output: IO[bytes]) -> str:

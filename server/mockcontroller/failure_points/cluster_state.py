@@ -204,7 +204,7 @@ class Comparison:
                 # A leading name may be random too, but a leading number that differs identifies another object.
                 self._ignored_fields.add(_FieldLocation(first.name, tuple(equal_fields), name))
 
-    def same(self, one: State, other: State, *, killed: bool = False) -> bool:
+    def are_equal(self, one: State, other: State, *, killed: bool = False) -> bool:
         """Whether the states are equal. Partition leadership is ignored if a node was ``killed``."""
         return self._mask_state(one, killed) == self._mask_state(other, killed)
 
@@ -230,6 +230,9 @@ class Comparison:
             if _FieldLocation(record.name, tuple(compared_fields), name) not in self._ignored_fields:
                 compared_fields.append((name, value))
         return Record(record.name, tuple(compared_fields))
+
+    # Released names.
+    same = are_equal
 
 
 def _list_surplus(state: State, other: State) -> list[Record]:

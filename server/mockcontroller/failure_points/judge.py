@@ -38,12 +38,12 @@ class Judge:
     @property
     def changes_state(self) -> bool:
         """Whether the client changes the cluster when no fault interferes."""
-        return not self.comparison.same(self._initial_state, self._expected_state)
+        return not self.comparison.are_equal(self._initial_state, self._expected_state)
 
     async def judge(self, case: Case, cluster: AnyCluster, run: ClientRun, *, all_triggered: bool) -> Result:
         """Return the result of one run. The case's faults must have been removed from the cluster."""
         killed = any(injection.kills for injection in case)
-        is_permanent = any(injection.lasts for injection in case)
+        is_permanent = any(injection.is_permanent for injection in case)
         requests = [request_shape(offset, request) for offset, request in enumerate(run.requests)]
         difference = self.comparison.difference(run.after, self._expected_state, killed=killed)
         outcome = self._classify(run, killed=killed) if all_triggered else Outcome.NOT_MET
@@ -72,13 +72,12 @@ class Judge:
             rerun = await self._client.run(cluster, earlier=run.requests)
             # A rerun that reached no node, for example because its bootstrap node is dead, is wrong in the same way.
             is_reference = rerun.result.exit == 0 and _got_response(rerun)
-            if is_reference and OutputComparison(*self.outputs.references, rerun.output_lines).matches(
-                run.output_lines
-            ):
-                return result
-        return result._replace(
-            outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self.outputs.difference(run.output_lines)
-        )
+            if is_reference:
+                comparison = OutputComparison(*self.outputs.references, rerun.output_lines)
+                if comparison.matches(run.output_lines):
+                    return result
+        difference = self.outputs.difference(run.output_lines)
+        return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=difference)
 
     def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
         """Whether a rerun prints correct output. It does not for a write, or for a read of an offline partition."""
@@ -89,7 +88,7 @@ class Judge:
         """Run the client again without faults, and decide whether the failure is the client's."""
         offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
         rerun = await self._client.run(cluster, earlier=run.requests)
-        is_done = self.comparison.same(rerun.after, self._expected_state, killed=killed)
+        is_done = self.comparison.are_equal(rerun.after, self._expected_state, killed=killed)
         result = result._replace(rerun=is_done, rerun_exit=rerun.result.exit)
         if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and rerun.result.exit == 0):
             return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
@@ -101,14 +100,14 @@ class Judge:
             # They are no reason to report success for any other change that was not made.
             actual = omit_partitions(run.after, offline)
             expected = omit_partitions(self._expected_state, offline)
-            return self.comparison.same(actual, expected, killed=True)
+            return self.comparison.are_equal(actual, expected, killed=True)
         # A rerun that does all the work shows that the client does not need them.
-        is_unchanged = self.comparison.same(run.after, self._initial_state, killed=True)
+        is_unchanged = self.comparison.are_equal(run.after, self._initial_state, killed=True)
         return not (is_unchanged and rerun_succeeds)
 
     def _classify(self, run: ClientRun, *, killed: bool) -> Outcome:
         def ended_in(state: State) -> bool:
-            return self.comparison.same(run.after, state, killed=killed)
+            return self.comparison.are_equal(run.after, state, killed=killed)
 
         if run.result.exit is None:
             return Outcome.HUNG

@@ -63,7 +63,7 @@ async def move_partitions(cluster: Cluster, partitions: Sequence[tuple[str, int]
 
 def _build_moves(partitions: Iterable[tuple[str, int]], broker_id: int, node: NodeState) -> list[PendingBatch]:
     states = [find_partition(node, topic, index) for topic, index in partitions]
-    records = [build_replica_move(node, state, [broker_id], [broker_id]) for state in states]
+    records = [build_replica_move(node, state, replicas=[broker_id], alive=[broker_id]) for state in states]
     return [data_batch(node, *records)]
 
 

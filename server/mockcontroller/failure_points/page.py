@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from html import escape
 from os import PathLike
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.report import (
     MEANINGS,
@@ -57,6 +57,12 @@ _SEVERITIES = {
 }
 
 
+class _LegendEntry(NamedTuple):
+    label: str
+    severity: str
+    meaning: str
+
+
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
     """Write the report. ``commands`` has the command that reproduces each case, by its name."""
     counts = Counter(map(_get_severity, report.results))
@@ -64,10 +70,13 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
     totals = ", ".join(f"{counts[severity]} {severity}" for severity in severities if counts[severity])
     notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in report.notes)
     selection_style = "".join(
-        f"main:has(> #case-{number}:target) #cell-{number} {{ outline: 3px solid CanvasText; outline-offset: 1px; }}\n"
-        for number in range(len(report.results))
+        f"main:has(> #case-{case_index}:target) #cell-{case_index} "
+        "{ outline: 3px solid CanvasText; outline-offset: 1px; }\n"
+        for case_index in range(len(report.results))
     )
-    cases = "".join(_render_case(number, result, commands[result.name]) for number, result in enumerate(report.results))
+    cases = "".join(
+        _render_case(case_index, result, commands[result.name]) for case_index, result in enumerate(report.results)
+    )
     text = f"""<!doctype html>
 <html lang="en">
 <head>
@@ -94,7 +103,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 
 def _render_tables(report: Report) -> Iterator[str]:
     """Yield the table of the cases with one fault, and that of the cases with two."""
-    links = {result.name: _render_link(number, result) for number, result in enumerate(report.results)}
+    links = {result.name: _render_link(case_index, result) for case_index, result in enumerate(report.results)}
     singles = [result.case[0] for result in report.results if len(result.case) == 1]
     faults = list(dict.fromkeys(single.fault for single in singles))
     if singles:
@@ -112,15 +121,18 @@ def _render_tables(report: Report) -> Iterator[str]:
 
 
 def _render_legend() -> str:
-    entries = [(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
+    entries = [_LegendEntry(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
     # Under a permanent fault a clean failure passes, so that outcome has a second entry, after "ok".
-    entries.insert(
-        1, (Outcome.CLEAN_FAILURE.shown, "passed", "it failed and changed nothing, and a retry could not help")
+    passing_failure = _LegendEntry(
+        Outcome.CLEAN_FAILURE.shown,
+        severity="passed",
+        meaning="it failed and changed nothing, and a retry could not help",
     )
-    entries.append((OFFLINE, "untested", OFFLINE_MEANING))
+    entries.insert(1, passing_failure)
+    entries.append(_LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING))
     rows = "".join(
-        f'<tr><td><span class="badge {severity}">{shown}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
-        for shown, severity, meaning in entries
+        f'<tr><td><span class="badge {severity}">{label}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
+        for label, severity, meaning in entries
     )
     note = "<small>2/3 means that 2 of 3 runs failed</small>"
     header = "<tr><th>result</th><th>severity</th><th>what the client did</th></tr>"
@@ -133,21 +145,22 @@ def _get_severity(result: Result) -> str:
     return "passed" if result.right else _SEVERITIES[result.outcome]
 
 
-def _render_link(number: int, result: Result) -> str:
-    return f'<a id="cell-{number}" class="badge {_get_severity(result)}" href="#case-{number}">{result.shown}</a>'
+def _render_link(case_index: int, result: Result) -> str:
+    severity = _get_severity(result)
+    return f'<a id="cell-{case_index}" class="badge {severity}" href="#case-{case_index}">{result.shown}</a>'
 
 
-def _render_case(number: int, result: Result, command: str) -> str:
-    start = 0.0
+def _render_case(case_index: int, result: Result, command: str) -> str:
+    start_time = 0.0
     if result.requests:
-        start = result.requests[0].get("time") or 0.0
-    requests = "".join(_render_request(request, start) for request in result.requests) or "<li>none</li>"
+        start_time = result.requests[0].get("time") or 0.0
+    requests = "".join(_render_request(request, start_time) for request in result.requests) or "<li>none</li>"
     output = escape(strip_control_codes(result.output).strip())
     full_output = f"<details><summary>Full output</summary><pre>{output}</pre></details>" if output else ""
     evidence = "\n".join((*result.difference, *last_lines(result.output)))
     severity = _get_severity(result)
     return f"""
-  <section class="case" id="case-{number}">
+  <section class="case" id="case-{case_index}">
     <h2>{escape(result.name)}</h2>
     <p><span class="badge {severity}">{severity}</span> {escape(describe_result(result))}</p>
     <pre>{escape(evidence)}</pre>
@@ -159,7 +172,7 @@ def _render_case(number: int, result: Result, command: str) -> str:
   </section>"""
 
 
-def _render_request(request: RequestShape, start: float) -> str:
+def _render_request(request: RequestShape, start_time: float) -> str:
     errors = request.get("errors")
     if errors is None:
         style = "warning"
@@ -170,15 +183,15 @@ def _render_request(request: RequestShape, start: float) -> str:
     else:
         style = "good"
         outcome = "NONE (0)"
-    arrival_time = request.get("time") or start
+    arrival_time = request.get("time") or start_time
     duration = request.get("duration_ms")
     columns = (
-        ("muted", f"+{arrival_time - start:.3f} s"),
+        ("muted", f"+{arrival_time - start_time:.3f} s"),
         ("api", f"{request['api']} v{request['version']}"),
         ("duration", "" if duration is None else f"{duration:.1f} ms"),
         (f"outcome {style}", outcome),
         ("muted", f"node {request['node']}"),
     )
-    summary = " ".join(f'<span class="{name}">{escape(text)}</span>' for name, text in columns)
+    summary = " ".join(f'<span class="{css_class}">{escape(text)}</span>' for css_class, text in columns)
     body = escape(json.dumps(request["body"], indent=2))
     return f"<li><details><summary>{summary}</summary><pre>{body}</pre></details></li>"

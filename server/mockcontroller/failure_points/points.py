@@ -44,7 +44,7 @@ class Injection(NamedTuple):
         return f"{self.fault}@{self.point}"
 
     @property
-    def lasts(self) -> bool:
+    def is_permanent(self) -> bool:
         """Whether the fault is permanent, so that failing without a change is correct."""
         error = self.words.get("error")
         is_fatal_error = error is not None and not ErrorCode[error].retriable
@@ -56,6 +56,11 @@ class Injection(NamedTuple):
     def kills(self) -> bool:
         """Whether a node is gone afterwards."""
         return "kill" in self.words
+
+    # Released names.
+    @property
+    def lasts(self) -> bool:
+        return self.is_permanent
 
 
 Case = tuple[Injection, ...]

@@ -15,6 +15,7 @@ from mockcontroller.options.node_settings import read
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report
 
+# The last word of a secret's name, such as password, passwd or passphrase. "pass" must not be the end of a longer word.
 _NAME = r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass|secret|token|keystore\.key)"
 # Double-quoted, single-quoted or bare. Exactly one of the three groups matches.
 _VALUE = r"""(?:"((?:\\.|[^"\\])+)"|'([^']+)'|([^\s"',;\]]+))"""
@@ -24,6 +25,7 @@ _PROPERTY_PREFIX = rf"(?:{_NAME}|\buser_[^\s=]{{1,99}})\s*=\s*"
 _FLAG_PREFIX = rf"(?<!\S)-[\w.-]*{_NAME}\s+"
 _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.IGNORECASE)
 _SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
+# The password in `scheme://user:password@host`
 _URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8

@@ -156,14 +156,15 @@ class _Trial:
     def __init__(
         self, subject: ClientUnderTest, plan: Plan, settings: Settings, report: Callable[[Progress], None]
     ) -> None:
-        self._subject = subject
+        self._client_under_test = subject
         self._plan = plan
         self._settings = settings
-        self._client = ClientRunner(subject, settings.timeout, compare_output=settings.compare_output)
+        self._runner = ClientRunner(subject, settings.timeout, compare_output=settings.compare_output)
         self._slots = Slots(settings.jobs or subject.usual_jobs, subject.most_waiting)
         self._report_progress = report
 
     async def run(self) -> Report:
+        """Run the baseline, and then all cases concurrently."""
         start_time = trio.current_time()
         requests, judge = await _retry_in_other_library(self._run_baseline)
         cases = build_cases(self._settings.faults, requests)
@@ -171,18 +172,18 @@ class _Trial:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
         results: dict[int, Result] = {}
 
-        async def run_and_report(number: int, case: Case) -> None:
-            results[number] = await self._run_case(case, judge)
+        async def run_and_report(case_index: int, case: Case) -> None:
+            results[case_index] = await self._run_case(case, judge)
             failed_count = sum(not result.right for result in results.values())
             self._report_progress(Progress(done=len(results), total=len(cases), wrong=failed_count))
 
         self._report_progress(Progress(done=0, total=len(cases), wrong=0))
         async with trio.open_nursery() as nursery:
-            for number, case in enumerate(cases):
-                nursery.start_soon(run_and_report, number, case)
+            for case_index, case in enumerate(cases):
+                nursery.start_soon(run_and_report, case_index, case)
         return Report(
             points=[request.point for request in requests],
-            results=[results[number] for number in range(len(cases))],
+            results=[results[case_index] for case_index in range(len(cases))],
             seconds=trio.current_time() - start_time,
             changes_state=judge.changes_state,
             compares_output=self._settings.compare_output,
@@ -195,13 +196,13 @@ class _Trial:
         requests: list[BaselineRequest] = []
         for _ in range(2):
             async with self._start_cluster() as cluster:
-                run = await self._client.run(cluster)
+                run = await self._runner.run(cluster)
                 _check_success(run.result, "without any fault it")
                 requests = await _describe_baseline(cluster.cluster, run.requests)
             runs.append(run)
         first, second = runs
-        judge = Judge(self._client, first, second)
-        if not judge.comparison.same(first.after, second.after):
+        judge = Judge(self._runner, first, second)
+        if not judge.comparison.are_equal(first.after, second.after):
             lines = "\n".join(judge.comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
         if lines := "\n".join(judge.outputs.difference(second.output_lines)):
@@ -228,6 +229,7 @@ class _Trial:
         return not all_passed and len(results) < _RUNS_OF_FAILING_CASE
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
+        """Run and judge a case. A failure that offline partitions may excuse is tested again with them online."""
         async with self._start_cluster() as cluster:
             run, all_triggered = await self._run_with_faults(cluster, case)
             result = await judge.judge(case, cluster, run, all_triggered=all_triggered)
@@ -242,7 +244,7 @@ class _Trial:
         faults = [Fault(injection.words) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
-        run = await self._client.run(cluster)
+        run = await self._runner.run(cluster)
         for fault in faults:
             fault.remove()
         return run, all(fault.hits for fault in faults)
@@ -273,7 +275,7 @@ class _Trial:
     async def _start_cluster(self) -> AsyncIterator[AnyCluster]:
         with unwrap_exception_group():
             async with self._slots.acquire() as slot, trio.open_nursery() as nursery:
-                cluster = self._subject.cluster(self._plan, nursery)
+                cluster = self._client_under_test.cluster(self._plan, nursery)
                 await cluster.start_in(nursery)
                 await wait_until_idle(cluster.cluster)
                 nursery.start_soon(slot.release_when_idle, cluster.received)

@@ -12,17 +12,17 @@ _QUIET_S = 0.1
 
 
 class Slot:
-    """One client's permission to use a CPU."""
+    """One client's permission to use a CPU, taken from the semaphore ``free``. With ``shared``, clients may overlap."""
 
     def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
-        self._free = free
-        self._shared = shared
-        self._held = True
+        self._free_slots = free
+        self._allows_overlap = shared
+        self._is_held = True
 
     async def release_when_idle(self, received: Sequence[object]) -> None:
         """Release the slot once ``received`` stops growing, unless clients must not overlap."""
         previous_count = 0
-        while self._shared and self._held:
+        while self._allows_overlap and self._is_held:
             await trio.sleep(_QUIET_S)
             # Before its first request, a client is still busy starting.
             if previous_count > 0 and len(received) == previous_count:
@@ -31,25 +31,26 @@ class Slot:
 
     def release(self) -> None:
         """Free the slot. Further calls do nothing."""
-        if self._held:
-            self._held = False
-            self._free.release()
+        if self._is_held:
+            self._is_held = False
+            self._free_slots.release()
 
 
 class Slots:
-    """Limits the number of busy clients. With one slot, clients never overlap."""
+    """Allows ``jobs`` busy clients, and ``most_waiting`` idle ones beside them. With one job, clients never overlap."""
 
     def __init__(self, jobs: int, most_waiting: int) -> None:
-        self._shared = jobs > 1
-        self._busy = trio.Semaphore(jobs)
-        self._started = trio.Semaphore(jobs + most_waiting if self._shared else 1)
+        self._allows_overlap = jobs > 1
+        self._busy_slots = trio.Semaphore(jobs)
+        max_started = jobs + most_waiting if self._allows_overlap else 1
+        self._started_slots = trio.Semaphore(max_started)
 
     @asynccontextmanager
     async def acquire(self) -> AsyncIterator[Slot]:
         """Wait for a slot, and release it at the end of the block at the latest."""
-        async with self._started:
-            await self._busy.acquire()
-            slot = Slot(self._busy, shared=self._shared)
+        async with self._started_slots:
+            await self._busy_slots.acquire()
+            slot = Slot(self._busy_slots, shared=self._allows_overlap)
             try:
                 yield slot
             finally:

@@ -77,7 +77,7 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Control
         response.directories.append(DirectoryData(id=directory.id, topics=topic_results))
 
     # For the partitions in offline directories, the broker is treated as if it had been fenced.
-    records += PartitionChanges(node, gone=broker.broker_id).of(offline_partitions)
+    records += PartitionChanges(node, gone=broker.broker_id).build_records(offline_partitions)
     if not records:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))

@@ -49,14 +49,17 @@ _UNKNOWN_OFFSET = -1
 class BrokerControlState(Enum):
     """A broker's state after a heartbeat."""
 
-    OUT = auto()
-    """Fenced."""
-    IN = auto()
-    """Unfenced."""
-    LEAVING = auto()
-    """In controlled shutdown."""
-    GONE = auto()
+    FENCED = auto()
+    UNFENCED = auto()
+    CONTROLLED_SHUTDOWN = auto()
+    SHUTDOWN_NOW = auto()
     """Fenced, and free to shut down."""
+
+    # Released names.
+    OUT = FENCED
+    IN = UNFENCED
+    LEAVING = CONTROLLED_SHUTDOWN
+    GONE = SHUTDOWN_NOW
 
 
 @writes(ApiKey.BROKER_HEARTBEAT, operation=AclOperation.CLUSTER_ACTION)
@@ -100,17 +103,17 @@ def _process_heartbeat(node: NodeState, request: BrokerHeartbeatRequest, *, was_
 
     # As in Kafka, how far a broker has read is forgotten when its registration changes, until its next heartbeat.
     metadata_offset = _UNKNOWN_OFFSET if records else request.current_metadata_offset
-    session = node.sessions.touch(broker, node.epoch, metadata_offset)
-    if state is not BrokerControlState.LEAVING:
-        session.leaves_at = None
-    elif session.leaves_at is None:
+    session = node.sessions.record_heartbeat(broker, node.epoch, metadata_offset)
+    if state is not BrokerControlState.CONTROLLED_SHUTDOWN:
+        session.controlled_shutdown_offset = None
+    elif session.controlled_shutdown_offset is None:
         # The broker may shut down once the other brokers have read the last of these records.
-        session.leaves_at = node.pending.end_offset + len(records) - 1
+        session.controlled_shutdown_offset = node.pending.end_offset + len(records) - 1
 
     response = BrokerHeartbeatResponse(
         is_caught_up=is_caught_up,
-        is_fenced=state in (BrokerControlState.OUT, BrokerControlState.GONE),
-        should_shut_down=state is BrokerControlState.GONE,
+        is_fenced=state in (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
+        should_shut_down=state is BrokerControlState.SHUTDOWN_NOW,
     )
     if not records:
         return ControllerResult.nothing_to_write(response)
@@ -126,20 +129,20 @@ def _choose_next_state(
     was_leader: bool,
 ) -> BrokerControlState:
     """Return the broker's state after this heartbeat. ``was_leader`` is whether it led any partition beforehand."""
-    session = node.sessions.of(broker, node.epoch)
-    if session is not None and session.leaves_at is not None:
+    session = node.sessions.get_or_start(broker, node.epoch)
+    if session is not None and session.controlled_shutdown_offset is not None:
         # A controlled shutdown is in progress.
         lowest_offset = node.sessions.lowest_offset(node.pending.brokers, node.epoch)
-        if is_leader(node, broker.broker_id) or lowest_offset < session.leaves_at:
-            return BrokerControlState.LEAVING
-        return BrokerControlState.GONE
+        if is_leader(node, broker.broker_id) or lowest_offset < session.controlled_shutdown_offset:
+            return BrokerControlState.CONTROLLED_SHUTDOWN
+        return BrokerControlState.SHUTDOWN_NOW
 
     if request.want_shut_down:
         must_hand_over = was_leader and not broker.fenced and not request.want_fence
-        return BrokerControlState.LEAVING if must_hand_over else BrokerControlState.GONE
+        return BrokerControlState.CONTROLLED_SHUTDOWN if must_hand_over else BrokerControlState.SHUTDOWN_NOW
     if request.want_fence or (broker.fenced and not is_caught_up):
-        return BrokerControlState.OUT
-    return BrokerControlState.IN
+        return BrokerControlState.FENCED
+    return BrokerControlState.UNFENCED
 
 
 def _build_transition_records(
@@ -147,13 +150,13 @@ def _build_transition_records(
 ) -> Iterator[Message]:
     """Yield the records that move the broker to ``state``, including the partition changes."""
     # A broker that may shut down gets a fencing record even if it is already fenced.
-    if state is BrokerControlState.GONE or (state is BrokerControlState.OUT and not broker.fenced):
+    if state is BrokerControlState.SHUTDOWN_NOW or (state is BrokerControlState.FENCED and not broker.fenced):
         yield from handle_broker_fenced(node, broker.broker_id)
         yield fencing_record(broker, FENCED)
-    elif state is BrokerControlState.IN and broker.fenced:
+    elif state is BrokerControlState.UNFENCED and broker.fenced:
         yield fencing_record(broker, UNFENCED)
         yield from handle_broker_unfenced(node, broker.broker_id)
-    elif state is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
+    elif state is BrokerControlState.CONTROLLED_SHUTDOWN and not broker.in_controlled_shutdown:
         yield BrokerRegistrationChangeRecord(
             broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
         )

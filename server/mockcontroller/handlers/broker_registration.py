@@ -142,7 +142,7 @@ def _find_error(node: NodeState, request: BrokerRegistrationRequest) -> ErrorCod
     if (
         previous is not None
         and previous.incarnation_id != request.incarnation_id
-        and node.sessions.alive(previous, node.epoch)
+        and node.sessions.is_alive(previous, node.epoch)
     ):
         return ErrorCode.DUPLICATE_BROKER_REGISTRATION
     if request.is_migrating_zk_broker:

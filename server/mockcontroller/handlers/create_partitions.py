@@ -92,7 +92,7 @@ def _build_partition_records(node: NodeState, placer: ReplicaPlacer, topic: Crea
 
     replication_factor = len(partitions[0].replicas)
     if topic.assignments is None:
-        assignments = placer.place(current_count, added_count, replication_factor)
+        assignments = placer.place(first=current_count, partitions=added_count, replicas=replication_factor)
     else:
         assignments = [assignment.broker_ids for assignment in topic.assignments]
         if len(assignments) != added_count:

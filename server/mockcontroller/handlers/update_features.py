@@ -162,7 +162,7 @@ def _format_error(report: Report, *, dry_run: bool) -> str:
     if first.is_config:
         config_count = len(report.obstacles)
         noun = "config" if config_count == 1 else "configs"
-        prefix = first.update.refused(f"{config_count} {noun} would be against its rules: ")
+        prefix = first.update.format_rejection(f"{config_count} {noun} would be against its rules: ")
         reasons = [obstacle.found.reason for obstacle in report.obstacles]
         return _join_within_limit(reasons, separator="; ", prefix=prefix)
     if dry_run:

@@ -39,16 +39,20 @@ NEED_DATA: Final = None
 """What `Connection.next_request` returns while the next frame isn't complete."""
 
 _LENGTH = Struct(">i")
+"""The length prefix of a frame, an int32."""
 _LENGTH_BYTES = 4
 _HEAD = Struct(">i4s")
 """The start of every request: its length, and the four bytes of its API key and version."""
 _HEAD_BYTES = 8
 _KEY_AND_VERSION = Struct(">hh")
+"""The API key and the API version, both int16."""
 
 _LOCATED_FRAME_BYTES = 4096
 """Up to this frame size, a decode error names the invalid field, which takes a slow second pass."""
 
 _FIRST_FLEXIBLE_API_VERSIONS = 3
+_CLASSIC_HEADER_VERSION = 1
+_FLEXIBLE_HEADER_VERSION = 2
 
 _PROTOCOLS: tuple[tuple[bytes, str], ...] = (
     (b"\x16\x03", "TLS (a ClientHello), and this listener is plaintext"),
@@ -345,7 +349,7 @@ def read_unknown_api_versions(schema_set: SchemaSet, frame: bytes) -> Request:
     """Decode an ApiVersions request of an unsupported version. The body cannot be read, so it has defaults."""
     _, version = _KEY_AND_VERSION.unpack_from(frame, _LENGTH_BYTES)
     # The header is taken to be flexible if the version is too new, but not if it is negative.
-    header_version = 2 if version >= _FIRST_FLEXIBLE_API_VERSIONS else 1
+    header_version = _FLEXIBLE_HEADER_VERSION if version >= _FIRST_FLEXIBLE_API_VERSIONS else _CLASSIC_HEADER_VERSION
     header, offset = schema_set.decode_request_header(frame, header_version)
     return Request(header, header_version, ApiVersionsRequest(), len(frame) - offset)
 

@@ -54,7 +54,7 @@ async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tu
     assert access.tls is not None
     try:
         tls_stream = await with_tls(stream, access.tls)
-        if access.wants_login:
+        if access.requires_sasl:
             return tls_stream, ANONYMOUS
         certificate = tls_stream.getpeercert(binary_form=True)
         return tls_stream, access.principal_of(certificate)
@@ -104,13 +104,13 @@ async def _read_request_or_token(
     """Return the next request, or the next raw token if the SASL exchange expects a token."""
     while True:
         # The API key is checked first, so that a forbidden request is rejected without being decoded.
-        if connection.next_key is not None and not sasl_server.takes_token:
+        if connection.next_key is not None and not sasl_server.expects_raw_token:
             try:
                 sasl_server.check(connection.next_key)
             except NotAuthenticatedError as error:
                 raise HandshakeRejectedError(str(error)) from None
 
-        received = connection.next_token() if sasl_server.takes_token else connection.next_request()
+        received = connection.next_token() if sasl_server.expects_raw_token else connection.next_request()
         if isinstance(received, Closed):
             raise HandshakeRejectedError(received.reason, by_peer=received.by_peer)
         if received is not NEED_DATA:
@@ -130,7 +130,7 @@ async def _handle_request(context: RequestContext, sasl_server: SaslServer, hand
     if not isinstance(reply, Reply):
         reply = await reply
     if reply.outcome == "NONE":
-        sasl_server.versions_told()
+        sasl_server.record_api_versions()
     return reply
 
 

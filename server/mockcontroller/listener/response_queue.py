@@ -58,7 +58,7 @@ class ResponseQueue:
         self._waiting_for_next = False
 
     @property
-    def made_none(self) -> bool:
+    def is_unused(self) -> bool:
         """Whether no response has been queued or sent yet."""
         return not self._sent_any and not self.gathered
 
@@ -153,6 +153,9 @@ class ResponseQueue:
                 if not data:
                     break
                 bytes_left -= len(data)
+
+    # Released names.
+    made_none = is_unused
 
 
 async def close_stream(stream: trio.abc.Stream) -> None:

@@ -49,13 +49,17 @@ class OpenListener(NamedTuple):
         for listener in self.sockets:
             await listener.aclose()
 
-    def again(self) -> OpenListener:
+    def duplicate(self) -> OpenListener:
         """Return a duplicate of this listener, which stays open when this listener is closed.
 
         Connections that arrive in between wait in the backlog until the duplicate accepts them.
         """
         sockets = [listener.socket for listener in self.sockets if isinstance(listener, trio.SocketListener)]
         return self._replace(sockets=[trio.SocketListener(sock.dup()) for sock in sockets])
+
+    # Released names.
+    def again(self) -> OpenListener:
+        return self.duplicate()
 
 
 class SessionServer(Generic[S]):
@@ -83,7 +87,7 @@ class SessionServer(Generic[S]):
         """The number of open connections."""
         return len(self._sessions)
 
-    async def until_deserted(self) -> None:
+    async def wait_until_disconnected(self) -> None:
         """Return once no connection is open."""
         while self._sessions:
             await self._session_ended.park()
@@ -255,6 +259,9 @@ class SessionServer(Generic[S]):
             else:
                 session_nursery.start_soon(self._run_session, session)
 
+    # Released names.
+    until_deserted = wait_until_disconnected
+
 
 class Server(SessionServer["ClientSession"]):
     """Serves the clients of a controller, which may have several listeners.
@@ -278,7 +285,7 @@ class Server(SessionServer["ClientSession"]):
         self._on_request = on_request
         self._watch: SocketWatch | None = None
 
-    def answer_by(self, answer: AnswerFunction) -> None:
+    def set_request_handler(self, answer: AnswerFunction) -> None:
         """Route all further requests to ``answer``, including the requests of open connections.
 
         Initially, requests go to the controller's ``answer``.
@@ -287,7 +294,7 @@ class Server(SessionServer["ClientSession"]):
         for session in self._sessions:
             session.answer = answer
 
-    def hang_up(self, kind: ListenerKind) -> None:
+    def close_connections(self, kind: ListenerKind) -> None:
         """Close the connections to listeners of that kind after their pending responses. Clients may reconnect."""
         for session in self._sessions:
             if session.kind == kind:
@@ -318,10 +325,14 @@ class Server(SessionServer["ClientSession"]):
         if self._watch is None:
             from mockcontroller.listener.sockets import SocketWatch
 
-            self._watch = SocketWatch.made()
+            self._watch = SocketWatch.create_if_supported()
             if self._watch is not None:
                 background_nursery.start_soon(self._watch.run)
         return self._watch
+
+    # Released names.
+    answer_by = set_request_handler
+    hang_up = close_connections
 
 
 def _accept_nowait(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:

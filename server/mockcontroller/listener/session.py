@@ -156,7 +156,7 @@ class ClientSession:
     @property
     def is_new(self) -> bool:
         """Whether the client has neither authenticated nor sent a request."""
-        return self._client.principal == ANONYMOUS and self._awaited_request is None and self._responses.made_none
+        return self._client.principal == ANONYMOUS and self._awaited_request is None and self._responses.is_unused
 
     async def make_room(self, why: str) -> None:
         """Close the connection to make room for a new one, and return once it is closed."""
@@ -228,7 +228,7 @@ class ClientSession:
                     self._watch = None
                     self._client = self._client._replace(principal=principal)
 
-                if security.wants_login:
+                if security.requires_sasl:
                     sasl_session = await authenticate(
                         security, self._stream, self._connection, self._client, self._controller
                     )
@@ -400,7 +400,7 @@ class ClientSession:
         try:
             await self._parking_lot.park()
         finally:
-            watch.leave(self._descriptor)
+            watch.unwatch(self._descriptor)
 
         if isinstance(self._wake_reason, PeerGoneError):
             raise self._wake_reason
@@ -409,7 +409,7 @@ class ClientSession:
     def _wake(self, reason: _Pause | PeerGoneError) -> None:
         """Take the socket back from the watch, and wake the session's task."""
         assert self._watch is not None
-        self._watch.leave(self._descriptor)
+        self._watch.unwatch(self._descriptor)
         self._listening = False
         self._wake_reason = reason
         self._parking_lot.unpark()

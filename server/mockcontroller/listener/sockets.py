@@ -48,7 +48,7 @@ class SocketWatch:
         self._watched: dict[int, WatchedSocket] = {}
 
     @classmethod
-    def made(cls) -> Self | None:
+    def create_if_supported(cls) -> Self | None:
         """Create a watch, or return ``None`` if the system has no epoll."""
         return cls() if sys.platform == "linux" else None
 
@@ -60,7 +60,7 @@ class SocketWatch:
         self._epoll.register(descriptor, select.EPOLLIN)
         self._watched[descriptor] = watched
 
-    def leave(self, descriptor: int) -> None:
+    def unwatch(self, descriptor: int) -> None:
         """Stop watching the socket. Nothing happens if it isn't watched."""
         if self._watched.pop(descriptor, None) is not None:
             # The system removes a closed socket from the epoll by itself.
@@ -89,6 +89,10 @@ class SocketWatch:
                     watched.read(now)
                     unflushed.append(watched)
                 _send_responses(unflushed)
+
+    # Released names.
+    made = create_if_supported
+    leave = unwatch
 
 
 def _send_responses(sockets: list[WatchedSocket]) -> None:

@@ -34,7 +34,7 @@ class AclFilter(NamedTuple):
     operation: int = AclOperation.ANY
     permission: int = AclPermission.ANY
 
-    def exactly(self, prefix_lengths: Iterable[int]) -> Iterator[AclFilter]:
+    def expand_match(self, prefix_lengths: Iterable[int]) -> Iterator[AclFilter]:
         """Yield filters without MATCH that together find the same ACLs, each ACL once.
 
         ``prefix_lengths`` are the lengths of the prefixed patterns that exist.
@@ -50,6 +50,10 @@ class AclFilter(NamedTuple):
         for length in prefix_lengths:
             if length < len(self.name):
                 yield self._replace(pattern_type=PatternType.PREFIXED, name=self.name[:length])
+
+    # Released names.
+    def exactly(self, prefix_lengths: Iterable[int]) -> Iterator[AclFilter]:
+        return self.expand_match(prefix_lengths)
 
 
 class _Condition(NamedTuple):
@@ -86,7 +90,7 @@ class AclSearch:
     def matching(self, wanted: AclFilter) -> list[_Entry]:
         """Return the matching ACLs with their ids, in id order."""
         entries: list[_Entry] = []
-        for exact_filter in wanted.exactly(self._acls.prefix_lengths):
+        for exact_filter in wanted.expand_match(self._acls.prefix_lengths):
             entries += self._look_up(exact_filter)
         return sorted(entries, key=_get_id_number)
 
@@ -96,7 +100,7 @@ class AclSearch:
         It sees the ACLs as of this call, so the caller may serve other requests between patterns.
         """
         acls = self._acls.clone()
-        conditions = [_Condition.from_filter(exact_filter) for exact_filter in wanted.exactly(acls.prefix_lengths)]
+        conditions = [_Condition.from_filter(exact_filter) for exact_filter in wanted.expand_match(acls.prefix_lengths)]
 
         def is_match(acl: Acl) -> bool:
             return any(condition.matches(acl) for condition in conditions)

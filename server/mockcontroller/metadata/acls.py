@@ -150,7 +150,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         acls_by_caller = self._by_pattern.get(pattern, {})
         return chain.from_iterable(acls.items() for acls in acls_by_caller.values())
 
-    def about(self, resource_type: int, name: str) -> list[AclsByCaller]:
+    def list_for_resource(self, resource_type: int, name: str) -> list[AclsByCaller]:
         """Return the ACLs of each pattern that covers the resource.
 
         A literal ``*`` does not cover a longer name that begins with a star, which groups and transactional ids can
@@ -238,6 +238,9 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         return (self._by_id[acl_id].record(acl_id) for acl_id in self)
 
     REPLAYS: ClassVar = {"AccessControlEntryRecord": add, "RemoveAccessControlEntryRecord": remove}
+
+    # Released names.
+    about = list_for_resource
 
 
 def _decrement(counter: dict[T, int], item: T) -> None:

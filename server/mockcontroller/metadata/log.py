@@ -100,10 +100,10 @@ class InMemoryLog:
         self._batches: list[Batch] = []
         self._encoded: dict[int, bytes] = {}
         """The batches that were encoded so far, by base offset."""
-        self._begins: list[EpochOffset] = []
+        self._epoch_starts: list[EpochOffset] = []
         """Where each epoch begins, in ascending order."""
         if start_offset:
-            self._begins.append(EpochOffset(start_epoch, start_offset))
+            self._epoch_starts.append(EpochOffset(start_epoch, start_offset))
 
     @property
     def end_offset(self) -> int:
@@ -131,8 +131,8 @@ class InMemoryLog:
         return batch
 
     def _add(self, batch: Batch) -> None:
-        if not self._begins or batch.epoch > self._begins[-1].epoch:
-            self._begins.append(EpochOffset(batch.epoch, batch.base_offset))
+        if not self._epoch_starts or batch.epoch > self._epoch_starts[-1].epoch:
+            self._epoch_starts.append(EpochOffset(batch.epoch, batch.base_offset))
         self._batches.append(batch)
 
     def batch_start(self, offset: int) -> int:
@@ -159,8 +159,8 @@ class InMemoryLog:
         while self._batches and self._batches[-1].end_offset > end_offset:
             dropped_batch = self._batches.pop()
             self._encoded.pop(dropped_batch.base_offset, None)
-        while len(self._begins) > 1 and self._begins[-1].offset >= end_offset:
-            self._begins.pop()
+        while len(self._epoch_starts) > 1 and self._epoch_starts[-1].offset >= end_offset:
+            self._epoch_starts.pop()
 
     def fork(self, end_offset: int) -> InMemoryLog:
         """Return an independent log that begins with this log's batches up to ``end_offset``."""
@@ -176,24 +176,24 @@ class InMemoryLog:
         """Return whether a follower at this offset and epoch is before the start of this log."""
         if offset < self.start_offset:
             return True
-        return self.start_offset > 0 and epoch < self._begins[0].epoch
+        return self.start_offset > 0 and epoch < self._epoch_starts[0].epoch
 
     def end_of_epoch(self, epoch: int) -> EpochOffset:
         """Return the latest epoch that has records and is not after ``epoch``, with its end offset.
 
         If the log has only later epochs, the result is ``epoch`` itself, with the offset at which the log begins.
         """
-        if not self._begins:
+        if not self._epoch_starts:
             return EpochOffset(epoch, self.start_offset)
 
-        next_index = bisect_right(self._begins, epoch, key=attrgetter("epoch"))
+        next_index = bisect_right(self._epoch_starts, epoch, key=attrgetter("epoch"))
         if next_index == 0:
-            return EpochOffset(epoch, self._begins[0].offset)
+            return EpochOffset(epoch, self._epoch_starts[0].offset)
 
-        latest_epoch = self._begins[next_index - 1].epoch
-        if next_index == len(self._begins):
+        latest_epoch = self._epoch_starts[next_index - 1].epoch
+        if next_index == len(self._epoch_starts):
             return EpochOffset(latest_epoch, self.end_offset)
-        return EpochOffset(latest_epoch, self._begins[next_index].offset)
+        return EpochOffset(latest_epoch, self._epoch_starts[next_index].offset)
 
     def read(self, offset: int, end_offset: int, most_bytes: int, codec: SchemaSet) -> bytes | Callable[[], bytes]:
         """Return the encoded batches from the batch that holds ``offset`` up to ``end_offset``, for a fetch.

@@ -20,6 +20,11 @@ from kafkaproto.protocol.levels import (
 STATIC_CONFIGS_VERSION = 5
 """The draft KIP's RegisterBrokerRecord version with static configs. No Kafka release reads it."""
 
+# The versions of BrokerRegistrationChangeRecord that introduce each field.
+_CONTROLLED_SHUTDOWN_CHANGE_VERSION = 1
+_LOG_DIRS_CHANGE_VERSION = 2
+_CORDONED_LOG_DIRS_CHANGE_VERSION = 3
+
 _PARTITION_VERSIONS = ((ELIGIBLE_LEADER_REPLICAS_LEVEL, 2), (DIRECTORY_ASSIGNMENT_LEVEL, 1))
 
 _VERSIONS_BY_RECORD: Mapping[str, tuple[tuple[int, int], ...]] = {
@@ -50,10 +55,10 @@ def record_version(record: Message, metadata_version: int) -> int:
 def _select_registration_change_version(record: Message) -> int:
     """Return the lowest version of BrokerRegistrationChangeRecord that has the fields which the record sets."""
     if getattr(record, "cordoned_log_dirs", None) is not None:
-        return 3
+        return _CORDONED_LOG_DIRS_CHANGE_VERSION
     if getattr(record, "log_dirs", None):
-        return 2
+        return _LOG_DIRS_CHANGE_VERSION
     if getattr(record, "in_controlled_shutdown", 0):
-        return 1
+        return _CONTROLLED_SHUTDOWN_CHANGE_VERSION
     # Fencing and unfencing are always written in version 0, whatever the metadata.version.
     return 0

@@ -96,7 +96,7 @@ class ActiveController:
         self.trouble = ""
         """Why the active controller does not respond, or an empty string while it does."""
 
-    def note(self, trouble: str) -> None:
+    def report_failure(self, trouble: str) -> None:
         """Record and log why the active controller does not respond, unless the reason is unchanged."""
         if trouble != self.trouble:
             logger.warning("%s; looking for the active controller", trouble)
@@ -113,7 +113,7 @@ class ActiveController:
             self._connection = await self._open(active_address)
         return self._connection
 
-    async def leave(self) -> None:
+    async def disconnect(self) -> None:
         """Close the connection, if any. The next connection goes to whichever controller is active then."""
         if self._connection is not None:
             await self._connection.aclose()
@@ -127,7 +127,7 @@ class ActiveController:
             bootstrap_controllers=[str(controller) for controller in self._controllers],
             config=self._config,
             connect=self._connect,
-            on_retry=lambda error: self.note(str(error)),
+            on_retry=lambda error: self.report_failure(str(error)),
         ) as admin:
             try:
                 active = await admin.find_active_controller()
@@ -168,3 +168,7 @@ class ActiveController:
         if self._mocks_only:
             require_loopback(address)
         return await self._connector(address)
+
+    # Released names.
+    note = report_failure
+    leave = disconnect

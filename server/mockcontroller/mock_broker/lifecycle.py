@@ -131,7 +131,7 @@ class MockBroker:
             return ShutdownResult.NOT_LET_GO
         finally:
             with trio.CancelScope(shield=True):
-                await self._controller.leave()
+                await self._controller.disconnect()
 
     async def _register(self) -> ReadyInfo:
         timeout_s = self._settings.registration_timeout_ms / 1000
@@ -322,7 +322,7 @@ class MockBroker:
                     raise
                 reason = str(error)
 
-            self._controller.note(reason)
-            await self._controller.leave()
+            self._controller.report_failure(reason)
+            await self._controller.disconnect()
             await trio.sleep(backoff_s)
             backoff_s = min(backoff_s * 2, _RETRY_BACKOFF_MAX_S)

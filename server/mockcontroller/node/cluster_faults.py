@@ -41,7 +41,7 @@ class ClusterFaults:
         cluster = self._cluster
         for node in cluster.nodes.values():
             if not self.registry:
-                node.server.answer_by(node.handler.answer)
+                node.server.set_request_handler(node.handler.answer)
                 continue
             # Imported late, so that a cluster without active faults never loads the injector.
             from mockcontroller.faults.injector import FaultInjector
@@ -53,7 +53,7 @@ class ClusterFaults:
                 envelope_reader=node.controller,
                 proxied_ids=cluster.plan.proxied_ids,
             )
-            node.server.answer_by(injector.answer)
+            node.server.set_request_handler(injector.answer)
 
     def take_failed(self) -> list[str]:
         """Describe the required faults that failed since the last call, each with the reason."""

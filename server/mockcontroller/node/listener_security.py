@@ -37,12 +37,12 @@ def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any])
         raise OptionError("--tls-dir requires --tls auto")
 
     security_by_name = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
-    if users and not any(security.wants_login for security in security_by_name.values()):
+    if users and not any(security.requires_sasl for security in security_by_name.values()):
         raise OptionError("--sasl-user: no listener uses SASL according to listener.security.protocol.map")
     secured_listeners = {
         name: security
         for name, security in security_by_name.items()
-        if security.tls is not None or security.wants_login
+        if security.tls is not None or security.requires_sasl
     }
 
     if client_files is None:

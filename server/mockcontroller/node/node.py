@@ -122,7 +122,7 @@ class Node:
                     endpoint_of(listener.config) for listener in listeners if listener.config.kind == "controller"
                 ]
                 await self.controller.register_self(*controller_endpoints)
-                await self.controller.register_brokers(hang_up=partial(self.server.hang_up, "broker"))
+                await self.controller.register_brokers(hang_up=partial(self.server.close_connections, "broker"))
                 await self.server.serve(listeners, task_status=task_status)
                 nursery.cancel_scope.cancel()
         finally:

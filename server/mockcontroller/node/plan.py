@@ -273,12 +273,12 @@ def _load_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[tuple[N
 
     log_options = {name: options.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
     store = _open_store(options, log_options)
-    log_facts = store.settled
-    assert log_facts is not None, "a copied log is never empty"
+    log_settings = store.settled
+    assert log_settings is not None, "a copied log is never empty"
 
-    effective_options = {**options, **log_facts.shared(options), "cluster_id": store.config.cluster_id}
+    effective_options = {**options, **log_settings.build_shared_options(options), "cluster_id": store.config.cluster_id}
     nodes = _build_nodes(effective_options, listener_name)
-    return tuple(map(log_facts.adapt, nodes)), store
+    return tuple(map(log_settings.apply_log_settings, nodes)), store
 
 
 def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any]) -> Store:

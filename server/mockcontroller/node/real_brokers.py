@@ -85,7 +85,7 @@ class RealBrokers:
         timeout = READY_TIMEOUT_S + _TIMEOUT_PER_BROKER_S * len(self.brokers)
         deadline = trio.current_time() + timeout
         for broker in self.brokers:
-            while not await self._is_ready(broker):
+            while not await self._poll_readiness(broker):
                 self._check_all_alive()
                 if trio.current_time() > deadline:
                     raise RealBrokerError(_describe_failure(broker, f"is not ready after {timeout:.0f} s"))
@@ -145,7 +145,7 @@ class RealBrokers:
             broker.launch()
             _log.info("starting real broker %d (Kafka %s); its log is %s", node_id, config.version, broker.log_file)
 
-    async def _is_ready(self, broker: SupervisedBroker) -> bool:
+    async def _poll_readiness(self, broker: SupervisedBroker) -> bool:
         """Return whether a broker can serve clients. Once it is unfenced, this also sets its host and port."""
         registration = self._cluster.state.committed.brokers.get(broker.node_id)
         if registration is None or registration.fenced:
@@ -153,8 +153,10 @@ class RealBrokers:
         broker.host, broker.port = self._find_client_address(registration)
         if self._proxies is not None and not await self._proxies.can_connect(broker.node_id):
             return False
+        return await self._has_caught_up(registration)
 
-        # The broker must have replayed that all real brokers are unfenced, and that the mock's own brokers have left.
+    async def _has_caught_up(self, registration: BrokerRegistration) -> bool:
+        """Return whether a broker has replayed that all real brokers are unfenced, and that the mock's have left."""
         state = self._cluster.state
         unfenced_ids = {member.broker_id for member in state.committed.brokers.values() if not member.fenced}
         all_have_joined = unfenced_ids.issuperset(self._config.node_ids)
@@ -167,8 +169,8 @@ class RealBrokers:
         # The broker's last heartbeat may already report that offset. If not, the broker is asked directly.
         leader = self._cluster.nodes.get(self._cluster.active_id)
         if leader is not None:
-            session = leader.controller.state.sessions.of(registration, state.raft.epoch)
-            if session is not None and session.offset >= self._ready_offset:
+            session = leader.controller.state.sessions.get_or_start(registration, state.raft.epoch)
+            if session is not None and session.metadata_offset >= self._ready_offset:
                 return True
         settings = self._config.client_properties
         return await has_applied(settings, registration, self._ready_offset, state.committed.topics)
@@ -213,6 +215,7 @@ def _describe_failure(broker: SupervisedBroker, event: str) -> str:
     # Indented lines belong to stack traces.
     lines = [line for line in broker.log().splitlines() if line and not line[0].isspace()]
     errors = [line for line in lines if _is_error_line(line)]
+    # The first errors are the likeliest cause. Without any, the end of the log is the best evidence.
     excerpt = errors[:2] or broker.complaints()[-1:] or lines[-2:] or ["its log is empty"]
     cause = "; ".join(line[:_MAX_EXCERPT_LINE_LENGTH] for line in excerpt)
     return f"broker {broker.node_id} {event}: {cause}"

@@ -99,7 +99,7 @@ class RunningNodes:
         The sockets stay open so that no other program takes a port, and no connection attempt is rejected.
         """
         tasks = dict(self._tasks)
-        listeners = {node_id: tuple(map(OpenListener.again, task.listeners)) for node_id, task in tasks.items()}
+        listeners = {node_id: tuple(map(OpenListener.duplicate, task.listeners)) for node_id, task in tasks.items()}
         for task in tasks.values():
             await self._cancel_task(task)
         return listeners

@@ -24,8 +24,18 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import find_java, java_environment
 
 _PROGRAM = Path(__file__).with_name("InputValidator.java")
+
+_NODE_CONFIGS = b"N"
+_TOPIC_CONFIGS = b"T"
+_RECORD = b"R"
+_END_OF_RECORDS = b"E"
+
 _CONFIGS_HEADER = struct.Struct(">ci")
+"""The request's letter, and the int32 length of its JSON."""
 _RECORD_HEADER = struct.Struct(">cqi")
+"""The request's letter, the record's int64 position, and the int32 length of its value."""
+_RESPONSE_PREFIXES = (b'{"', b"[{", b"[]")
+"""How a line of JSON begins. A bracket alone would also match the JVM's log lines."""
 
 
 class Rejection(NamedTuple):
@@ -79,17 +89,17 @@ class InputValidator:
 
     def validate_node(self, configs: Mapping[str, str]) -> list[Rejection]:
         """Return a rejection for each invalid node config, or else for the first contradiction between values."""
-        return self._validate_configs(b"N", configs)
+        return self._validate_configs(_NODE_CONFIGS, configs)
 
     def validate_topic(self, configs: Mapping[str, str]) -> list[Rejection]:
         """Return the rejections of a topic's configs."""
-        return self._validate_configs(b"T", configs)
+        return self._validate_configs(_TOPIC_CONFIGS, configs)
 
     def replay(self, records: Iterable[tuple[int, bytes]]) -> list[Rejection]:
         """Replay records, each a position and a value. Returns the first rejection, if there is one."""
         for position, value in records:
-            self._write(_RECORD_HEADER.pack(b"R", position, len(value)) + value)
-        return self._request(b"E")
+            self._write(_RECORD_HEADER.pack(_RECORD, position, len(value)) + value)
+        return self._request(_END_OF_RECORDS)
 
     def _validate_configs(self, kind: bytes, configs: Mapping[str, str]) -> list[Rejection]:
         body = json.dumps(dict(configs)).encode()
@@ -106,14 +116,14 @@ class InputValidator:
             if flush:
                 self._process.stdin.flush()
         except OSError:
-            raise self._explain_exit([]) from None
+            raise self._explain_exit(lines=[]) from None
 
     def _read_response(self) -> Any:
         """Return the next line of JSON. Other lines are the JVM's own output."""
         assert self._process.stdout is not None
         other_lines = []
         for line in self._process.stdout:
-            if line.startswith((b'{"', b"[{", b"[]")):
+            if line.startswith(_RESPONSE_PREFIXES):
                 return json.loads(line)
             other_lines.append(line.decode(errors="replace").strip())
         raise self._explain_exit(other_lines)

@@ -3,30 +3,54 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from mockcontroller.real_kafka.distribution import parse_version
 
 _TOOLS = "org.apache.kafka.tools"
 
-# For each script, newest first: the first release that uses a class, and that class.
-_MAIN_CLASSES: Mapping[str, Sequence[tuple[tuple[int, int], str]]] = {
-    "kafka-cluster": (((3, 7), f"{_TOOLS}.ClusterTool"),),
-    "kafka-features": (((3, 7), f"{_TOOLS}.FeatureCommand"),),
-    "kafka-metadata-quorum": (((3, 7), f"{_TOOLS}.MetadataQuorumCommand"),),
-    "kafka-configs": (((4, 4), f"{_TOOLS}.ConfigCommand"), ((3, 7), "kafka.admin.ConfigCommand")),
-    "kafka-acls": (((4, 0), f"{_TOOLS}.AclCommand"), ((3, 7), "kafka.admin.AclCommand")),
-    "kafka-storage": (((3, 3), "kafka.tools.StorageTool"),),
-    "kafka-dump-log": (((4, 3), f"{_TOOLS}.DumpLogSegments"), ((3, 7), "kafka.tools.DumpLogSegments")),
-    "kafka-topics": (((3, 7), f"{_TOOLS}.TopicCommand"),),
-    "kafka-get-offsets": (((3, 7), f"{_TOOLS}.GetOffsetShell"),),
-    "kafka-console-producer": (((4, 0), f"{_TOOLS}.ConsoleProducer"), ((3, 7), "kafka.tools.ConsoleProducer")),
-    "kafka-console-consumer": (((3, 8), f"{_TOOLS}.consumer.ConsoleConsumer"), ((3, 7), "kafka.tools.ConsoleConsumer")),
-    "kafka-consumer-groups": (
-        ((3, 8), f"{_TOOLS}.consumer.group.ConsumerGroupCommand"),
-        ((3, 7), "kafka.admin.ConsumerGroupCommand"),
-    ),
-    "kafka-leader-election": (((3, 7), f"{_TOOLS}.LeaderElectionCommand"),),
-    "kafka-server-start": (((3, 3), "kafka.Kafka"),),
+
+class _MainClass(NamedTuple):
+    """A Java class, and the major and minor version of the first release whose script runs it."""
+
+    name: str
+    since: tuple[int, int]
+
+
+# The classes of each script, newest first.
+_MAIN_CLASSES: Mapping[str, Sequence[_MainClass]] = {
+    "kafka-cluster": [_MainClass(f"{_TOOLS}.ClusterTool", since=(3, 7))],
+    "kafka-features": [_MainClass(f"{_TOOLS}.FeatureCommand", since=(3, 7))],
+    "kafka-metadata-quorum": [_MainClass(f"{_TOOLS}.MetadataQuorumCommand", since=(3, 7))],
+    "kafka-configs": [
+        _MainClass(f"{_TOOLS}.ConfigCommand", since=(4, 4)),
+        _MainClass("kafka.admin.ConfigCommand", since=(3, 7)),
+    ],
+    "kafka-acls": [
+        _MainClass(f"{_TOOLS}.AclCommand", since=(4, 0)),
+        _MainClass("kafka.admin.AclCommand", since=(3, 7)),
+    ],
+    "kafka-storage": [_MainClass("kafka.tools.StorageTool", since=(3, 3))],
+    "kafka-dump-log": [
+        _MainClass(f"{_TOOLS}.DumpLogSegments", since=(4, 3)),
+        _MainClass("kafka.tools.DumpLogSegments", since=(3, 7)),
+    ],
+    "kafka-topics": [_MainClass(f"{_TOOLS}.TopicCommand", since=(3, 7))],
+    "kafka-get-offsets": [_MainClass(f"{_TOOLS}.GetOffsetShell", since=(3, 7))],
+    "kafka-console-producer": [
+        _MainClass(f"{_TOOLS}.ConsoleProducer", since=(4, 0)),
+        _MainClass("kafka.tools.ConsoleProducer", since=(3, 7)),
+    ],
+    "kafka-console-consumer": [
+        _MainClass(f"{_TOOLS}.consumer.ConsoleConsumer", since=(3, 8)),
+        _MainClass("kafka.tools.ConsoleConsumer", since=(3, 7)),
+    ],
+    "kafka-consumer-groups": [
+        _MainClass(f"{_TOOLS}.consumer.group.ConsumerGroupCommand", since=(3, 8)),
+        _MainClass("kafka.admin.ConsumerGroupCommand", since=(3, 7)),
+    ],
+    "kafka-leader-election": [_MainClass(f"{_TOOLS}.LeaderElectionCommand", since=(3, 7))],
+    "kafka-server-start": [_MainClass("kafka.Kafka", since=(3, 3))],
 }
 
 
@@ -39,8 +63,8 @@ def main_class(tool: str, version: str) -> str:
     if classes is None:
         raise ValueError(f"unknown Kafka tool: {tool!r} (known: {', '.join(sorted(_MAIN_CLASSES))})")
     major, minor, _ = parse_version(version)
-    for first_release, class_name in classes:
-        if (major, minor) >= first_release:
-            return class_name
-    oldest_major, oldest_minor = min(first_release for first_release, _ in classes)
+    for candidate in classes:
+        if (major, minor) >= candidate.since:
+            return candidate.name
+    oldest_major, oldest_minor = min(candidate.since for candidate in classes)
     raise ValueError(f"Kafka {version} is too old: {tool} is supported from {oldest_major}.{oldest_minor} on")

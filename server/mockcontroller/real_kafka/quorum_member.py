@@ -42,13 +42,19 @@ HEARTBEAT_INTERVAL_MS = 2_000
 _MIN_RESPONSE_BYTES = LENGTH_BYTES + 4
 """The length and the correlation id."""
 
+_DEFAULT_REPLICATION_FACTOR = 3
+_HEARTBEATS_PER_SESSION = 4
+_FIRST_RELEASE_WITH_DYNAMIC_QUORUM = (3, 9)
+_FIRST_VERSION_WITH_ENDPOINT_TYPE = 1
+"""The version of DescribeCluster from which it can list controllers."""
+
 M = TypeVar("M", bound=Message)
 
 
 def size_internal_topics(brokers: int) -> dict[str, str]:
     """Return the replication settings of internal topics for that many brokers: Kafka's defaults from three on."""
-    replicas = str(min(brokers, 3))
-    min_isr = "2" if brokers >= 3 else "1"
+    replicas = str(min(brokers, _DEFAULT_REPLICATION_FACTOR))
+    min_isr = "2" if brokers >= _DEFAULT_REPLICATION_FACTOR else "1"
     return {
         "offsets.topic.replication.factor": replicas,
         "transaction.state.log.replication.factor": replicas,
@@ -62,8 +68,10 @@ OF_ONE_BROKER: Mapping[str, str] = {**size_internal_topics(1), "group.initial.re
 """The properties with which one broker is enough, and a group does not wait for more members."""
 
 MANAGED_PROPERTIES = re.compile(
-    r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
-    r"bootstrap\.servers)|log\.dirs?|metadata\.log\.dir"
+    r"process\.roles|node\.id|broker\.id"
+    r"|.*listeners?(\..*)?|security\.inter\.broker\.protocol"
+    r"|controller\.quorum\.(voters|bootstrap\.servers)"
+    r"|log\.dirs?|metadata\.log\.dir"
 )
 """Properties that are always replaced: identity, listeners, directories and quorum."""
 
@@ -115,6 +123,7 @@ def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = No
     except ClientError as error:
         raise NodeFailedError(f"cannot find the leader: {error}") from None
     assert cluster.cluster_id is not None, "DescribeCluster always has one"
+
     # Before 3.9, DescribeQuorum has neither addresses nor listener names.
     endpoints = {node_id: listeners[0] for node_id, listeners in quorum.endpoints.items() if listeners}
     addresses = {node.id: node.address for node in cluster.nodes}
@@ -123,20 +132,27 @@ def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = No
     for node_id, address in addresses.items():
         if address.is_wildcard:
             addresses[node_id] = Address(leader.host, address.port)
-    voters = [voter.replica_id for voter in quorum.voters if voter.replica_id in addresses]
+
+    voter_ids = [voter.replica_id for voter in quorum.voters if voter.replica_id in addresses]
     listener = next((endpoint.listener for endpoint in endpoints.values()), "CONTROLLER")
     # Only dynamic voters have directory ids. A static 3.9 quorum may report kraft.version 1.
     if quorum.voters[0].directory_id.int:
         found_by = ("controller.quorum.bootstrap.servers", bootstrap_controller)
     else:
-        found_by = ("controller.quorum.voters", ",".join(f"{node_id}@{addresses[node_id]}" for node_id in voters))
-    return Quorum(cluster.cluster_id, frozenset(voters), leader.address, listener, found_by)
+        found_by = ("controller.quorum.voters", ",".join(f"{node_id}@{addresses[node_id]}" for node_id in voter_ids))
+    return Quorum(
+        cluster_id=cluster.cluster_id,
+        voter_ids=frozenset(voter_ids),
+        active=leader.address,
+        listener=listener,
+        found_by=found_by,
+    )
 
 
 def send_request(address: Address, request: Message, version: int, answer: type[M]) -> M:
     """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no response comes."""
-    key = request.schema().api_key
-    assert key is not None
+    api_key = request.schema().api_key
+    assert api_key is not None
     with socket.create_connection((address.host, address.port), timeout=ANSWER_TIMEOUT_S) as connection:
         connection.sendall(kafkaproto.encode_request(request, version, correlation_id=1, client_id="real-kafka"))
         with connection.makefile("rb") as stream:
@@ -144,7 +160,7 @@ def send_request(address: Address, request: Message, version: int, answer: type[
             frame = length + stream.read(int.from_bytes(length, "big"))
     if len(frame) < _MIN_RESPONSE_BYTES:
         raise EOFError(f"{address} closed the connection")
-    response = kafkaproto.decode_response(frame, key, version).body
+    response = kafkaproto.decode_response(frame, api_key, version).body
     assert isinstance(response, answer)
     return response
 
@@ -158,7 +174,7 @@ class _Mock(Protocol):
 
 def choose_heartbeat_interval_ms(session_timeout_ms: int) -> int:
     """Return a heartbeat interval that keeps a session of that length alive."""
-    return max(1, min(HEARTBEAT_INTERVAL_MS, session_timeout_ms // 4))
+    return max(1, min(HEARTBEAT_INTERVAL_MS, session_timeout_ms // _HEARTBEATS_PER_SESSION))
 
 
 def join_mock(
@@ -206,7 +222,7 @@ class JoiningNode(RealNode):
                 f"--node-id {node_id}: a voter of the quorum has this id. Start mock-controller with a --node-id that "
                 "no node of the cluster has"
             )
-        if not quorum.is_static and parse_version(version) < (3, 9):
+        if not quorum.is_static and parse_version(version) < _FIRST_RELEASE_WITH_DYNAMIC_QUORUM:
             raise ValueError(
                 f"Kafka {version} can join only a static quorum; start mock-controller with --quorum static"
             )
@@ -269,7 +285,9 @@ class JoiningNode(RealNode):
             send_request(own_address, ApiVersionsRequest(), version=0, answer=ApiVersionsResponse)
             address = self.quorum.active
             request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
-        response = send_request(address, request, version=1, answer=DescribeClusterResponse)
+        response = send_request(
+            address, request, version=_FIRST_VERSION_WITH_ENDPOINT_TYPE, answer=DescribeClusterResponse
+        )
         if response.error_code:
             return f"DescribeCluster returns {ErrorCode(response.error_code).name}"
         listed_ids = [node.broker_id for node in response.brokers]

@@ -18,7 +18,8 @@ POLL_S = 0.2
 
 
 def build_command(owner_pid: int, directory: os.PathLike[str], command: list[str]) -> list[str]:
-    """The command line that runs ``command`` under this script."""
+    """Return the command line that runs ``command`` under this script."""
+    # The script needs only the standard library, so -I and -S keep the environment and site packages out.
     return [sys.executable, "-I", "-S", __file__, str(owner_pid), os.fspath(directory), *command]
 
 
@@ -40,4 +41,4 @@ def supervise(owner_pid: int, directory: str, command: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    supervise(int(sys.argv[1]), sys.argv[2], sys.argv[3:])
+    supervise(owner_pid=int(sys.argv[1]), directory=sys.argv[2], command=sys.argv[3:])

@@ -46,7 +46,9 @@ class Followers:
         self._by_replica: dict[tuple[int, uuid.UUID], Follower] = {}
         """The followers by replica id and directory id, ordered by their last fetch, oldest first."""
 
-    def fetched(self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int) -> None:
+    def record_fetch(
+        self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int
+    ) -> None:
         """Record a fetch from ``end_offset``, which must be an offset of the leader's log."""
         key = (replica_id, directory_id)
         # Removing the follower and adding it again moves it to the end.
@@ -87,3 +89,6 @@ class Followers:
     def clear(self) -> None:
         """Forget all followers, when a new epoch begins."""
         self._by_replica.clear()
+
+    # Released names.
+    fetched = record_fetch

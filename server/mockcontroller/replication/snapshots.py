@@ -61,7 +61,7 @@ class Snapshots:
                 return snapshot
         return None
 
-    def take(self, image: Image, epoch: int, timestamp: int) -> SnapshotId:
+    def set_latest(self, image: Image, epoch: int, timestamp: int) -> SnapshotId:
         """Make the image the latest snapshot, and return its id. ``epoch`` and ``timestamp`` are of its last record."""
         from kafkaproto.records.snapshot import SnapshotId
 
@@ -109,6 +109,9 @@ class Snapshots:
             return (source / snapshot.file_name).open("rb")
         except FileNotFoundError:
             return None
+
+    # Released names.
+    take = set_latest
 
 
 def _write_temporary_snapshot(source: InitialImage, codec: SchemaSet) -> BinaryIO:

@@ -3,7 +3,7 @@
 These are its rules in Kafka 4.0 to 4.4:
 
 * A super user may do everything.
-* An ACL covers the resource if it has the resource's name, a prefix of it, or ``*`` (see ``Acls.about``).
+* An ACL covers the resource if it has the resource's name, a prefix of it, or ``*`` (see ``Acls.list_for_resource``).
 * Such an ACL matches if it names the principal or ``User:*``, and the host, a range that contains the host (from 4.4
   on) or ``*``.
 * An ACL that denies the operation, or ALL, takes precedence over every ACL that allows it.
@@ -82,7 +82,7 @@ class StandardAuthorizer:
         if requester.principal in self.super_users:
             return Decision(allowed=True, reason="a super user")
 
-        acls_per_pattern = acls.about(resource.resource_type, resource.name)
+        acls_per_pattern = acls.list_for_resource(resource.resource_type, resource.name)
         if not acls_per_pattern:
             return Decision(allowed=self.allow_everyone_if_no_acl_found, reason="no ACL matches the resource")
 

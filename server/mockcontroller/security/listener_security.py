@@ -108,7 +108,7 @@ class ListenerSecurity:
         self._mechanisms = self._configure_mechanisms() if listener.protocol.startswith("SASL_") else {}
 
     @property
-    def wants_login(self) -> bool:
+    def requires_sasl(self) -> bool:
         """Whether SASL authentication is required."""
         return bool(self._mechanisms)
 
@@ -201,6 +201,9 @@ class ListenerSecurity:
             keys = ScramKeys.of_password(passwords[user], mechanism_code)
             self._derived_keys[user, mechanism_code] = keys
         return keys
+
+    # Released names.
+    wants_login = requires_sasl
 
 
 def _reject_unsupported_settings(settings: Mapping[str, str]) -> None:

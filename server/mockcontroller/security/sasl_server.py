@@ -94,7 +94,7 @@ class SaslServer:
         return self._exchange is not None
 
     @property
-    def takes_token(self) -> bool:
+    def expects_raw_token(self) -> bool:
         """Whether the next frame is a raw token, which goes to `answer_token`."""
         return self._exchange is not None and not self._uses_authenticate_requests
 
@@ -110,7 +110,7 @@ class SaslServer:
         if self._has_sent_api_versions:
             raise NotAuthenticatedError("it sent ApiVersions twice before authenticating")
 
-    def versions_told(self) -> None:
+    def record_api_versions(self) -> None:
         """Record a successful ApiVersions response."""
         self._has_sent_api_versions = True
 
@@ -198,3 +198,7 @@ class SaslServer:
 
     def _describe_failure(self, error: InvalidCredentialsError) -> str:
         return f"its {self._mechanism_name} authentication failed: {error}"
+
+    # Released names.
+    versions_told = record_api_versions
+    takes_token = expects_raw_token

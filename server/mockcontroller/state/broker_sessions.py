@@ -10,27 +10,37 @@ from collections.abc import Callable, Iterable, Iterator
 
 import trio
 
+from kafkaproto._compat import alias_attribute
 from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
+
+_NO_OFFSET = -1
+_NO_EPOCH = -1
 
 
 class Session:
     """The last heartbeat of one broker."""
 
-    __slots__ = ("heard", "leaves_at", "offset")
+    __slots__ = ("controlled_shutdown_offset", "last_heartbeat_time", "metadata_offset")
 
     def __init__(self, heard: float) -> None:
-        self.heard = heard
-        """The time of the last heartbeat, on trio's clock."""
-        self.offset = -1
+        self.last_heartbeat_time = heard
+        """In seconds, on trio's clock."""
+        self.metadata_offset = _NO_OFFSET
         """The offset of the last metadata record that the broker has read."""
-        self.leaves_at: int | None = None
+        self.controlled_shutdown_offset: int | None = None
         """During a controlled shutdown, the offset that all other brokers must read before this broker may stop."""
+
+    # Released names.
+    heard = alias_attribute("last_heartbeat_time")
+    leaves_at = alias_attribute("controlled_shutdown_offset")
+    offset = alias_attribute("metadata_offset")
 
 
 class BrokerSessions:
     """Tracks the broker sessions of the current leader epoch.
 
-    The ``epoch`` parameter of the methods is the leader epoch. All sessions end when it changes.
+    The ``epoch`` parameter of the methods is the leader epoch, never a broker epoch. Sessions are updated lazily: the
+    first lookup in a new leader epoch ends all sessions, and every query starts the missing ones (see `get_or_start`).
 
     Sessions are measured by the clock of the event loop, since a wall clock that is set ahead would end them all.
     """
@@ -49,38 +59,38 @@ class BrokerSessions:
         self.timeout_s = timeout_s
         self._never_expires = never_over
         self._is_absent = is_absent
-        self._leader_epoch = -1
+        self._leader_epoch = _NO_EPOCH
         self._sessions: dict[tuple[int, int], Session] = {}
         """The sessions by broker id and broker epoch."""
 
-    def touch(self, broker: BrokerRegistration, epoch: int, offset: int) -> Session:
+    def record_heartbeat(self, broker: BrokerRegistration, epoch: int, offset: int) -> Session:
         """Record a heartbeat with the broker's metadata offset, and return the broker's session."""
-        self._enter_epoch(epoch)
+        self._clear_if_leader_changed(leader_epoch=epoch)
         now = trio.current_time()
         session = self._sessions.setdefault((broker.broker_id, broker.epoch), Session(now))
-        session.heard = now
-        session.offset = offset
+        session.last_heartbeat_time = now
+        session.metadata_offset = offset
         return session
 
     def extend(self, broker: BrokerRegistration) -> None:
         """Restart the timeout of the broker's session, if it has one."""
         session = self._sessions.get((broker.broker_id, broker.epoch))
         if session is not None:
-            session.heard = trio.current_time()
+            session.last_heartbeat_time = trio.current_time()
 
-    def alive(self, broker: BrokerRegistration, epoch: int) -> bool:
+    def is_alive(self, broker: BrokerRegistration, epoch: int) -> bool:
         """Return whether the broker needs no session, or has a session that has not expired."""
-        session = self.of(broker, epoch)
+        session = self.get_or_start(broker, epoch)
         if self._never_expires(broker):
             return True
         return session is not None and self._compute_seconds_left(session) > 0
 
-    def of(self, broker: BrokerRegistration, epoch: int) -> Session | None:
-        """Return the broker's session, or ``None`` if it has none.
+    def get_or_start(self, broker: BrokerRegistration, epoch: int) -> Session | None:
+        """Return the broker's session, and start one for an unfenced broker that is expected to send heartbeats.
 
-        If an unfenced broker is expected to send heartbeats but has no session yet, this call starts one.
+        Returns ``None`` for any other broker without a session.
         """
-        self._enter_epoch(epoch)
+        self._clear_if_leader_changed(leader_epoch=epoch)
         key = (broker.broker_id, broker.epoch)
         if not broker.fenced and key not in self._sessions and not self._is_absent(broker):
             self._sessions[key] = Session(trio.current_time())
@@ -89,15 +99,15 @@ class BrokerSessions:
     def lowest_offset(self, brokers: Brokers, epoch: int) -> float:
         """Return the lowest metadata offset of the active brokers, or infinity if none of them has a session."""
         offsets = (
-            session.offset
+            session.metadata_offset
             for broker, session in self._iter_sessions(brokers, epoch)
-            if not broker.fenced and session.leaves_at is None
+            if not broker.fenced and session.controlled_shutdown_offset is None
         )
         return min(offsets, default=float("inf"))
 
     def list_absent(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """Return the unfenced brokers that have no session."""
-        return [broker for broker in brokers.values() if not broker.fenced and self.of(broker, epoch) is None]
+        return [broker for broker in brokers.values() if not broker.fenced and self.get_or_start(broker, epoch) is None]
 
     def list_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """Return the brokers whose sessions have expired, whether they are fenced or not."""
@@ -121,19 +131,24 @@ class BrokerSessions:
         return min((self._compute_seconds_left(session) for _, session in sessions), default=None)
 
     def _compute_seconds_left(self, session: Session) -> float:
-        return max(session.heard + self.timeout_s - trio.current_time(), 0.0)
+        return max(session.last_heartbeat_time + self.timeout_s - trio.current_time(), 0.0)
 
-    def _iter_sessions(self, brokers: Brokers, epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
+    def _iter_sessions(self, brokers: Brokers, leader_epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
         """Yield each broker that has a session which can expire, with that session."""
         for broker in brokers.values():
             if self._never_expires(broker):
                 continue
-            session = self.of(broker, epoch)
+            session = self.get_or_start(broker, leader_epoch)
             if session is not None:
                 yield broker, session
 
-    def _enter_epoch(self, epoch: int) -> None:
+    def _clear_if_leader_changed(self, leader_epoch: int) -> None:
         """End all sessions if the leader epoch has changed."""
-        if epoch != self._leader_epoch:
-            self._leader_epoch = epoch
+        if leader_epoch != self._leader_epoch:
+            self._leader_epoch = leader_epoch
             self._sessions.clear()
+
+    # Released names.
+    alive = is_alive
+    of = get_or_start
+    touch = record_heartbeat

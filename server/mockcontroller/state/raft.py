@@ -286,7 +286,7 @@ class Raft:
     ) -> None:
         """Record a remote node's fetch offset."""
         leader_end_offset = self.log.end_offset
-        self.replication.followers.fetched(replica_id, directory_id, offset, leader_end_offset, now_ms)
+        self.replication.followers.record_fetch(replica_id, directory_id, offset, leader_end_offset, now_ms)
         self.record_voter_contact(replica_id, directory_id, voters)
 
     def record_voter_contact(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:

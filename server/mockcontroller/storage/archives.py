@@ -30,6 +30,7 @@ MAX_MEMBERS = 100_000
 
 _ZIP_MAGIC = b"PK"
 _MAX_LISTED_PATHS = 5
+_MAX_TRAILER_BYTES = 1024 * 1024
 
 _DAMAGE_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError)
 _ADVICE = f"archive only {META_PROPERTIES_FILE} and {METADATA_PARTITION}, or unpack it first"
@@ -66,6 +67,7 @@ class Unpacked:
         """Replace the temporary paths in a message by the path of the source."""
         root = re.escape(str(self.root))
         file_name = re.escape(self._source.name)
+        # Matches the root, the partition in it, or the copied snapshot in the partition.
         temporary_path = f"{root}(?:/{METADATA_PARTITION}(?:/{file_name})?)?"
         # A replacement string would have its backslashes read as escapes.
         return re.sub(temporary_path, lambda _: str(self._source), text)
@@ -177,7 +179,7 @@ def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
     # tarfile stops silently at a truncated header, which would lose the newest segments.
     assert tar.fileobj is not None
     tar.fileobj.seek(tar.offset)
-    trailer = tar.fileobj.read(1024 * 1024)
+    trailer = tar.fileobj.read(_MAX_TRAILER_BYTES)
     end_marker = bytes(tarfile.BLOCKSIZE)
     if not trailer.startswith(end_marker):
         raise EOFError("the end marker is missing")

@@ -40,27 +40,27 @@ def open_copy(builder: StoreBuilder) -> Store:
         if option in builder.node_options and option != "voters":
             raise _build_conflict_error(option, options)
 
-    source, loaded = _load_source(builder)
-    effective = EffectiveOptions.of(source, loaded)
-    ignored_options = effective.unheard(builder.node_options)
+    source, load_result = _load_source(builder)
+    effective = EffectiveOptions.of(source, load_result)
+    ignored_options = effective.list_ignored_options(builder.node_options)
     if ignored_options:
         raise _build_conflict_error(ignored_options[0], options)
 
-    config = effective.config(builder.node_options)
+    config = effective.build_config(builder.node_options)
     # A node that the cluster does not know becomes its only voter, unless the options name other voters.
-    if effective.lacks(config.node_id) and config.voters == effective.voters:
+    if effective.is_unknown_node(config.node_id) and config.voters == effective.voters:
         logger.info("node %d takes the place of the voters %s", config.node_id, ", ".join(map(str, effective.voters)))
-        effective = effective.led_by(config.node_id, random_uuid(builder.random))
-        config = effective.config(builder.node_options)
+        effective = effective.replace_voters(config.node_id, random_uuid(builder.random))
+        config = effective.build_config(builder.node_options)
     if config.cluster_id is None:
         config = builder.ensure_cluster_id(config)
         _warn_about_generated_cluster_id(config, source, options)
     effective.check_voter(config)
 
-    log_load_result(f"copied {source.partition}, which is left as it is", loaded, source)
+    log_load_result(f"copied {source.partition}, which is left as it is", load_result, source)
     if options.data_dir is None:
-        return builder.build(config, effective, loaded, InMemoryLog(loaded.end_offset, loaded.epoch))
-    return _write_copy(builder, config, effective, loaded, target=options.data_dir)
+        return builder.build(config, effective, load_result, InMemoryLog(load_result.end_offset, load_result.epoch))
+    return _write_copy(builder, config, effective, load_result, target=options.data_dir)
 
 
 def _build_conflict_error(option: str, options: StorageOptions) -> OptionError:
@@ -72,20 +72,20 @@ def _load_source(builder: StoreBuilder) -> tuple[MetadataDirectory, LoadResult]:
     """Load the other cluster's metadata, without its addresses and without an open transaction."""
     unknown_records = _prepare_unknown_records(builder.options.schemas)
     if builder.options.source is None:
-        source, loaded = _load_running_cluster(builder, unknown_records)
+        source, load_result = _load_running_cluster(builder, unknown_records)
     else:
         source = MetadataDirectory.find(builder.options.source)
-        loaded = _load_directory(builder, source, unknown_records)
+        load_result = _load_directory(builder, source, unknown_records)
     for line in unknown_records.lines():
         logger.warning("%s", line)
 
-    if loaded.end_offset == 0:
+    if load_result.end_offset == 0:
         raise DirectoryError(source.root, "was formatted, but no node has run on it: its log is empty")
-    if loaded.image.in_transaction:
+    if load_result.image.in_transaction:
         logger.info("the log of %s ends inside a transaction, whose leader is gone: it is aborted", source.root)
-        loaded.image.abort_transaction()
-    loaded.image.leave_addresses_out()
-    return source, loaded
+        load_result.image.abort_transaction()
+    load_result.image.leave_addresses_out()
+    return source, load_result
 
 
 def _prepare_unknown_records(schemas_path: Path | None) -> UnknownRecords:
@@ -157,7 +157,7 @@ def _warn_about_generated_cluster_id(config: NodeConfig, source: MetadataDirecto
 
 
 def _write_copy(
-    builder: StoreBuilder, config: NodeConfig, effective: EffectiveOptions, loaded: LoadResult, *, target: Path
+    builder: StoreBuilder, config: NodeConfig, effective: EffectiveOptions, load_result: LoadResult, *, target: Path
 ) -> Store:
     """Write the copy into a data directory as a snapshot.
 
@@ -170,19 +170,21 @@ def _write_copy(
     marker.touch(mode=0o600)
 
     partition = create_partition(target)
-    write_snapshot(partition, loaded.image, epoch=loaded.epoch, timestamp=loaded.timestamp, codec=builder.codec)
-    directory_id = _find_directory_id(config.node_id, effective.directory, loaded)
+    write_snapshot(
+        partition, load_result.image, epoch=load_result.epoch, timestamp=load_result.timestamp, codec=builder.codec
+    )
+    directory_id = _find_directory_id(config.node_id, effective.directory, load_result)
     meta = builder.write_meta(target, config, directory_id)
-    log = builder.open_disk_log(partition, config, loaded, start_offset=loaded.end_offset)
+    log = builder.open_disk_log(partition, config, load_result, start_offset=load_result.end_offset)
 
     marker.unlink()
     sync_directory(target)
-    return builder.build(config, effective, loaded, log, meta)
+    return builder.build(config, effective, load_result, log, meta)
 
 
-def _find_directory_id(node_id: int, source: MetadataDirectory, loaded: LoadResult) -> uuid.UUID | None:
+def _find_directory_id(node_id: int, source: MetadataDirectory, load_result: LoadResult) -> uuid.UUID | None:
     """Return the directory id that the node has in the copied cluster, since a voter is known by both ids."""
-    voter_directories = list_voter_directories(loaded)
+    voter_directories = list_voter_directories(load_result)
     if node_id in voter_directories:
         return voter_directories[node_id]
     if source.meta is not None and source.meta.node_id == node_id:

@@ -71,24 +71,24 @@ def _begin_log(builder: StoreBuilder, directory: MetadataDirectory, path: Path) 
 
 def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
     checkpointed_epochs = directory.leader_epochs()
-    loaded = builder.load(directory)
-    has_finalized_features = loaded.image.features.epoch >= 0
+    load_result = builder.load(directory)
+    has_finalized_features = load_result.image.features.epoch >= 0
     if not has_finalized_features:
-        _adopt_formatted_version(builder, directory, loaded.image)
-    effective = EffectiveOptions.of(directory, loaded)
-    config = builder.ensure_cluster_id(effective.config(builder.node_options))
+        _adopt_formatted_version(builder, directory, load_result.image)
+    effective = EffectiveOptions.of(directory, load_result)
+    config = builder.ensure_cluster_id(effective.build_config(builder.node_options))
     real_voters = directory.real_voters()
     # With real voters this node need not be a voter: one of them may lead, and this node reports it.
     if not real_voters:
         effective.check_voter(config)
-    _check_directory_id(directory, loaded)
+    _check_directory_id(directory, load_result)
 
     # All checks come before this line, and all changes to the directory after it.
     meta = _ensure_meta(builder, directory, config)
-    start_offset = align(directory, loaded)
+    start_offset = align(directory, load_result)
     remove_leftovers(directory)
-    log_load_result(f"continuing {directory.partition}", loaded, directory)
-    ignored_flags = [flag(option) for option in effective.unheard(builder.node_options)]
+    log_load_result(f"continuing {directory.partition}", load_result, directory)
+    ignored_flags = [flag(option) for option in effective.list_ignored_options(builder.node_options)]
     if ignored_flags and effective.level is not None:
         logger.info("%s: ignored, since it applies only to a new log", ", ".join(ignored_flags))
     partition_metadata = directory.partition / PARTITION_METADATA_FILE
@@ -96,9 +96,9 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
         write_partition_metadata(partition_metadata, METADATA_TOPIC_ID)
 
     log = builder.open_disk_log(
-        directory.partition, config, loaded, start_offset=start_offset, checkpointed_epochs=checkpointed_epochs
+        directory.partition, config, load_result, start_offset=start_offset, checkpointed_epochs=checkpointed_epochs
     )
-    store = builder.build(config, effective, loaded, log, meta)
+    store = builder.build(config, effective, load_result, log, meta)
     store.raft.real |= set(real_voters)
     return store
 
@@ -110,14 +110,18 @@ def _adopt_ids(builder: StoreBuilder, directory: MetadataDirectory) -> None:
         return
     if not meta.cluster_id:
         raise DirectoryError(directory.meta_file, "cluster.id is empty, and a mock needs one; start a copy with --from")
-    for option, key, stored_value in (
-        ("node_id", "node.id", str(meta.node_id)),
-        ("cluster_id", "cluster.id", meta.cluster_id),
-    ):
-        requested = builder.node_options.get(option)
-        if requested is not None and str(requested).strip() != stored_value:
-            raise OptionError(f"{flag(option)} {requested}: {directory.meta_file} says {key}={stored_value}")
+    _check_option_matches(builder, directory, option="node_id", key="node.id", stored_value=str(meta.node_id))
+    _check_option_matches(builder, directory, option="cluster_id", key="cluster.id", stored_value=meta.cluster_id)
     builder.node_options["node_id"] = meta.node_id
+
+
+def _check_option_matches(
+    builder: StoreBuilder, directory: MetadataDirectory, *, option: str, key: str, stored_value: str
+) -> None:
+    """Raise `OptionError` if an option is set to another value than its key in ``meta.properties`` has."""
+    requested = builder.node_options.get(option)
+    if requested is not None and str(requested).strip() != stored_value:
+        raise OptionError(f"{flag(option)} {requested}: {directory.meta_file} says {key}={stored_value}")
 
 
 def _adopt_formatted_version(builder: StoreBuilder, directory: MetadataDirectory, image: Image | None = None) -> None:
@@ -141,11 +145,11 @@ def _ensure_meta(builder: StoreBuilder, directory: MetadataDirectory, config: No
     return builder.write_meta(directory.root, config)
 
 
-def _check_directory_id(directory: MetadataDirectory, loaded: LoadResult) -> None:
+def _check_directory_id(directory: MetadataDirectory, load_result: LoadResult) -> None:
     """Raise `DirectoryError` if the log has another directory id for this node."""
     meta = directory.meta
     assert meta is not None, "a log without meta.properties is rejected earlier"
-    recorded_id = list_voter_directories(loaded).get(meta.node_id)
+    recorded_id = list_voter_directories(load_result).get(meta.node_id)
     if recorded_id is None or recorded_id == meta.directory_id:
         return
     stored = "no directory.id" if meta.directory_id is None else f"directory.id={uuid_to_text(meta.directory_id)}"

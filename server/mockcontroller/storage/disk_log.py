@@ -109,8 +109,8 @@ class DiskLog(InMemoryLog):
         self._file_lock = threading.RLock()
         """Held while the files are changed, or decoded into batches."""
         self._segments = Segments(partition, end_offset, segment_bytes=segment_bytes)
-        self._begins = [EpochOffset(*epoch) for epoch in epochs] or self._begins
-        self._checkpointed_epochs = [EpochStart(*begin) for begin in self._begins if begin.offset < end_offset]
+        self._epoch_starts = [EpochOffset(*epoch) for epoch in epochs] or self._epoch_starts
+        self._checkpointed_epochs = [EpochStart(*start) for start in self._epoch_starts if start.offset < end_offset]
         """The entries of the leader epoch checkpoint file."""
         self._read_positions: dict[int, tuple[Path, int]] = {}
         """The segment and byte position of each batch that a follower will read next, by its offset."""
@@ -169,7 +169,7 @@ class DiskLog(InMemoryLog):
 
     def fork(self, end_offset: int) -> InMemoryLog:
         """Return an empty in-memory log that starts at ``end_offset``. The earlier records may be too many to read."""
-        last_epoch = max(begin.epoch for begin in self._begins if begin.offset < end_offset)
+        last_epoch = max(start.epoch for start in self._epoch_starts if start.offset < end_offset)
         return InMemoryLog(end_offset, last_epoch)
 
     def _evict_old_batches(self) -> None:
@@ -352,12 +352,12 @@ class DiskLog(InMemoryLog):
                     return start.epoch
             return 0
 
-    def count_from(self, contained_bytes: int) -> None:
+    def subtract_snapshotted_bytes(self, contained_bytes: int) -> None:
         """Subtract the bytes of log that the latest snapshot contains from ``bytes_since_snapshot``."""
         with self._file_lock:
             self.bytes_since_snapshot -= contained_bytes
 
-    def drop_old(self, retention_bytes: int) -> list[Path]:
+    def enforce_retention(self, retention_bytes: int) -> list[Path]:
         """Begin a new segment, and remove old snapshots and segments. Returns the removed files.
 
         As in Kafka, the oldest snapshot is removed while the files have more than ``retention_bytes``, but never the
@@ -395,3 +395,7 @@ class DiskLog(InMemoryLog):
         """Close the files. Batches that have not been flushed are lost."""
         with self._file_lock:
             self._segments.close()
+
+    # Released names.
+    count_from = subtract_snapshotted_bytes
+    drop_old = enforce_retention

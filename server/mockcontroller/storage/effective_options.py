@@ -68,11 +68,11 @@ class EffectiveOptions:
         """The finalized metadata.version, or ``None`` if the log has none yet."""
         return self.image.features.metadata_version
 
-    def lacks(self, node_id: int) -> bool:
+    def is_unknown_node(self, node_id: int) -> bool:
         """Return whether the cluster has no voter, registered controller or broker with this id."""
         return not any(node_id in ids for ids in (self.voters, self.image.registrations, self.image.brokers))
 
-    def led_by(self, node_id: int, directory_id: uuid.UUID) -> EffectiveOptions:
+    def replace_voters(self, node_id: int, directory_id: uuid.UUID) -> EffectiveOptions:
         """Replace all voters in the image by a new node, and return the settings with that voter.
 
         The registrations of the old voters are removed too, since they would block every upgrade.
@@ -82,7 +82,7 @@ class EffectiveOptions:
             self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter_id))
         return replace(self, voters=(node_id,))
 
-    def config(self, given: Mapping[str, Any]) -> NodeConfig:
+    def build_config(self, given: Mapping[str, Any]) -> NodeConfig:
         """Build the config of a node that starts on this directory, which supplies the omitted options.
 
         ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options do not fit
@@ -93,7 +93,7 @@ class EffectiveOptions:
         default_node_id = _choose_node_id(self.directory, self.voters)
         if default_node_id is not None:
             options.setdefault("node_id", default_node_id)
-        options |= self.shared(options)
+        options |= self.build_shared_options(options)
         # Whether the node is a voter is left to `check_voter`.
         options["observer"] = True
         config = NodeConfig.of(**options)
@@ -103,9 +103,9 @@ class EffectiveOptions:
             voter_id = _choose_node_id(self.directory, config.voters)
             assert voter_id is not None, "no voter set is empty"
             config = config._replace(node_id=voter_id)
-        return self.adapt(config)
+        return self.apply_log_settings(config)
 
-    def shared(self, given: Mapping[str, Any]) -> dict[str, Any]:
+    def build_shared_options(self, given: Mapping[str, Any]) -> dict[str, Any]:
         """Return the options that the directory determines for every node that starts on it."""
         self.check_cluster_id(given.get("cluster_id"))
         options: dict[str, Any] = {"cluster_id": self.cluster_id or given.get("cluster_id")}
@@ -116,11 +116,11 @@ class EffectiveOptions:
         if self.voters and (self.dynamic or not _has_voter_option(given)):
             options["voters"] = self.voters
         if self.level is not None:
-            # `adapt` takes these from the log.
+            # `apply_log_settings` takes these from the log.
             options |= {"metadata_version": None, "register": ()}
         return options
 
-    def adapt(self, config: NodeConfig) -> NodeConfig:
+    def apply_log_settings(self, config: NodeConfig) -> NodeConfig:
         """Return the config with the log's metadata.version, listener name and voter addresses.
 
         Raises ``OptionError`` if the node's release does not support the finalized features.
@@ -158,7 +158,7 @@ class EffectiveOptions:
             f"voters are {', '.join(map(str, self.voters))}"
         )
 
-    def unheard(self, given: Mapping[str, Any]) -> list[str]:
+    def list_ignored_options(self, given: Mapping[str, Any]) -> list[str]:
         """Return the names of the given options that have no effect, because the log has already begun."""
         names = [name for name in FIRST_START_OPTIONS if name in given]
         # In a static quorum --voters takes effect, unless --static-voters overrides it.
@@ -181,6 +181,14 @@ class EffectiveOptions:
         problem = _describe_unsupported_feature(newest, self.image.features)
         reason = f"{problem}, which is finalized there, and {newest} is the newest release known here"
         raise DirectoryError(self.directory.root, reason)
+
+    # Released names.
+    shared = build_shared_options
+    adapt = apply_log_settings
+    unheard = list_ignored_options
+    led_by = replace_voters
+    lacks = is_unknown_node
+    config = build_config
 
 
 def voters_of(directory: MetadataDirectory, loaded: LoadResult) -> tuple[int, ...]:

@@ -122,7 +122,7 @@ def _load_once(
         if snapshot_file is not None and snapshot is not None:
             _replay_snapshot(replay, snapshot, snapshot_file)
         for batch in read_log(partition, start_offset, tail=recoveries, gapless=True):
-            replay.take(batch)
+            replay.apply_log_batch(batch)
     except LogError as error:
         if segment_base_offset(error.file) is None:
             # Unlike a segment, a damaged snapshot cannot be used up to the damage.
@@ -130,14 +130,14 @@ def _load_once(
         raise DamagedLogError(error) from None
 
     dropped_tail = next((recovery for recovery in recoveries if recovery.dropped_bytes), None)
-    return replay.loaded(dropped_tail)
+    return replay.build_result(dropped_tail)
 
 
 def _replay_snapshot(replay: Replay, snapshot: SnapshotId, path: Path) -> None:
     replay.begin_snapshot(snapshot, path)
     with BatchFile(path) as file:
         for position, batch in file:
-            replay.take_of_snapshot(batch, position)
+            replay.apply_snapshot_batch(batch, position)
     replay.end_snapshot()
 
 

@@ -98,15 +98,15 @@ async def _read_from_observer(observer: MetadataObserver, consumer: ImageConsume
     # The id comes first, so that the next leader can be verified if this one fails during the read.
     cluster_id = await observer.cluster_id()
     quorum = await describe_quorum_if_permitted(observer)
-    loaded = await consumer.catch_up(observer)
+    load_result = await consumer.catch_up(observer)
     leader_address = await find_leader_address(observer)
 
-    state = QuorumStateData(leader_id=observer.leader_id, leader_epoch=loaded.epoch)
+    state = QuorumStateData(leader_id=observer.leader_id, leader_epoch=load_result.epoch)
     if quorum is not None:
         state.current_voters = [Voter(voter_id=voter.replica_id) for voter in quorum.voters]
     meta = None if cluster_id is None else MetaProperties(cluster_id, observer.leader_id)
     directory = MetadataDirectory(root=consumer.source, partition=consumer.source, meta=meta, quorum_state=state)
-    return LiveCluster(directory, loaded, quorum, leader_address=leader_address, discovery=observer.discovery)
+    return LiveCluster(directory, load_result, quorum, leader_address=leader_address, discovery=observer.discovery)
 
 
 async def find_leader_address(observer: MetadataObserver) -> Address:
@@ -148,7 +148,7 @@ class ImageConsumer:
         self._codec = codec
         self._report = report
         self._unknown = unknown
-        self.reset()
+        self.replay = self._create_replay()
 
     async def catch_up(self, observer: MetadataObserver) -> LoadResult:
         """Replay the batches committed since the last call. Raises ``ClientError`` or ``LoadError``."""
@@ -156,11 +156,14 @@ class ImageConsumer:
             await read_committed(observer, self, self.replay.end_offset, self.replay.epoch)
         except (BatchError, StalledReadError) as error:
             raise LoadError(self.source, str(error)) from None
-        return self.replay.loaded()
+        return self.replay.build_result()
 
     def reset(self) -> None:
         """Discard the image, and start again from an empty one."""
-        self.replay = Replay(
+        self.replay = self._create_replay()
+
+    def _create_replay(self) -> Replay:
+        return Replay(
             self.source,
             self._codec,
             Progress(total_bytes=0),
@@ -176,7 +179,7 @@ class ImageConsumer:
     def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
         """Replay the batch that begins at a byte position of the snapshot."""
         self.replay.progress.total_bytes = snapshot_size
-        self.replay.take_of_snapshot(batch, position)
+        self.replay.apply_snapshot_batch(batch, position)
 
     def end_snapshot(self) -> None:
         """Finish the snapshot, and prepare for the batches of the log."""
@@ -184,7 +187,7 @@ class ImageConsumer:
 
     def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
         """Replay a batch of the log."""
-        self.replay.take(batch)
+        self.replay.apply_log_batch(batch)
         # The size of the log is unknown. It is estimated as if all records had the same size.
         progress = self.replay.progress
         progress.total_bytes = progress.bytes * high_watermark // self.replay.end_offset

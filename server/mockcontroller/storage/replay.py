@@ -28,6 +28,9 @@ from mockcontroller.storage.unknown_records import UnknownRecords
 
 _SNAPSHOT_FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
 _TRANSACTION_MARKERS = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "AbortTransactionRecord"})
+_NO_TIMESTAMP = -1
+_MIN_ELAPSED_S = 1e-9
+"""Prevents a division by zero before the clock has advanced."""
 
 MAX_CONFLICTS = 10
 """The number of conflicts that are kept. A node exits at the first conflict, and later ones often follow from it."""
@@ -51,8 +54,7 @@ class Progress:
     @property
     def records_per_second(self) -> float:
         """The average rate since the load started."""
-        # The clock may not have advanced yet.
-        return self.records / max(self.seconds, 1e-9)
+        return self.records / max(self.seconds, _MIN_ELAPSED_S)
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,8 +103,12 @@ class LoadResult:
 class Replay:
     """Builds an image from the batches of a snapshot, if there is one, and then from those of the log.
 
-    ``report`` is called after each batch, and ``copy`` gets its records. With ``unknown``, unknown records are counted
-    there and skipped. Both collectors are cleared first. The methods raise ``LoadError``, which names ``where``.
+    * ``where`` is the path of the log, which each ``LoadError`` of the methods names.
+    * ``report`` is called after each batch.
+    * ``unknown`` counts the unknown records, which are then skipped. Without it they are errors.
+    * ``copy`` collects the undecoded records.
+
+    ``unknown`` and ``copy`` are cleared first, since they may hold the records of a load that was abandoned.
     """
 
     def __init__(
@@ -125,10 +131,11 @@ class Replay:
         self._report = report
         self._image = Image()
         self._epoch = 0
-        self._timestamp = -1
+        self._timestamp = _NO_TIMESTAMP
         self._announced_voters: tuple[int, ...] = ()
         self._epochs: list[EpochStart] = []
         self._snapshot: SnapshotId | None = None
+        self._snapshot_path = where
         self._snapshot_bytes = 0
         self._snapshot_ended = False
         self._conflicts: list[Conflict] = []
@@ -143,7 +150,7 @@ class Replay:
         """The leader epoch of the last batch."""
         return self._epoch
 
-    def loaded(self, dropped: Recovery | None = None) -> LoadResult:
+    def build_result(self, dropped: Recovery | None = None) -> LoadResult:
         """Return the result so far. ``dropped`` is the incomplete tail of the log that was skipped."""
         return LoadResult(
             image=self._image,
@@ -164,8 +171,8 @@ class Replay:
         self._snapshot = snapshot
         self._snapshot_path = path
 
-    def take_of_snapshot(self, found: RecordBatch, position: int) -> None:
-        """Replay the next batch of the snapshot (``found``), which begins at the byte ``position``.
+    def apply_snapshot_batch(self, encoded_batch: RecordBatch, position: int) -> None:
+        """Replay the next batch of the snapshot, which begins at the byte ``position``.
 
         The records of a snapshot are numbered from 0. `end_snapshot` sets the image's real end offset.
         """
@@ -173,26 +180,26 @@ class Replay:
         image = self._image
         if self._snapshot_ended:
             raise LoadError(path, f"at byte {position}: a batch after the footer")
-        if found.base_offset != image.end_offset:
+        if encoded_batch.base_offset != image.end_offset:
             raise LoadError(path, f"at byte {position}: offset {image.end_offset} is missing")
 
-        batch = self._reader.read(found, path)
-        control_names = []
+        batch = self._reader.read(encoded_batch, path)
+        control_record_names = []
         if batch.control:
-            control_names = [record.message.NAME for record in batch.records]
+            control_record_names = [record.message.NAME for record in batch.records]
             records = tuple(record for record in batch.records if record.message.NAME not in _SNAPSHOT_FRAMING)
             batch = batch._replace(records=records)
-        is_first_batch = found.base_offset == 0
-        has_header = "SnapshotHeaderRecord" in control_names
+        is_first_batch = encoded_batch.base_offset == 0
+        has_header = "SnapshotHeaderRecord" in control_record_names
         if is_first_batch != has_header:
             raise LoadError(path, f"at byte {position}: a snapshot has its header at the start, and only there")
-        self._snapshot_ended = "SnapshotFooterRecord" in control_names
+        self._snapshot_ended = "SnapshotFooterRecord" in control_record_names
 
         conflicts = self._apply(batch, path)
         self._add_conflicts(conflicts | _find_transaction_markers(batch), in_snapshot=True)
-        image.end_offset = found.last_offset + 1
-        self._timestamp = max(self._timestamp, found.max_timestamp)
-        self._finish_batch(found, in_snapshot=True)
+        image.end_offset = encoded_batch.last_offset + 1
+        self._timestamp = max(self._timestamp, encoded_batch.max_timestamp)
+        self._finish_batch(encoded_batch, in_snapshot=True)
 
     def end_snapshot(self) -> None:
         """Finish the snapshot, and prepare for the batches of the log."""
@@ -206,13 +213,13 @@ class Replay:
         self._begin_epoch(epoch, end_offset)
         self._snapshot_bytes = self.progress.bytes
 
-    def take(self, found: RecordBatch) -> None:
-        """Replay the next batch of the log (``found``)."""
-        if found.base_offset != self._image.end_offset:
-            reason = f"offset {found.base_offset}, where {self._image.end_offset} belongs"
+    def apply_log_batch(self, encoded_batch: RecordBatch) -> None:
+        """Replay the next batch of the log."""
+        if encoded_batch.base_offset != self._image.end_offset:
+            reason = f"offset {encoded_batch.base_offset}, where {self._image.end_offset} belongs"
             raise LoadError(self._source, f"a gap in the log: {reason}")
 
-        batch = self._reader.read(found, self._source)
+        batch = self._reader.read(encoded_batch, self._source)
         if batch.control:
             for record in batch.records:
                 if isinstance(record.message, LeaderChangeMessage):
@@ -221,10 +228,10 @@ class Replay:
         if conflicts:
             self._add_conflicts(conflicts, in_snapshot=False)
 
-        if found.leader_epoch != self._epoch:
-            self._begin_epoch(found.leader_epoch, found.base_offset)
-        self._timestamp = found.max_timestamp
-        self._finish_batch(found, in_snapshot=False)
+        if encoded_batch.leader_epoch != self._epoch:
+            self._begin_epoch(encoded_batch.leader_epoch, encoded_batch.base_offset)
+        self._timestamp = encoded_batch.max_timestamp
+        self._finish_batch(encoded_batch, in_snapshot=False)
 
     def _begin_epoch(self, epoch: int, offset: int) -> None:
         self._epoch = epoch
@@ -251,6 +258,15 @@ class Replay:
         self.progress.bytes += batch.size
         if self._report is not None:
             self._report(self.progress)
+
+    # Released names.
+    loaded = build_result
+
+    def take(self, found: RecordBatch) -> None:
+        self.apply_log_batch(found)
+
+    def take_of_snapshot(self, found: RecordBatch, position: int) -> None:
+        self.apply_snapshot_batch(found, position)
 
 
 def _find_transaction_markers(batch: Batch) -> dict[int, str]:

@@ -1,7 +1,7 @@
 """Writes snapshots of the committed metadata in the background.
 
 As in real controllers, a snapshot is due when the log has grown by a byte limit, or has grown at all after a time
-limit. No snapshot is written inside a metadata transaction. After each one, `DiskLog.drop_old` removes old files.
+limit. No snapshot is written inside a metadata transaction. `DiskLog.enforce_retention` runs after each one.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class SnapshotLimits:
 
     * ``bytes_between`` is metadata.log.max.record.bytes.between.snapshots.
     * ``interval_ms`` is metadata.log.max.snapshot.interval.ms; 0 disables it.
-    * ``retention_bytes`` is metadata.max.retention.bytes: see `DiskLog.drop_old`.
+    * ``retention_bytes`` is metadata.max.retention.bytes: see `DiskLog.enforce_retention`.
     """
 
     bytes_between: int = default_of("metadata_log_max_record_bytes_between_snapshots")
@@ -71,7 +71,7 @@ class SnapshotGenerator:
         self._write_lock = threading.Lock()
         self._last_end_offset = _find_last_end_offset(log.partition)
 
-    def look(self) -> None:
+    def wake_if_due(self) -> None:
         """Wake `run` if the log has reached the byte limit. This must be called after each flush."""
         if self._log.bytes_since_snapshot >= self._limits.bytes_between:
             self._size_limit_reached.set()
@@ -96,9 +96,9 @@ class SnapshotGenerator:
             except OSError as error:
                 logger.error("no snapshot: %s", os_reason(error))  # noqa: TRY400 - a traceback would not help
                 # Otherwise every following flush would trigger another attempt.
-                self._log.count_from(pending.log_bytes)
+                self._log.subtract_snapshotted_bytes(pending.log_bytes)
 
-    def take(self) -> Path | None:
+    def write_now(self) -> Path | None:
         """Write a snapshot now. Returns ``None`` inside a transaction, or if nothing new is committed.
 
         This blocks until the snapshot is written. Raises ``OSError`` if that fails.
@@ -124,12 +124,16 @@ class SnapshotGenerator:
                 now_ms = int(self._clock() * 1000)
                 write_snapshot(self._log.partition, image, epoch=epoch, timestamp=now_ms, codec=self._codec)
             self._last_end_offset = image.end_offset
-            removed_files = self._log.drop_old(self._limits.retention_bytes)
-            self._log.count_from(pending.log_bytes)
+            removed_files = self._log.enforce_retention(self._limits.retention_bytes)
+            self._log.subtract_snapshotted_bytes(pending.log_bytes)
 
         removal_note = f"; {len(removed_files)} older files removed" if removed_files else ""
         logger.info("snapshot %s written%s", path.name, removal_note)
         return path
+
+    # Released names.
+    look = wake_if_due
+    take = write_now
 
 
 def _find_last_end_offset(partition: Path) -> int:

@@ -74,7 +74,7 @@ class Store:
         """
         if self._snapshot_generator is None:
             return None
-        return self._snapshot_generator.take()
+        return self._snapshot_generator.write_now()
 
     def close(self) -> None:
         """Close the files and release the lock. This may be called more than once."""
@@ -93,4 +93,4 @@ class Store:
 
     def _on_flush(self) -> None:
         if self._snapshot_generator is not None:
-            self._snapshot_generator.look()
+            self._snapshot_generator.wake_if_due()

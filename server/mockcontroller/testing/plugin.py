@@ -78,6 +78,8 @@ HandleT = TypeVar("HandleT", bound="_Handle")
 GetKafkaTools = Callable[[str], "KafkaTools"]
 """``kafka_tools`` takes a version, such as ``4.4.0``."""
 
+_FIRST_BROKER_ID = 1
+_FIRST_CONTROLLER_ID = 3101
 
 _MOCKS = pytest.StashKey[list["_Handle"]]()
 """The mocks that a test has made."""
@@ -223,7 +225,7 @@ def kafka_tools() -> GetKafkaTools:
     """
     tools_by_version: dict[str, KafkaTools | str] = {}
 
-    def get(version: str) -> KafkaTools:
+    def get_tools(version: str) -> KafkaTools:
         from mockcontroller.real_kafka.errors import KafkaUnavailable
         from mockcontroller.real_kafka.tools import KafkaTools
 
@@ -238,7 +240,7 @@ def kafka_tools() -> GetKafkaTools:
             _skip_or_fail(tools_or_reason)
         return tools_or_reason
 
-    return get
+    return get_tools
 
 
 class StartRealNode(Protocol):
@@ -264,7 +266,7 @@ def real_broker(
     ``.``. The brokers stop with the test, and their logs appear in a failure's report.
     """
     # Depending on the mock factories makes the mocks stop after their brokers.
-    yield from _provide_real_nodes(request, kafka_tools, role="broker", first_id=1)
+    yield from _provide_real_nodes(request, kafka_tools, role="broker", first_id=_FIRST_BROKER_ID)
 
 
 @pytest.fixture
@@ -276,7 +278,7 @@ def real_controller(
     They are observers, or voters with ``controller_quorum_auto_join_enable=True``. It is used like `real_broker`, and
     returns once the controller is registered.
     """
-    yield from _provide_real_nodes(request, kafka_tools, role="controller", first_id=3101)
+    yield from _provide_real_nodes(request, kafka_tools, role="controller", first_id=_FIRST_CONTROLLER_ID)
 
 
 def _provide_real_nodes(

@@ -238,20 +238,20 @@ def _check_records(node: NodeState, resource: Resource, records: Sequence[Config
     check_name(resource)
 
     current = node.pending.configs.get(resource, {})
-    result = dict(current)
+    new_configs = dict(current)
     changed: dict[str, str] = {}
     for record in records:
         if record.value is None:
-            result.pop(record.name, None)
+            new_configs.pop(record.name, None)
         elif record.value != current.get(record.name):
-            result[record.name] = record.value
+            new_configs[record.name] = record.value
             changed[record.name] = record.value
     if resource.type == ConfigResourceType.TOPIC and is_since(node.config.release, IGNORES_REMOVED_CONFIGS):
         # A config that Kafka has removed is checked only if the request changes it.
         for name in REMOVED_TOPIC_CONFIGS.keys() - changed.keys():
-            result.pop(name, None)
+            new_configs.pop(name, None)
 
-    check_values(node, resource, result, changed)
+    check_values(node, resource, new_configs, changed)
     _check_exists(node, resource)
 
 
@@ -334,13 +334,13 @@ def _is_interval_out_of_range(
     return all(_is_parsable(config_def, name, values[name]) for name in names) and INTERVAL in names
 
 
-def _check_topic_consistency(config_def: ConfigDef, result: Mapping[str, str], checked: Mapping[str, str]) -> None:
+def _check_topic_consistency(config_def: ConfigDef, new_configs: Mapping[str, str], checked: Mapping[str, str]) -> None:
     """Raise ``ApiError`` if a topic's values contradict each other, or need a capability that the node lacks.
 
     A rule applies only if one of its configs is in ``checked``. Dynamic broker configs are ignored.
     """
     if _MIN_COMPACTION_LAG in checked or _MAX_COMPACTION_LAG in checked:
-        _check_compaction_lags(config_def, result)
+        _check_compaction_lags(config_def, new_configs)
 
     if config_def.parse(_REMOTE_STORAGE_ENABLE, checked.get(_REMOTE_STORAGE_ENABLE, "false")):
         message = f"{_REMOTE_STORAGE_ENABLE}: this node has no remote log storage (remote.log.storage.system.enable)"

@@ -195,16 +195,21 @@ class NodeConfigs:
             if name in own:
                 candidates.append(Candidate(name, own[name], ConfigSource.DYNAMIC_TOPIC_CONFIG))
 
-            synonym = broker_synonym(name, release=self._release)
-            if synonym:
-                factors = {synonym: 1, **broker_fallbacks(name)}
-                for values, source in self._stored_layers:
-                    for broker_name, factor in factors.items():
-                        if broker_name in values:
-                            candidates.append(Candidate(broker_name, _scale(values[broker_name], factor), source))
+            candidates += self._iter_stored_candidates(name)
 
             value = candidates[0].value if candidates else key.default_text
             yield Entry(name, key, value, candidates)
+
+    def _iter_stored_candidates(self, topic_config: str) -> Iterator[Candidate]:
+        """Yield the stored broker values that a topic config inherits, converted to its unit."""
+        synonym = broker_synonym(topic_config, release=self._release)
+        if not synonym:
+            return
+        factors = {synonym: 1, **broker_fallbacks(topic_config)}
+        for values, source in self._stored_layers:
+            for broker_name, factor in factors.items():
+                if broker_name in values:
+                    yield Candidate(broker_name, _scale(values[broker_name], factor), source)
 
     def candidates(self, name: str) -> list[Candidate]:
         """Return the candidates of a broker config and its synonyms, in order of precedence with the default last."""

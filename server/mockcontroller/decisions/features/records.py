@@ -56,9 +56,9 @@ def raises_kraft_version(situation: FeatureContext, updates: Sequence[Update]) -
     )
 
 
-def _iter_level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Message]:
+def _iter_level_records(context: FeatureContext, updates: Sequence[Update]) -> Iterator[Message]:
     for update in updates:
-        if not situation.is_raft_feature(update.feature):
+        if not context.is_raft_feature(update.feature):
             yield FeatureLevelRecord(name=update.feature, feature_level=update.level)
         elif update.upgrade_type == UpgradeType.UPGRADE:
             yield NoOpRecord()

@@ -70,9 +70,12 @@ class Update:
     level: int
     upgrade_type: int = UpgradeType.UPGRADE
 
-    def refused(self, reason: str) -> str:
+    def format_rejection(self, reason: str) -> str:
         """Format the message that rejects this update for the given reason."""
         return f"{self.feature} can't be set to level {self.level}: {reason}"
+
+    # Released names.
+    refused = format_rejection
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +150,7 @@ class Rejection:
     @property
     def text(self) -> str:
         """The complete message, with the feature, the level and the reason."""
-        return self.update.refused(self.reason)
+        return self.update.format_rejection(self.reason)
 
     @property
     def reason(self) -> str:
@@ -270,22 +273,22 @@ def _check_support(nodes: Sequence[_NodeRanges], update: Update) -> Iterator[Rej
             yield Rejection(update, cause, node_id, supported)
 
 
-def _iter_node_ranges(situation: FeatureContext) -> Iterator[_NodeRanges]:
+def _iter_node_ranges(context: FeatureContext) -> Iterator[_NodeRanges]:
     """Yield the ranges of every node that must support an update, in the order of the checks."""
-    yield _NodeRanges(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
-    for broker_id, broker in situation.image.brokers.items():
+    yield _NodeRanges(Cause.LOCAL, context.node_id, context.facts.feature_ranges())
+    for broker_id, broker in context.image.brokers.items():
         yield _NodeRanges(Cause.BROKER, broker_id, range_map(broker.features))
-    for controller_id, ranges in situation.advertised.items():
+    for controller_id, ranges in context.advertised.items():
         yield _NodeRanges(Cause.CONTROLLER, controller_id, ranges)
-    if not situation.asks_controllers:
+    if not context.asks_controllers:
         return
 
-    covered_ids = {situation.node_id, *situation.advertised}
-    for controller_id, controller in situation.image.registrations.items():
-        if controller_id not in covered_ids and situation.counts(controller_id):
+    covered_ids = {context.node_id, *context.advertised}
+    for controller_id, controller in context.image.registrations.items():
+        if controller_id not in covered_ids and context.counts(controller_id):
             covered_ids.add(controller_id)
             yield _NodeRanges(Cause.CONTROLLER, controller_id, range_map(controller.features))
-    for voter_id in sorted(situation.static_voters):
+    for voter_id in sorted(context.static_voters):
         if voter_id not in covered_ids:
             yield _NodeRanges(Cause.NOT_REGISTERED, voter_id, ranges=None)
 
@@ -295,46 +298,46 @@ def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]
     return {feature.name: (feature.lowest, feature.highest) for feature in features}
 
 
-def _check_rules(situation: FeatureContext, update: Update, proposed_levels: Mapping[str, int]) -> Iterator[Rejection]:
+def _check_rules(context: FeatureContext, update: Update, proposed_levels: Mapping[str, int]) -> Iterator[Rejection]:
     """Yield the rejections of checks 5 and 6 in the module docstring."""
-    is_raft_feature = situation.is_raft_feature(update.feature)
-    current = situation.level(KRAFT_VERSION) if is_raft_feature else situation.image.features.get(update.feature, 0)
+    is_raft_feature = context.is_raft_feature(update.feature)
+    current = context.level(KRAFT_VERSION) if is_raft_feature else context.image.features.get(update.feature, 0)
     is_upgrade = update.upgrade_type == UpgradeType.UPGRADE
     contradicts_type = update.level < current if is_upgrade else update.level > current
 
     if contradicts_type:
         yield Rejection(update, Cause.DIRECTION, current=current)
     elif update.feature == METADATA_VERSION:
-        yield from _check_metadata_version(situation, update, current)
+        yield from _check_metadata_version(context, update, current)
     elif is_raft_feature:
-        yield from _check_kraft_version(situation, update, current)
-    elif situation.is_since(ATOMIC_FEATURE_UPDATES):
-        yield from _check_dependencies(situation, update, proposed_levels)
+        yield from _check_kraft_version(context, update, current)
+    elif context.is_since(ATOMIC_FEATURE_UPDATES):
+        yield from _check_dependencies(context, update, proposed_levels)
 
 
-def _check_metadata_version(situation: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
-    if situation.image.features.is_migrating and not situation.is_since(KRAFT_ONLY):
+def _check_metadata_version(context: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
+    if context.image.features.is_migrating and not context.is_since(KRAFT_ONLY):
         yield Rejection(update, Cause.MIGRATION)
     elif update.level < FEATURE_RECORDS_LEVEL:
         yield Rejection(update, Cause.TOO_OLD)
-    elif not can_downgrade(situation.facts, update.feature, current, update.level):
+    elif not can_downgrade(context.facts, update.feature, current, update.level):
         yield Rejection(update, Cause.WAY_BACK, current=current)
 
 
-def _check_kraft_version(situation: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
+def _check_kraft_version(context: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:
     if update.level < current:
         yield Rejection(update, Cause.WAY_BACK, current=current)
     elif update.level > current:
-        for voter_id in sorted(situation.silent_voters):
+        for voter_id in sorted(context.silent_voters):
             yield Rejection(update, Cause.SILENT_VOTER, voter_id)
 
 
 def _check_dependencies(
-    situation: FeatureContext, update: Update, proposed_levels: Mapping[str, int]
+    context: FeatureContext, update: Update, proposed_levels: Mapping[str, int]
 ) -> Iterator[Rejection]:
-    facts = situation.facts
+    facts = context.facts
     if update.feature not in facts.features:
-        yield Rejection(update, Cause.UNKNOWN_FEATURE, situation.node_id)
+        yield Rejection(update, Cause.UNKNOWN_FEATURE, context.node_id)
         return
 
     # Kafka checks the lowest metadata.version of its release before the feature's own dependencies.

@@ -95,7 +95,7 @@ async def fence_brokers(node: NodeState, brokers: Collection[BrokerRegistration]
 
     def list_expired_brokers() -> list[BrokerRegistration]:
         unchanged = (broker for broker in brokers if node.pending.brokers.get(broker.broker_id) == broker)
-        return [broker for broker in unchanged if not node.sessions.alive(broker, node.epoch)]
+        return [broker for broker in unchanged if not node.sessions.is_alive(broker, node.epoch)]
 
     def find_event() -> PartitionEvent:
         broker_ids = [broker.broker_id for broker in list_expired_brokers()]

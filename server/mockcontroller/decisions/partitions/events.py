@@ -110,7 +110,7 @@ class PartitionChanges:
         context = PartitionContext(may_lead, directory_of, min_isr, uses_elr, metadata_version)
         return change_builder.build_change_record(partition, topic_id, wish, context)
 
-    def of(
+    def build_records(
         self, concerned: Iterable[TopicPartitionState], *, crashed: bool = False, election: Election | None = None
     ) -> list[PartitionChangeRecord]:
         """Build the records that remove the leaving brokers from the ISR of these partitions and elect leaders.
@@ -134,6 +134,9 @@ class PartitionChanges:
     def _may_lead(self, partition: PartitionRecord, broker_id: int) -> bool:
         online = self._online_directories.get(broker_id)
         return online is not None and has_online_directory(partition, broker_id, online)
+
+    # Released names.
+    of = build_records
 
 
 def has_online_directory(partition: PartitionRecord, broker_id: int, online: Collection[uuid.UUID]) -> bool:
@@ -249,7 +252,7 @@ class PartitionEvent(NamedTuple):
                 # ``bulk_changes`` has already applied most of a large event.
                 concerned = iter_partitions(node, self.remains or self.concerns)
         changes = PartitionChanges(node, gone=self.gone, back=self.back)
-        return changes.of(concerned, crashed=self.crashed, election=self.election)
+        return changes.build_records(concerned, crashed=self.crashed, election=self.election)
 
 
 def is_leader(node: NodeState, broker_id: int) -> bool:

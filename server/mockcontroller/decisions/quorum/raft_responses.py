@@ -15,6 +15,8 @@ from mockcontroller.state.node import NodeState
 LAST_EPOCH_FROM_ELSEWHERE = 2**31 - 2**20
 """The highest epoch that is accepted from another node. Epochs are int32, and local elections need some headroom."""
 
+_FIRST_VERSION_WITH_ENDPOINTS = 1
+
 
 class NodeEndpoint(Protocol):
     """The struct for a leader's endpoint. Each Raft response defines its own class with these fields."""
@@ -57,7 +59,7 @@ def respond_as_voter(
     response_partition.leader_id = node.leader_id
     response_partition.leader_epoch = node.epoch
     response.topics = [response.STRUCTS["TopicData"](topic_name=METADATA_TOPIC, partitions=[response_partition])]
-    if context.request.api_version >= 1:
+    if context.request.api_version >= _FIRST_VERSION_WITH_ENDPOINTS:
         response.node_endpoints = leader_endpoints(node, response.STRUCTS["NodeEndpoint"])
     return ControllerResult.at_once(response)
 
