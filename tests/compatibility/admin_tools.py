@@ -19,11 +19,12 @@ log.dirs=storage
 def mask_ids(text):
     """Replace random UUIDs and the working directory."""
     text = text.replace(f"{Path.cwd()}/", "")
+    # A UUID is 22 characters of URL-safe base64. The cluster id is fixed, and so is kept.
     return re.sub(rf"(?<![\w-])(?!{CLUSTER_ID})[\w-]{{22}}(?![\w-])", "<uuid>", text)
 
 
 def mask_quorum_status(text):
-    """The lag is a difference between clock readings."""
+    """Replace the ids and the lag, which is a difference between clock readings."""
     return re.sub(r"(MaxFollowerLagTimeMs:\s+)-?\d+", r"\1<ms>", mask_ids(text))
 
 
@@ -63,6 +64,7 @@ def run_reads(transcript):
 def run_upgrade(transcript):
     # Blocked by the stale registrations.
     transcript.run("kafka-features $CONTROLLER upgrade --release-version 4.2")
+    # A running voter, and an unknown id.
     for node_id in (3000, 77):
         transcript.run(f"kafka-cluster unregister-controller $CONTROLLER --id {node_id}")
         transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {node_id}")
@@ -87,6 +89,7 @@ def run_configs(transcript):
 
 def run_membership_changes(transcript):
     replication = transcript.run("kafka-metadata-quorum $BROKER describe --replication")
+    # The directory id is the second column of node 3002's row.
     transcript.variables["DIRECTORY"] = re.search(r"^3002\s+(\S+)", replication, re.MULTILINE)[1]
     add = "kafka-metadata-quorum $CONTROLLER --command-config server.properties add-controller"
     transcript.run_text(f"{add} --dry-run", mask_ids)
@@ -101,19 +104,20 @@ def run_membership_changes(transcript):
 
 
 def record_admin_tools():
+    """Run every tool, and return the results by command line."""
     with (
-        reserve_address() as stale,
+        reserve_address() as stale_address,
         running_cluster(
             nodes="3000=4.4,3001=4.4,3002=4.4",
             cluster_id=CLUSTER_ID,
             metadata_version="4.0",
-            register=[f"9990=4.0@{stale}", f"9991=4.0@{stale}"],
+            register=[f"9990=4.0@{stale_address}", f"9991=4.0@{stale_address}"],
             broker_listen="127.0.0.1:0",
             topic=["orders"],
             seed=1,
         ) as cluster,
     ):
-        Path("server.properties").write_text(SERVER_PROPERTIES.format(address=stale))
+        Path("server.properties").write_text(SERVER_PROPERTIES.format(address=stale_address))
         transcript = Transcript(
             CONTROLLER=f"--bootstrap-controller {cluster.bootstrap}",
             BROKER=f"--bootstrap-server {cluster.bootstrap_server}",

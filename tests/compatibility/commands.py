@@ -33,7 +33,7 @@ def split_command(line, variables):
 
 
 def parse_json_stream(text):
-    """Parse one JSON document, or of JSON lines."""
+    """Return the values of one JSON document, or of JSON lines."""
     try:
         return [json.loads(text)]
     except json.JSONDecodeError:
@@ -48,7 +48,7 @@ class Transcript:
         self.results = {}
 
     def run(self, line):
-        """Keep the exit code, and return stdout."""
+        """Run a command, record its exit code, and return its stdout."""
         assert line not in self.results, line
         entry_point, arguments = split_command(line, self.variables)
         exit_code, stdout, _ = in_process.run(resolve_name(entry_point), *arguments)
@@ -56,11 +56,11 @@ class Transcript:
         return stdout
 
     def run_text(self, line, mask_more=str):
-        """Also keep the fields of each line. Padding depends on the width of values, and is dropped."""
+        """Run a command, and record its exit code and lines. Padding depends on the values, and is dropped."""
         stdout = mask_more(mask_text(self.run(line)))
         self.results[line]["stdout"] = [" ".join(row.split()) for row in stdout.splitlines()]
 
     def run_json(self, line, unstable_keys=()):
-        """Also keep the JSON values."""
+        """Run a command, and record its exit code and JSON values."""
         values = parse_json_stream(self.run(line))
         self.results[line]["stdout"] = mask(values, unstable_keys)

@@ -4,9 +4,9 @@ from pathlib import Path
 
 from kafkaproto.config import broker_configs, load_constraints, topic_configs
 
-CONSTRAINTS = Path(__file__).with_name("data") / "constraints"
-LEVELS = range(7, 34)
-VALUES = {
+CONSTRAINTS_DIRECTORY = Path(__file__).with_name("data") / "constraints"
+METADATA_VERSION_LEVELS = range(7, 34)
+SAMPLE_VALUES = {
     ("broker", "acme.tier"): ("gold", "silver", "bronze", ""),
     ("broker", "broker.rack"): ("a", ""),
     ("topic", "acme.ratio"): ("0.4", "0.5", "text"),
@@ -16,15 +16,21 @@ VALUES = {
 
 
 def record_constraints():
+    """Return each file's rules, its defaults, and the levels that reject each sample value."""
     results = {}
-    for path in sorted(CONSTRAINTS.glob("rules.*")):
-        loaded = load_constraints(path)
-        results[path.name] = [[rule.resource, rule.config, rule.level, rule.source] for rule in loaded.constraints]
-        definitions = {"broker": loaded.broker(broker_configs()), "topic": loaded.topic(topic_configs())}
-        for (resource, name), values in VALUES.items():
+    for path in sorted(CONSTRAINTS_DIRECTORY.glob("rules.*")):
+        constraints_file = load_constraints(path)
+        results[path.name] = [
+            [rule.resource, rule.config, rule.level, rule.source] for rule in constraints_file.constraints
+        ]
+        definitions = {
+            "broker": constraints_file.broker(broker_configs()),
+            "topic": constraints_file.topic(topic_configs()),
+        }
+        for (resource, name), values in SAMPLE_VALUES.items():
             configs = definitions[resource]
             results[f"{path.name} {name} default"] = configs.keys[name].default_text
             for value in values:
-                rejected_levels = [level for level in LEVELS if configs.violations(name, value, level)]
+                rejected_levels = [level for level in METADATA_VERSION_LEVELS if configs.violations(name, value, level)]
                 results[f"{path.name} {name}={value}"] = rejected_levels
     return results

@@ -10,7 +10,7 @@ from tests.compatibility.reports import UPGRADE_PROSE
 from tests.compatibility.servers import send_request
 from tests.unit.control.harness import control_port
 
-UNSTABLE = (*UPGRADE_PROSE, *EXPLANATION_PROSE, *RANDOM_RECORD_FIELDS, "revision", "time", "duration_ms")
+UNSTABLE_KEYS = (*UPGRADE_PROSE, *EXPLANATION_PROSE, *RANDOM_RECORD_FIELDS, "revision", "time", "duration_ms")
 OPTIONS = {
     "nodes": ["1=4.4", "2=4.4", "3=4.4"],
     "cluster_id": CLUSTER_ID,
@@ -27,14 +27,15 @@ def select_unstable_keys(request, status):
     if "/faults" in request:
         # Faults are numbered per process, so their ids depend on earlier tests.
         return ("id",)
-    return UNSTABLE
+    return UNSTABLE_KEYS
 
 
 def record_control_port():
+    """Call every route, and return the status and masked body by request."""
     results = {}
     with control_port() as port:
 
-        def call(request, body=None, note=""):
+        def record_request(request, body=None, note=""):
             """Send a request and record its result. ``note`` distinguishes repeated requests."""
             route = re.sub(r"/faults/\d+", "/faults/ID", request)
             name = f"{route} {note}".strip()
@@ -44,26 +45,28 @@ def record_control_port():
             results[name] = {"status": status, "body": mask(response, unstable_keys)}
             return response
 
-        cluster = call("POST /clusters", OPTIONS)
+        cluster = record_request("POST /clusters", OPTIONS)
         leader = cluster["bootstrap_controller"].split(",")[0]
-        base = f"/clusters/{cluster['id']}"
-        call("POST /clusters", {"unknown": 1}, "invalid")
-        call("GET /clusters")
-        call("GET /metadata-versions")
-        call(f"GET {base}")
-        call(f"GET {base}/topics")
-        call(f"GET {base}/upgrade?release_version=4.2", note="blocked")
-        call(f"GET {base}/upgrade?release_version=invalid")
+        cluster_path = f"/clusters/{cluster['id']}"
+        record_request("POST /clusters", {"unknown": 1}, "invalid")
+        record_request("GET /clusters")
+        record_request("GET /metadata-versions")
+        record_request(f"GET {cluster_path}")
+        record_request(f"GET {cluster_path}/topics")
+        record_request(f"GET {cluster_path}/upgrade?release_version=4.2", note="blocked")
+        record_request(f"GET {cluster_path}/upgrade?release_version=invalid")
 
-        fault = call(f"POST {base}/faults", {"api": "UnregisterController", "error": "NOT_CONTROLLER"})
-        call(f"POST {base}/faults", {"api": "Unknown"}, "invalid")
+        fault = record_request(
+            f"POST {cluster_path}/faults", {"api": "UnregisterController", "error": "NOT_CONTROLLER"}
+        )
+        record_request(f"POST {cluster_path}/faults", {"api": "Unknown"}, "invalid")
         # The first request triggers the fault, and the second succeeds.
         send_request(leader)
         send_request(leader)
-        call(f"GET {base}/faults")
-        call(f"GET {base}/faults/{fault['id']}")
-        call(f"POST {base}/faults/{fault['id']}/release")
-        call(f"DELETE {base}/faults/{fault['id']}")
+        record_request(f"GET {cluster_path}/faults")
+        record_request(f"GET {cluster_path}/faults/{fault['id']}")
+        record_request(f"POST {cluster_path}/faults/{fault['id']}/release")
+        record_request(f"DELETE {cluster_path}/faults/{fault['id']}")
         for resource in (
             "requests",
             "requests/0",
@@ -71,17 +74,17 @@ def record_control_port():
             "records?type=TopicRecord",
             "upgrade?release_version=4.2",
         ):
-            call(f"GET {base}/{resource}")
-        call(f"DELETE {base}/requests")
+            record_request(f"GET {cluster_path}/{resource}")
+        record_request(f"DELETE {cluster_path}/requests")
 
         for action in ("2/elect", "3/kill", "77/kill"):
-            call(f"POST {base}/nodes/{action}")
-        call(f"GET {base}/state")
-        call(f"POST {base}/nodes/3/start")
-        call(f"POST {base}/fork", {})
-        call(f"POST {base}/reset")
-        call(f"DELETE {base}")
-        call(f"GET {base}", note="deleted")
+            record_request(f"POST {cluster_path}/nodes/{action}")
+        record_request(f"GET {cluster_path}/state")
+        record_request(f"POST {cluster_path}/nodes/3/start")
+        record_request(f"POST {cluster_path}/fork", {})
+        record_request(f"POST {cluster_path}/reset")
+        record_request(f"DELETE {cluster_path}")
+        record_request(f"GET {cluster_path}", note="deleted")
     with control_port("a-token-for-this-test") as port:
-        call("GET /clusters", note="without the token")
+        record_request("GET /clusters", note="without the token")
     return results

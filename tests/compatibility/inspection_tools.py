@@ -11,16 +11,20 @@ EXPLANATION_PROSE = ("subject", "note", "reason")
 
 
 def extract_segment():
+    """Return a metadata log segment from the recorded data directories."""
     with tarfile.open(Path(__file__).with_name("data") / "8f7c9ce.tar.gz") as archive:
         return archive.extractfile("./marker/__cluster_metadata-0/00000000000000000000.log").read()
 
 
 def record_inspection_tools():
+    """Copy sample files into the working directory, run each subcommand, and return the results by command line."""
     segment = Path("00000000000000000000.log")
     segment.write_bytes(extract_segment())
     shutil.copy(ROOT / "tests/golden/captures/ethernet.pcap.gz", "capture.pcap.gz")
     shutil.copy(ROOT / "tests/unit/user_files/data/kafka-3.9.pcap", "exchanges.pcap")
     transcript = Transcript()
+
+    # Commands whose JSON is pinned.
     for arguments in (
         "decode UnregisterControllerRequest 0 0000270600",
         f"decode --request-frame {FRAME}",
@@ -39,12 +43,16 @@ def record_inspection_tools():
     listing = transcript.results["kafkaproto schemas list --json"]
     (definitions,) = listing["stdout"]
     listing["stdout"] = [entry for entry in definitions if entry["name"].startswith("UnregisterController")]
+
+    # Commands whose text is pinned.
     for arguments in (
         """encode UnregisterControllerRequest 0 '{"controllerId": 9990}'""",
         "encode --frame --base64 --correlation-id 7 --client-id me ApiVersionsRequest 0 {}",
         f"dump-log --cluster-metadata-decoder --max-bytes 1000 --files {segment}",
     ):
         transcript.run_text(f"kafkaproto {arguments}")
+
+    # Commands of which only the exit code is pinned.
     for arguments in (
         "--help",
         "--version",

@@ -26,7 +26,8 @@ UPGRADE_PROSE = (
 CONSTRAINTS = '[[constraint]]\nresource = "topic"\nconfig = "retention.ms"\nfrom = "4.1"\nat_least = 5000\n'
 
 # Unlike our tools this client never retries, so faults make it fail.
-CLIENT = f"""\
+# The response's error code is at bytes 13 and 14, after the length, header and throttle time.
+CLIENT_SCRIPT = f"""\
 import socket, sys
 host, port = sys.argv[1].split(",")[0].split(":")
 with socket.create_connection((host, int(port))) as connection:
@@ -37,24 +38,25 @@ sys.exit(error_code != bytes(2))
 
 
 def record_explain_upgrade():
+    """Explain the upgrade of running clusters and of their directories, and return the results by command line."""
     transcript = Transcript()
     explain = "mock-controller explain-upgrade --release-version 4.2"
-    shared = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}
-    with reserve_address() as stale:
+    common_options = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}
+    with reserve_address() as stale_address:
         clusters = {
             "ready": {},
             "current": {"metadata_version": "4.2"},
             "static": {"quorum": "static"},
             "old_release": {"release": "4.0"},
-            "stale_patched": {"register": [f"9990=4.0@{stale}"]},
-            "stale_vanilla": {"register": [f"9990=4.0@{stale}"], "behaviour": "vanilla"},
+            "stale_patched": {"register": [f"9990=4.0@{stale_address}"]},
+            "stale_vanilla": {"register": [f"9990=4.0@{stale_address}"], "behaviour": "vanilla"},
         }
         for name, options in clusters.items():
-            with running(data_dir=name, **shared | options) as mock:
+            with running(data_dir=name, **common_options | options) as mock:
                 transcript.variables[name] = mock.bootstrap
                 transcript.run_json(f"{explain} -C ${name} --plan --format json", UPGRADE_PROSE)
             transcript.run_json(f"{explain} --from {name} --format json", UPGRADE_PROSE)
-    with running(data_dir="configured", broker_listen="127.0.0.1:0", topic=["orders"], **shared) as mock:
+    with running(data_dir="configured", broker_listen="127.0.0.1:0", topic=["orders"], **common_options) as mock:
         transcript.variables["broker"] = mock.bootstrap_server
         transcript.run("kafka-configs --bootstrap-server $broker --topic orders --alter --add-config retention.ms=1")
     Path("constraints.toml").write_text(CONSTRAINTS)
@@ -73,7 +75,8 @@ def record_explain_upgrade():
 
 
 def record_every_fault():
-    Path("client.py").write_text(CLIENT)
+    """Run a client under several faults, and return the results by command line."""
+    Path("client.py").write_text(CLIENT_SCRIPT)
     transcript = Transcript(CLIENT=f"{shlex.quote(sys.executable)} -S client.py {{bootstrap_controller}}")
     command = "mock-controller every-fault --seed 1 --jobs 1 --format json"
     for faults in ("delay=0.001", "drop=before,drop=after,error=NOT_CONTROLLER"):

@@ -10,15 +10,17 @@ SCENARIOS = Path(__file__).with_name("data") / "scenarios"
 
 
 def record_scenarios():
+    """Start each scenario, and return its options, state and faults by file name."""
     results = {}
     with control_port() as port:
         for path in sorted(SCENARIOS.iterdir()):
             cluster = port.start_cluster(scenario=str(path), seed=1)
-            base = f"/clusters/{cluster['id']}"
+            state = port.request("GET", f"/clusters/{cluster['id']}/state").body
+            faults = port.request("GET", f"/clusters/{cluster['id']}/faults").body
             results[path.name] = {
                 "options": read_scenario(str(path)),
-                "state": mask(port.request("GET", f"{base}/state").body, RANDOM_RECORD_FIELDS),
-                "faults": [fault["words"] for fault in port.request("GET", f"{base}/faults").body],
+                "state": mask(state, RANDOM_RECORD_FIELDS),
+                "faults": [fault["words"] for fault in faults],
             }
             if path.stem != "custom":
                 results[path.name]["options_by_name"] = read_scenario(path.stem)

@@ -13,11 +13,12 @@ from tests.compatibility.recordings import mask
 from tests.compatibility.surface import ROOT
 
 TIMEOUT_S = 60
-UNSTABLE = ("time", "broker_epoch", "ca_file", "client_properties")
+UNSTABLE_KEYS = ("time", "broker_epoch", "ca_file", "client_properties")
 
 
 @contextmanager
-def start(line, variables):
+def start_process(line, variables):
+    """Yield a process that runs the command line, and kill it afterwards."""
     entry_point, arguments = split_command(line, variables)
     module, function = entry_point.split(":")
     program = f"import sys, {module}; sys.exit({module}.{function}())"
@@ -38,9 +39,9 @@ def start(line, variables):
 
 
 @contextmanager
-def serve(results, line, **variables):
+def serve_and_record(results, line, **variables):
     """Yield the ready line. Then stop the server with SIGTERM, and add its results."""
-    with start(line, variables) as process:
+    with start_process(line, variables) as process:
         first_line = process.stdout.readline()
         assert first_line, process.stderr.read()
         ready = json.loads(first_line)
@@ -54,10 +55,11 @@ def serve(results, line, **variables):
         # The number of other requests, such as heartbeats, depends on timing.
         "log": [entry for entry in log if entry.get("api") == "UnregisterController"],
     }
-    results[line] = mask(result, UNSTABLE)
+    results[line] = mask(result, UNSTABLE_KEYS)
 
 
 def send_request(address):
+    """Send the sample UnregisterController request, and wait for its response."""
     host, port = address.split(":")
     with socket.create_connection((host, int(port)), TIMEOUT_S) as connection, connection.makefile("rb") as stream:
         connection.sendall(bytes.fromhex(FRAME))
@@ -66,14 +68,16 @@ def send_request(address):
 
 
 def record_servers():
+    """Run each server, and return the results by command line."""
     results = {}
     controller = f"mock-controller --listen 127.0.0.1:0 --cluster-id {CLUSTER_ID}"
-    with serve(results, f"{controller} --register 9990=4.0 --log-format json") as ready:
+    with serve_and_record(results, f"{controller} --register 9990=4.0 --log-format json") as ready:
         address = ready["bootstrap_controller"]
-        with serve(results, "kafkaproto tap --json --listen 127.0.0.1:0 --to $MOCK", MOCK=address) as tap:
+        with serve_and_record(results, "kafkaproto tap --json --listen 127.0.0.1:0 --to $MOCK", MOCK=address) as tap:
             send_request(tap["listen"])
-        with serve(results, "mock-broker -C $MOCK --id 1", MOCK=address):
+        with serve_and_record(results, "mock-broker -C $MOCK --id 1", MOCK=address):
             pass
+        # Each of these fails at startup.
         for line in (
             "mock-controller --listen $MOCK",
             "mock-controller --unknown",
@@ -84,13 +88,13 @@ def record_servers():
             "real-kafka 4.4.0 kafka-topics --help",
             "real-kafka --unknown",
         ):
-            with start(line, {"MOCK": address}) as process:
+            with start_process(line, {"MOCK": address}) as process:
                 stdout, _ = process.communicate(timeout=TIMEOUT_S)
             results[line] = {"exit_code": process.returncode, "stdout": stdout}
     for line in (
         f"{controller} --nodes 1=4.4,2=4.4 --broker-listen 127.0.0.1:0 --tls auto --control 127.0.0.1:0",
         "mock-controller serve --control 127.0.0.1:0",
     ):
-        with serve(results, line):
+        with serve_and_record(results, line):
             pass
     return results

@@ -125,7 +125,7 @@ def test_old_names_work_in_a_fresh_interpreter(arguments):
 
 
 def test_decode_request_takes_its_frame_by_keyword():
-    frame = kafkaproto.encode_request(ApiVersionsRequest(), 0)
+    frame = kafkaproto.encode_request(ApiVersionsRequest(), version=0)
     assert kafkaproto.decode_request(frame=frame) == kafkaproto.decode_request(frame)
     with pytest.raises(TypeError):
         kafkaproto.decode_request()

@@ -19,6 +19,7 @@ Tags = Mapping[str, list[dict[str, Any]]]
 CORPUS_DIRECTORY = Path(__file__).parent / "corpus"
 ROW_COUNTS = {"messages": 6372, "mutated": 5829, "ignorable": 449, "frames": 731}
 MAX_SHOWN_FAILURES = 5
+_MAX_SHOWN_CHARACTERS = 1500
 
 
 @cache
@@ -38,7 +39,9 @@ def canonicalize(value: object) -> str:
 def format_row(row: Row) -> str:
     """Format a row for a failure message."""
     text = json.dumps(row, ensure_ascii=True)
-    return text if len(text) < 1500 else f"{text[:1500]}… ({len(text)} characters)"
+    if len(text) < _MAX_SHOWN_CHARACTERS:
+        return text
+    return f"{text[:_MAX_SHOWN_CHARACTERS]}… ({len(text)} characters)"
 
 
 def format_failures(failures: list[str]) -> str:
@@ -68,7 +71,7 @@ def _walk_struct(message: Message, spec: StructSpec, struct: Struct, pointer: st
 
 
 def get_unknown_tags(message: Message) -> Tags:
-    """Return the message's unknown tagged fields by JSON pointer, as in the `get_unknown_tags` of a row."""
+    """Return the message's unknown tagged fields by JSON pointer, in the form that corpus rows use."""
     tags = {}
     for pointer, struct in walk_structs(message):
         for field in struct.unknown_tagged_fields:
@@ -78,7 +81,7 @@ def get_unknown_tags(message: Message) -> Tags:
 
 
 def set_unknown_tags(message: Message, tags: Tags) -> None:
-    """Put a row's `get_unknown_tags` into a message."""
+    """Put a row's unknown tagged fields into a message."""
     by_pointer = dict(walk_structs(message)) if tags else {}
     for pointer, entries in tags.items():
         by_pointer[pointer].unknown_tagged_fields = tuple(

@@ -80,9 +80,8 @@ class _Broker:
         mock_topics = {topic["name"]: topic for topic in actual["topics"]}
         for topic in expected["topics"]:
             if "topicId" in topic:
-                self._topic_ids[uuid_from_text(topic["topicId"])] = uuid_from_text(
-                    mock_topics[topic["name"]]["topicId"]
-                )
+                mock_id = uuid_from_text(mock_topics[topic["name"]]["topicId"])
+                self._topic_ids[uuid_from_text(topic["topicId"])] = mock_id
 
 
 @asynccontextmanager
@@ -90,13 +89,13 @@ async def _run_broker(*other_ids: int) -> AsyncIterator[_Broker]:
     """Run node 1. The brokers in ``other_ids`` are only registered."""
     raft = Raft()
     raft.broker_state.endpoints = {
-        broker_id: (Endpoint("PLAINTEXT", "127.0.0.1", 9092),) for broker_id in (1, *other_ids)
+        broker_id: (Endpoint("PLAINTEXT", "127.0.0.1", port=9092),) for broker_id in (1, *other_ids)
     }
     config = NodeConfig.of(node_id=1, cluster_id=_CLUSTER_ID)
     controller = Controller(config, clock=lambda: 1_800_000_000.0, random=random.Random(1), raft=raft)
     async with trio.open_nursery() as nursery:
         await nursery.start(controller.run)
-        await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 9093))
+        await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", port=9093))
         await controller.register_brokers()
         yield _Broker(controller)
         nursery.cancel_scope.cancel()

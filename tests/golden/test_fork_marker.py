@@ -21,31 +21,32 @@ TEST_FEATURES = ["test.feature.version", *(f"unit.test.feature.version.{number}"
 
 def build_registration(controller_id, release):
     features = tuple(FeatureRange(name, *levels) for name, levels in registered_features(release).items())
-    endpoints = (Endpoint("CONTROLLER", "127.0.0.1", 9093),)
-    return ControllerRegistration(controller_id, uuid.UUID(int=controller_id), False, endpoints, features)
+    endpoints = (Endpoint("CONTROLLER", "127.0.0.1", port=9093),)
+    return ControllerRegistration(
+        controller_id, uuid.UUID(int=controller_id), zk_migration_ready=False, endpoints=endpoints, features=features
+    )
 
 
 def mark_as_the_fork(registration):
     metadata_version, *other_features, _marker = mark_decommissioned(registration, "A+G", release_facts("4.2")).features
-    test_features = [FeatureRange(name, 0, PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
+    test_features = [FeatureRange(name, lowest=0, highest=PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
     features = (*test_features[:4], *other_features, MARKER, *test_features[4:], metadata_version)
     return registration._replace(features=features)
 
 
 @pytest.fixture
 def directory(tmp_path):
-    stale = build_registration(9990, "3.7")
+    stale = build_registration(controller_id=9990, release="3.7")
     level = messages.FeatureLevelRecord(name="metadata.version", feature_level=15)
-    write_log(
-        tmp_path, [level, build_registration(1, "4.2").record(), stale.record(), mark_as_the_fork(stale).record()]
-    )
+    active = build_registration(controller_id=1, release="4.2")
+    write_log(tmp_path, [level, active.record(), stale.record(), mark_as_the_fork(stale).record()])
     return tmp_path
 
 
 def test_record_has_the_same_size_as_in_the_fork():
-    marked = mark_as_the_fork(build_registration(9990, "3.7"))
+    marked = mark_as_the_fork(build_registration(controller_id=9990, release="3.7"))
     assert len(marked.features) == 17
-    assert len(SchemaSet.bundled().encode(marked.record(), 0)) == 536
+    assert len(SchemaSet.bundled().encode(marked.record(), version=0)) == 536
 
 
 def test_dump_log_shows_the_marker(directory):

@@ -86,7 +86,7 @@ def check_removed_api(row: Row) -> None:
         with pytest.raises(kafkaproto.UnsupportedVersionError):
             kafkaproto.decode(request_class, version, b"")
     with pytest.raises(kafkaproto.UnknownMessageError, match="no versions left"):
-        BUNDLED.request_header_version(row["api_key"], 0)
+        BUNDLED.request_header_version(row["api_key"], version=0)
     with pytest.raises(kafkaproto.DecodeError) as caught:
         kafkaproto.decode_request(with_length(row["api_key"].to_bytes(2, "big") + bytes(8)))
     assert caught.value.path == "header.request_api_version"
@@ -105,12 +105,12 @@ def check_metadata_record(row: Row) -> None:
 
 def check_coordinator_key(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
-    key = kafkaproto.from_json(row["name"], 0, row["value"])
+    key = kafkaproto.from_json(row["name"], version=0, value=row["value"])
     assert prefixes.encode_coordinator_key(BUNDLED, key) == data
     assert prefixes.coordinator_key_type(data) == row["api_key"]
     decoded = prefixes.decode_coordinator_key(BUNDLED, BUNDLED.message(row["name"]), data)
-    assert decoded == prefixes.Prefixed(key, 0)
-    assert canonicalize(kafkaproto.to_json(decoded.message, 0)) == canonicalize(row["value"])
+    assert decoded == prefixes.Prefixed(key, version=0)
+    assert canonicalize(kafkaproto.to_json(decoded.message, version=0)) == canonicalize(row["value"])
 
 
 def check_versioned(row: Row) -> None:

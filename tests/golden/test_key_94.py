@@ -39,7 +39,7 @@ def decode_frame(schemas, message_type, frame):
     if message_type == "request":
         return schemas.decode_request(frame)
     if message_type == "response":
-        return schemas.decode_response(frame, KEY, 0)
+        return schemas.decode_response(frame, KEY, version=0)
     return decode_metadata_record(schemas, frame)
 
 
@@ -71,9 +71,9 @@ def check_encoding(schemas, message_type, key, encoding):
 def encode_frame(schemas, message_type, decoded):
     if message_type == "request":
         return schemas.encode_request(
-            decoded.body, 0, correlation_id=decoded.correlation_id, client_id=decoded.client_id
+            decoded.body, version=0, correlation_id=decoded.correlation_id, client_id=decoded.client_id
         )
-    return schemas.encode_response(decoded.body, 0, correlation_id=decoded.correlation_id)
+    return schemas.encode_response(decoded.body, version=0, correlation_id=decoded.correlation_id)
 
 
 @with_both_definitions

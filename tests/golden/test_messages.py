@@ -60,7 +60,7 @@ def find_differences(row: Row) -> list[str]:
         message = kafkaproto.decode(name, version, data)
         from_json = kafkaproto.from_json(name, version, row["value"])
         set_unknown_tags(from_json, tags)
-        _, consumed = kafkaproto.decode_prefix(name, version, b"\x00" + data + b"\x00", 1)
+        _, consumed = kafkaproto.decode_prefix(name, version, b"\x00" + data + b"\x00", offset=1)
         comparisons = {
             "class": (type(message).__name__, name),
             "bytes": (kafkaproto.encode(message, version).hex(), row["hex"]),

@@ -78,11 +78,11 @@ class Replay:
         records = []
         for batch in iter_batches(bytes.fromhex(log_row["batches"])):
             records += [(entry.offset, entry.message) for entry in read_entries(batch) if entry.message]
-        self.real = RecordLog(records)
+        self.real_log = RecordLog(records)
         self._epochs: dict[int, int] = {-1: -1}
 
     @property
-    def mock(self) -> RecordLog:
+    def mock_log(self) -> RecordLog:
         return RecordLog(list(enumerate(self._peer.records)))
 
     async def run(self) -> None:
@@ -115,10 +115,10 @@ class Replay:
             if name in ("broker_epoch", "previous_broker_epoch"):
                 setattr(value, name, self._epochs[field_value])
             elif name == "current_metadata_offset":
-                setattr(value, name, self.real.count_up_to(field_value) - 1)
+                setattr(value, name, self.real_log.count_up_to(field_value) - 1)
             elif name == "topic_id" and field_value.int:
-                mock_ids = {topic: topic_id for topic_id, topic in self.mock.topics.items()}
-                setattr(value, name, mock_ids[self.real.topics[field_value]])
+                mock_ids = {topic: topic_id for topic_id, topic in self.mock_log.topics.items()}
+                setattr(value, name, mock_ids[self.real_log.topics[field_value]])
             elif isinstance(field_value, list):
                 for element in field_value:
                     if isinstance(element, Struct):
@@ -126,7 +126,7 @@ class Replay:
 
     def _assign_replicas(self, request: CreateTopicsRequest | CreatePartitionsRequest) -> None:
         """Request exactly the replicas that the real controller chose."""
-        real = self.real
+        real = self.real_log
         replicas_by_topic: dict[str, list[list[int]]] = {}
         for _, record in real.records:
             if isinstance(record, PartitionRecord):
@@ -213,6 +213,6 @@ async def test_n2_responses_and_records_match_a_real_controller(
         replay = Replay(peer, _load_recordings()[case])
         await replay.run()
 
-        real_records = _normalize_log(replay.real)
-        mock_records = _normalize_log(replay.mock)
+        real_records = _normalize_log(replay.real_log)
+        mock_records = _normalize_log(replay.mock_log)
         assert mock_records[: len(real_records)] == real_records

@@ -198,7 +198,7 @@ async def _run_mock(state: State) -> AsyncIterator[_Peers]:
     async with trio.open_nursery() as nursery:
         await nursery.start(controller.run)
         if state.leader != NO_LEADER:
-            await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 29093))
+            await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", port=29093))
         for broker_id, release in state.brokers.items():
             await controller.append(PendingBatch.data(_build_broker_record(broker_id, release)))
         if state.leader is not None:
@@ -224,6 +224,7 @@ async def _dial(host: str, port: int, seconds: float) -> ApiVersionsResponse:
 
 
 async def _replay(scenario: str, peers: _Peers, *, compare: bool) -> None:
+    """Send a scenario's requests. With ``compare``, also check each response and the state of the connection."""
     rows = _load_scenarios()[scenario]
     for index, row in enumerate(rows):
         if row["direction"] != "request":
@@ -246,18 +247,15 @@ async def _replay(scenario: str, peers: _Peers, *, compare: bool) -> None:
         elif row["api_key"] in _select_compared_apis(rows):
             ignored_fields = {name for differing_scenario, name in _DIFFERING if differing_scenario == scenario}
             recorded = bytes.fromhex(expected["hex"])
-            assert _normalize_response(response, row, ignored_fields) == _normalize_response(
-                recorded, row, ignored_fields
-            )
+            normalized = _normalize_response(response, row, ignored_fields)
+            assert normalized == _normalize_response(recorded, row, ignored_fields)
             if row["api_key"] == ApiKey.UPDATE_FEATURES:
                 assert _extract_error_details(response, row) >= _extract_error_details(recorded, row)
 
 
 def _find_response(request: dict[str, Any], later: list[dict[str, Any]]) -> dict[str, Any] | None:
     for row in later:
-        is_same_exchange = row.get("conn") == request.get("conn") and row.get("correlation_id") == request.get(
-            "correlation_id"
-        )
+        is_same_exchange = all(row.get(key) == request.get(key) for key in ("conn", "correlation_id"))
         if is_same_exchange and row["direction"] == "response":
             return row
     return None

@@ -60,9 +60,8 @@ def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
         "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry_fields}],
     }
     (tmp_path / "VendorRecord.json").write_text(json.dumps(definition))
-    (note,) = read_json_report(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")[
-        "notChecked"
-    ]
+    report = read_json_report(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")
+    (note,) = report["notChecked"]
     assert "VendorRecord was decoded" in note
 
 
@@ -79,8 +78,6 @@ def test_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_pat
 def test_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter_code, upgrade_code):
     with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:
         connection = ["--bootstrap-controller", mock.bootstrap]
-        assert (
-            kafka_configs.main([*connection, "--alter", "--topic", "legacy", "--add-config", "retention.ms=1"])
-            == alter_code
-        )
+        alter = ["--alter", "--topic", "legacy", "--add-config", "retention.ms=1"]
+        assert kafka_configs.main([*connection, *alter]) == alter_code
         assert kafka_features.main([*connection, "upgrade", "--feature", "metadata.version=21"]) == upgrade_code

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from collections.abc import Callable
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -102,7 +103,7 @@ def _try_write(write: Write, message: Message) -> bytes | None:
         return None
 
 
-def _encode_or_error(encode: Any, message: Message) -> bytes | KafkaProtoError:
+def _encode_or_error(encode: Callable[[Message], bytes], message: Message) -> bytes | KafkaProtoError:
     try:
         return encode(message)
     except KafkaProtoError as error:

@@ -50,21 +50,22 @@ def random_damage(rng: random.Random, data: bytes) -> bytes:
     damaged = bytearray(data)
     position = rng.randrange(len(damaged) + 1)
     match rng.randrange(7):
-        case 0:
+        case 0:  # truncate
             del damaged[position:]
-        case 1:
+        case 1:  # extend
             damaged += random_bytes(rng, rng.randrange(1, 4))
-        case 2:
+        case 2:  # delete a piece
             del damaged[position : position + rng.randrange(1, 4)]
-        case 3:
+        case 3:  # duplicate a piece
             start = rng.randrange(len(damaged) + 1)
             length = rng.randrange(1, 12)
             damaged[position:position] = damaged[start : start + length]
-        case 4:
+        case 4:  # replace a piece
             damaged[position : position + rng.randrange(5)] = rng.choice(_BOUNDARY_BYTES)
-        case _ if damaged:
+        case _ if damaged:  # overwrite single bytes, twice as often as each other kind of damage
             for _ in range(rng.choice((1, 1, 2, 4))):
-                damaged[rng.randrange(len(damaged))] = rng.choice((0, 1, 2, 127, 128, 255, rng.randrange(256)))
+                byte = rng.choice((0, 1, 2, 127, 128, 255, rng.randrange(256)))
+                damaged[rng.randrange(len(damaged))] = byte
     return bytes(damaged)
 
 
@@ -161,7 +162,7 @@ class _MessageGenerator:
             case nodes.Scalar.UUID:
                 return uuid.UUID(int=self.rng.choice((0, 1, 2**128 - 1, self.rng.randrange(2**128))))
             case _:
-                (number,) = struct.unpack(">d", random_bytes(self.rng, 8))
+                (number,) = struct.unpack(">d", random_bytes(self.rng, size=8))
                 if math.isnan(number):
                     number = -1.0
                 return self.rng.choice((0.0, -0.0, 1.5, 1e308, 5e-324, float("inf"), number))

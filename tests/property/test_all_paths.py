@@ -27,7 +27,7 @@ from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_messa
 
 R = TypeVar("R")
 
-PER_PAIR = 3
+CASES_PER_VERSION = 3
 PREFIX = b"\x7f\x00\x01"
 SUFFIX = b"\x00\x01\x02\x80\xff"
 """Bytes around a message, which need not start at 0 nor end with the data."""
@@ -36,12 +36,12 @@ KEPT_PREFIX = slice(LENGTH_BYTES, LENGTH_BYTES + 4)
 
 
 @contextmanager
-def note_case(name: str, version: int, number: object, value: object = "") -> Iterator[None]:
+def note_case(name: str, version: int, case_number: object, value: object = "") -> Iterator[None]:
     """Add to any failure the seed and the case that reproduce it."""
     try:
         yield
     except Exception as error:
-        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {value!r:.2000}")
+        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {case_number}: {value!r:.2000}")
         raise
 
 
@@ -50,16 +50,16 @@ def iter_cases(label: str) -> Iterator[tuple[str, int, int, random.Random]]:
     print(f"KAFKAPROTO_SEED={SEED}")
     assert len(PAIRS) == 744
     for name, version in PAIRS:
-        for number in range(PER_PAIR * ROUNDS):
-            yield name, version, number, random.Random(f"{SEED} {label} {name} {version} {number}")
+        for case_number in range(CASES_PER_VERSION * ROUNDS):
+            yield name, version, case_number, random.Random(f"{SEED} {label} {name} {version} {case_number}")
 
 
 def test_codecs_agree_on_the_corpus() -> None:
-    for number, row in enumerate(load_rows("messages")):
+    for case_number, row in enumerate(load_rows("messages")):
         name = row["schema"]
         version = row["version"]
         data = bytes.fromhex(row["hex"])
-        with note_case(name, version, number, row["hex"]):
+        with note_case(name, version, case_number, row["hex"]):
             decoded = decode_with_all(name, version, data)
             assert decoded is not None
             assert decoded.end == len(data)
@@ -71,10 +71,10 @@ def test_codecs_agree_on_the_corpus() -> None:
 
 def test_codecs_agree_on_the_mutated_corpus() -> None:
     verdicts = {True: 0, False: 0}
-    for number, row in enumerate(load_rows("mutated")):
+    for case_number, row in enumerate(load_rows("mutated")):
         name = row["schema"]
         version = row["version"]
-        with note_case(name, version, number, row["hex"]):
+        with note_case(name, version, case_number, row["hex"]):
             decoded = decode_with_all(name, version, bytes.fromhex(row["hex"]))
             verdicts[decoded is not None] += 1
             if decoded is not None:
@@ -84,9 +84,9 @@ def test_codecs_agree_on_the_mutated_corpus() -> None:
 
 def test_codecs_agree_on_random_messages() -> None:
     fast_writes = 0
-    for name, version, number, rng in iter_cases("both"):
+    for name, version, case_number, rng in iter_cases("both"):
         message = random_message(rng, name, version)
-        with note_case(name, version, number, message):
+        with note_case(name, version, case_number, message):
             data = encode_with_all(message, version)
             assert isinstance(data, bytes)
             decoded = decode_with_all(name, version, PREFIX + data + SUFFIX, len(PREFIX))
@@ -104,10 +104,10 @@ def test_codecs_agree_on_random_messages() -> None:
 
 def test_codecs_agree_on_damaged_messages() -> None:
     verdicts = {True: 0, False: 0}
-    for name, version, number, rng in iter_cases("damage"):
+    for name, version, case_number, rng in iter_cases("damage"):
         message = random_message(rng, name, version)
         data = random_damage(rng, kafkaproto.encode(message, version))
-        with note_case(name, version, number, data.hex()):
+        with note_case(name, version, case_number, data.hex()):
             decoded = decode_with_all(name, version, data)
             verdicts[decoded is not None] += 1
             if decoded is not None:
@@ -130,7 +130,7 @@ def list_odd_values(message: Message) -> tuple[Any, ...]:
         None, True, 0, 1, -1, 255, 2**31, 2**63, 2**64, 10**50, 1.5, float("nan"), _Colour.RED, "", "text",
         _Text("text"), "\ud800", "\ud83d\ude00", "é" * 16384, b"", b"bytes", bytearray(b"ab"), memoryview(b"abc"),
         [], (), [1], (1, 2), [None], ["a", None], ("a",), [b"x"], [True], [uuid.UUID(int=7)], {}, object,
-        (UnknownTag(1000, b"x"),), [UnknownTag(1000, b"x")], [(7, b"")], [message], message,
+        (UnknownTag(tag=1000, data=b"x"),), [UnknownTag(tag=1000, data=b"x")], [(7, b"")], [message], message,
         uuid.UUID(int=5), {"a": 1},
         MetadataResponse(), range(3),
     )  # fmt: skip
@@ -139,7 +139,7 @@ def list_odd_values(message: Message) -> tuple[Any, ...]:
 def test_codecs_agree_on_odd_values_in_any_field() -> None:
     """This includes fields that the version lacks, which are dropped if ignorable and rejected otherwise."""
     outcomes = {True: 0, False: 0}
-    for name, version, number, rng in iter_cases("odd"):
+    for name, version, case_number, rng in iter_cases("odd"):
         message = random_message(rng, name, version)
         for _ in range(4):
             _, target = rng.choice(list(walk_structs(message)))
@@ -149,7 +149,7 @@ def test_codecs_agree_on_odd_values_in_any_field() -> None:
             if _contains(message, message):
                 setattr(target, field, original)
                 continue
-            with note_case(name, version, number, (field, getattr(target, field))):
+            with note_case(name, version, case_number, (field, getattr(target, field))):
                 result = encode_with_all(message, version)
                 outcomes[isinstance(result, bytes)] += 1
             if rng.random() < 0.8:
@@ -165,7 +165,7 @@ def test_codecs_agree_on_a_default_struct_with_a_tuple_for_a_list() -> None:
     for protocols in ([], (), [ClassicProtocol()], (ClassicProtocol(),)):
         metadata = ClassicMemberMetadata(supported_protocols=protocols)  # type: ignore[arg-type]
         message = ConsumerGroupMemberMetadataValue(classic_member_metadata=metadata)
-        assert isinstance(encode_with_all(message, 0), bytes)
+        assert isinstance(encode_with_all(message, version=0), bytes)
 
 
 def _contains(value: Any, message: Message, depth: int = 0) -> bool:
@@ -179,39 +179,39 @@ def _contains(value: Any, message: Message, depth: int = 0) -> bool:
 
 def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
     outcomes = {True: 0, False: 0}
-    for name, version, number, rng in iter_cases("frames"):
+    for name, version, case_number, rng in iter_cases("frames"):
         schema = BUNDLED.schema(name)
         if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
             continue
         message = random_message(rng, name, version)
-        correlation = rng.randrange(-(2**31), 2**31)
-        client = rng.choice((None, "", "client", "é" * 100))
-        with note_case(name, version, number, message):
+        correlation_id = rng.randrange(-(2**31), 2**31)
+        client_id = rng.choice((None, "", "client", "é" * 100))
+        with note_case(name, version, case_number, message):
             if schema.kind is MessageKind.REQUEST:
-                frame = BUNDLED.encode_request(message, version, correlation_id=correlation, client_id=client)
-                assert frame == BUNDLED._encode_request_in_parts(message, version, correlation, client)
-                header_fields: tuple[object, ...] = (correlation, client)
+                frame = BUNDLED.encode_request(message, version, correlation_id=correlation_id, client_id=client_id)
+                assert frame == BUNDLED._encode_request_in_parts(message, version, correlation_id, client_id)
+                header_fields: tuple[object, ...] = (correlation_id, client_id)
             else:
-                frame = BUNDLED.encode_response(message, version, correlation_id=correlation)
-                assert frame == BUNDLED._encode_response_in_parts(message, version, correlation)
-                header_fields = (correlation,)
+                frame = BUNDLED.encode_response(message, version, correlation_id=correlation_id)
+                assert frame == BUNDLED._encode_response_in_parts(message, version, correlation_id)
+                header_fields = (correlation_id,)
             if not any(struct.unknown_tagged_fields for _, struct in walk_structs(message)):
                 written = BUNDLED._frame_writers[type(message), version](message, *header_fields)
                 assert written == frame, "the single-step writer differs"
 
-            whole = _read_frame(frame, schema.api_key or 0, version, schema.kind)
+            whole = _decode_frame_both_ways(frame, schema.api_key or 0, version, schema.kind)
             assert whole is not None
             assert whole.body == message
             assert whole.trailing == 0
 
             damaged = with_length(frame[KEPT_PREFIX] + random_damage(rng, frame[KEPT_PREFIX.stop :]))
-            decoded = _read_frame(damaged, schema.api_key or 0, version, schema.kind)
+            decoded = _decode_frame_both_ways(damaged, schema.api_key or 0, version, schema.kind)
             outcomes[decoded is not None] += 1
     print(f"read {outcomes[True]}, rejected {outcomes[False]}")
     assert min(outcomes.values()) > 100
 
 
-def _read_frame(frame: bytes, key: int, version: int, kind: MessageKind) -> Request | Response | None:
+def _decode_frame_both_ways(frame: bytes, api_key: int, version: int, kind: MessageKind) -> Request | Response | None:
     """Decode a frame in one step and as header and body, check that both agree, and return the result."""
     in_one_step: Request | Response | None
     in_parts: Request | Response | None
@@ -220,9 +220,11 @@ def _read_frame(frame: bytes, key: int, version: int, kind: MessageKind) -> Requ
         in_one_step = _try_decode(lambda: read(frame))
         in_parts = _try_decode(lambda: BUNDLED._decode_request_in_parts(frame))
     else:
-        reader = BUNDLED._response_readers.get((key, version)) or BUNDLED._cache_response_reader(frame, key, version)
+        reader = BUNDLED._response_readers.get((api_key, version)) or BUNDLED._cache_response_reader(
+            frame, api_key, version
+        )
         in_one_step = _try_decode(lambda: reader(frame))
-        in_parts = _try_decode(lambda: BUNDLED._decode_response_in_parts(frame, key, version))
+        in_parts = _try_decode(lambda: BUNDLED._decode_response_in_parts(frame, api_key, version))
     if in_one_step is None:
         # The single-step reader may decline a valid frame only if its header's tag section is not a single zero.
         if in_parts is not None and not in_parts.header.unknown_tagged_fields:

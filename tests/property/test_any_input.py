@@ -22,7 +22,7 @@ from tests.seeding import SEED
 
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_bytes, random_damage, random_message
 
-PER_PAIR = 3
+CASES_PER_VERSION = 3
 
 UNENCODABLE_REASONS = ("unknown tag", "a string of")
 """Why a decoded message may not encode: duplicate, descending or colliding tags, or invalid UTF-8 that grew."""
@@ -63,8 +63,8 @@ def test_damaged_message_decodes_or_raises_decode_error() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     outcomes = {True: 0, False: 0}
     for name, version in PAIRS:
-        for number in range(PER_PAIR * ROUNDS):
-            rng = random.Random(f"{SEED} damage {name} {version} {number}")
+        for round_number in range(CASES_PER_VERSION * ROUNDS):
+            rng = random.Random(f"{SEED} damage {name} {version} {round_number}")
             intact = kafkaproto.encode(random_message(rng, name, version), version)
             data = random_damage(rng, intact)
             try:
@@ -95,9 +95,9 @@ def test_any_bytes_decode_or_raise_decode_error(pair: tuple[str, int], data: byt
 
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
-@given(st.binary(max_size=60), st.integers(-1, 96), st.integers(-1, 20), st.booleans())
+@given(data=st.binary(max_size=60), api_key=st.integers(-1, 96), version=st.integers(-1, 20), framed=st.booleans())
 def test_any_frame_decodes_or_raises_a_codec_error(data: bytes, api_key: int, version: int, framed: bool) -> None:
-    head = (api_key & 0xFFFF).to_bytes(2, "big") + (version & 0xFFFF).to_bytes(2, "big")
+    head = api_key.to_bytes(2, signed=True) + version.to_bytes(2, signed=True)
     frame = with_length(head + data) if framed else data
     try:
         request = kafkaproto.decode_request(frame)
@@ -113,7 +113,8 @@ def test_any_frame_decodes_or_raises_a_codec_error(data: bytes, api_key: int, ve
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.binary(max_size=40), st.binary(max_size=4))
 def test_any_metadata_record_decodes_or_raises_decode_error(data: bytes, start: bytes) -> None:
-    for frame in (data, b"\x01" + start + data):
+    frame_version = b"\x01"
+    for frame in (data, frame_version + start + data):
         try:
             record = prefixes.decode_metadata_record(BUNDLED, frame)
         except DecodeError as error:
@@ -137,6 +138,7 @@ def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
     name, version = pair
     original = random_message(rng, name, version)
     value: object = json.loads(json.dumps(kafkaproto.to_json(original, version)))
+    # Descend to a random depth, and replace the value there.
     container = value
     while isinstance(container, dict | list) and container:
         keys = list(container) if isinstance(container, dict) else list(range(len(container)))
@@ -177,9 +179,9 @@ def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     files: list[Path] = sorted(bundled_directory().rglob("*.json"))
     rng = random.Random(f"{SEED} definitions")
-    rejected = 0
-    parsed = 0
-    for number in range(1000 * ROUNDS):
+    rejected_count = 0
+    parsed_count = 0
+    for round_number in range(1000 * ROUNDS):
         path = rng.choice(files)
         text = damage_definition(rng, path.read_text(encoding="utf-8"))
         try:
@@ -189,15 +191,15 @@ def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
                 resolve(schema, version)
         except SchemaError as error:
             if str(error).startswith(path.name):
-                rejected += 1
+                rejected_count += 1
             continue
         except UnsupportedVersionError:
             # A struct that is younger than a field of its type: there is no form for that version.
-            rejected += 1
+            rejected_count += 1
             continue
         except Exception as error:
-            error.add_note(f"KAFKAPROTO_SEED={SEED}, number {number}: {path.name}\n{text:.3000}")
+            error.add_note(f"KAFKAPROTO_SEED={SEED}, number {round_number}: {path.name}\n{text:.3000}")
             raise
-        parsed += 1
-    assert rejected + parsed == 1000 * ROUNDS, "an error that does not name its file"
-    assert min(rejected, parsed) > 100
+        parsed_count += 1
+    assert rejected_count + parsed_count == 1000 * ROUNDS, "an error that does not name its file"
+    assert min(rejected_count, parsed_count) > 100

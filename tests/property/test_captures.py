@@ -38,8 +38,10 @@ from .random_messages import BUNDLED, ROUNDS, random_damage
 FRAMES = build_conversation(6)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
 HEADERS = [header for header, _ in PROXY_HEADERS.values()]
-EQUAL_NUMBERS = [(0, 0), (2**24 + 5000, 70_000), (0x31415926, 0x9E3779B9), (2**30, 2**32 - 20)]
+# Of client and server: both small, one small, both large, and about to wrap around.
+INITIAL_SEQUENCE_PAIRS = [(0, 0), (2**24 + 5000, 70_000), (0x31415926, 0x9E3779B9), (2**30, 2**32 - 20)]
 LINKS = {RAW: bytes, ETHERNET: builders.ethernet, PKTAP: lambda packet: builders.pktap(builders.ethernet(packet))}
+TLS_RECORD_START = b"\x16\3\1"
 
 
 def iter_rounds(count):
@@ -69,13 +71,13 @@ def random_connection(rng, port):
     """
     frames = [rng.choice([b"", *HEADERS]) + FRAMES[0], *FRAMES[1:]]
     # The sequence numbers are far apart, as nearly all real ones are. The server's may wrap around.
-    client_number = rng.randrange(2**25, 2**31)
-    server_number = rng.choice([2**32 - 20, rng.randrange(2**31 + 2**25, 2**32)])
-    numbers = (client_number, server_number)
+    client_sequence = rng.randrange(2**25, 2**31)
+    server_sequence = rng.choice([2**32 - 20, rng.randrange(2**31 + 2**25, 2**32)])
+    sequence_numbers = (client_sequence, server_sequence)
     segment_size = rng.choice([7, 30, 1400])
     routes = []
     for number in range(rng.randint(1, 3)):
-        packets = build_connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, segment_size)
+        packets = build_connection(frames, CLIENT._replace(port=port + number), SERVER, sequence_numbers, segment_size)
         send = random_route(rng)
         routes.append([send(packet) for packet in packets])
     return [list(copies) for copies in zip(*routes, strict=True)]
@@ -133,14 +135,18 @@ def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_la
     for rng, seed in iter_rounds(60):
         sent = [random_pairs(rng) for _ in range(6)]
         packets = []
-        latest_numbers = {}
+        latest_sequences = {}
         for exchanges in sent:
             client = CLIENT._replace(port=rng.choice([1000, 2000]))
             # On the same port, equal large numbers are a retransmission.
-            previous = latest_numbers.get(client)
-            choices = [numbers for numbers in EQUAL_NUMBERS if numbers == (0, 0) or numbers != previous]
-            latest_numbers[client] = rng.choice(choices)
-            packets += build_connection(flatten(exchanges), client, SERVER, latest_numbers[client])
+            previous = latest_sequences.get(client)
+            choices = [
+                sequence_numbers
+                for sequence_numbers in INITIAL_SEQUENCE_PAIRS
+                if sequence_numbers == (0, 0) or sequence_numbers != previous
+            ]
+            latest_sequences[client] = rng.choice(choices)
+            packets += build_connection(flatten(exchanges), client, SERVER, latest_sequences[client])
         capture = read_capture(BUNDLED, number_packets(packets))
         assert list_frame_pairs(capture) == flatten(sent), seed
         assert len(capture.dialogues) == len(sent), seed
@@ -150,13 +156,15 @@ def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_la
 @pytest.mark.usefixtures("windows")
 def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs():
     for rng, seed in iter_rounds(100):
-        numbers = rng.choice(EQUAL_NUMBERS)
+        sequence_numbers = rng.choice(INITIAL_SEQUENCE_PAIRS)
         own_pairs = rng.sample(PAIRS[1:], 3)
         common = PAIRS[: rng.randrange(2)]
         connections = []
         for port, pair in enumerate(own_pairs, 1000):
             frames = flatten([*common, pair])
-            packets = build_connection(frames, CLIENT._replace(port=port), SERVER, numbers, rng.choice([30, 1400]))
+            packets = build_connection(
+                frames, CLIENT._replace(port=port), SERVER, sequence_numbers, rng.choice([30, 1400])
+            )
             connections.append([(RAW, packet) for packet in packets])
         packets = shuffle_together(rng, connections)
         capture = read_capture(BUNDLED, packets)
@@ -173,22 +181,23 @@ def test_every_packet_has_one_outcome_when_addresses_and_numbers_collide():
     for rng, seed in iter_rounds(100):
         packets = []
         for _ in range(150):
-            numbers = [base + rng.choice([0, 1, 1 + len(FRAMES[0])]) for base in rng.sample([2**30, 2**31], 2)]
+            sequence_numbers = [base + rng.choice([0, 1, 1 + len(FRAMES[0])]) for base in rng.sample([2**30, 2**31], 2)]
             (flags,) = rng.choices([ACK, SYN, SYN | ACK, FIN | ACK, RST], weights=[40, 1, 1, 1, 1])
             data = rng.choice([b"", *FRAMES[:3]])
-            packets.append(builders.tcp(*rng.choices(addresses, k=2), *numbers, flags, data))
+            packets.append(builders.tcp(*rng.choices(addresses, k=2), *sequence_numbers, flags, data))
         assert read_capture(BUNDLED, number_packets(packets)).packets.total() == len(packets), seed
 
 
 def save_connection(writer, client, exchanges):
-    """Writes one more step of the connection at each ``next``."""
-    saved = writer.connection(client, SERVER, 0)
-    for number, frame in enumerate(flatten(exchanges)):
+    """Write one more step of the connection at each ``next``."""
+    time_s = 0
+    connection = writer.connection(client, SERVER, time_s)
+    for index, frame in enumerate(flatten(exchanges)):
         yield
-        saved.add(frame, 0, by_client=number % 2 == 0)
+        connection.add(frame, time_s, by_client=index % 2 == 0)
     for by_client in (True, False):
         yield
-        saved.end(0, by_client=by_client)
+        connection.end(time_s, by_client=by_client)
 
 
 @pytest.mark.usefixtures("windows")
@@ -215,7 +224,7 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
 @pytest.mark.usefixtures("windows")
 def test_every_packet_of_a_damaged_capture_has_one_outcome():
     for rng, seed in iter_rounds(40):
-        intact = shuffle_together(rng, [random_connection(rng, 1000), ORDINARY])
+        intact = shuffle_together(rng, [random_connection(rng, port=1000), ORDINARY])
         rate = rng.choice([0.02, 0.3])
         packets = []
         for packet in intact:
@@ -249,20 +258,21 @@ def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
 def test_headers_give_the_payload_or_raise_their_own_error():
     for rng, seed in iter_rounds(1000):
         payload = rng.randbytes(rng.randrange(30))
-        link, data = random_route(rng)(builders.tcp(CLIENT, SERVER, 1, 2, ACK, payload))
-        segment = read_segment(Packet(1, 0.0, link, data, len(data)))
+        wrap = random_route(rng)
+        link, data = wrap(builders.tcp(CLIENT, SERVER, sequence=1, acknowledgement=2, flags=ACK, data=payload))
+        segment = read_segment(Packet(number=1, time=0.0, link=link, data=data, size=len(data)))
         assert segment.source == CLIENT, seed
         assert segment.target == SERVER, seed
         assert segment.data == payload, seed
 
         cut = rng.randrange(len(data) - len(payload))
         with pytest.raises(PacketError, match="truncated headers"):
-            read_segment(Packet(1, 0.0, link, data[:cut], len(data)))
+            read_segment(Packet(number=1, time=0.0, link=link, data=data[:cut], size=len(data)))
 
         damaged = random_damage(rng, data)
         guess_link(damaged)
         with suppress(PacketError):
-            segment = read_segment(Packet(1, 0.0, link, damaged, len(damaged)))
+            segment = read_segment(Packet(number=1, time=0.0, link=link, data=damaged, size=len(damaged)))
             assert len(segment.data) <= segment.size, seed
 
 
@@ -280,15 +290,15 @@ def read_preamble(chunks):
     preamble = Preamble(from_begin=True)
     rest = b""
     for chunk in chunks:
-        piece = Piece(1, 0.0, chunk)
+        piece = Piece(packet=1, time=0.0, data=chunk)
         stripped = piece if preamble.is_complete else preamble.strip(piece)
         rest += b"" if stripped is None else stripped.data
-    return preamble.client, preamble.error, preamble.is_tls, preamble.held + rest
+    return {"client": preamble.client, "error": preamble.error, "is_tls": preamble.is_tls, "rest": preamble.held + rest}
 
 
 def test_preamble_does_not_depend_on_how_it_is_split():
     for rng, seed in iter_rounds(500):
-        data = b"".join(rng.choices(HEADERS, k=rng.randrange(3))) + rng.choice([FRAMES[0], b"\x16\3\1"])
+        data = b"".join(rng.choices(HEADERS, k=rng.randrange(3))) + rng.choice([FRAMES[0], TLS_RECORD_START])
         if rng.random() < 0.5:
             data = random_damage(rng, data)
         size = rng.randint(1, 20)

@@ -89,7 +89,7 @@ STRINGS = {"": "", "x": "x", "xx": "xx", "a,b": "a,b"}
 LISTS = {"": (), "delete": ("delete",), "compact,delete": ("compact", "delete"), "x": ("x",)}
 POLICIES = {"compact", "delete"}
 
-BROKER = {
+BROKER_SAMPLES = {
     "num.io.threads": Sample(ConfigType.INT, INTS, lambda value: value >= 1),  # type: ignore[operator]
     "log.segment.bytes": Sample(ConfigType.INT, INTS, lambda value: value >= 1 << 20),  # type: ignore[operator]
     "ssl.key.password": Sample(
@@ -99,7 +99,7 @@ BROKER = {
     "acme.tier": Sample(ConfigType.STRING, STRINGS, is_custom=True),
     "acme.secret": Sample(ConfigType.PASSWORD, STRINGS, sensitive=True, is_custom=True),
 }
-TOPIC = {
+TOPIC_SAMPLES = {
     "segment.bytes": Sample(ConfigType.INT, INTS, lambda value: value >= 1 << 20),  # type: ignore[operator]
     "max.message.bytes": Sample(ConfigType.INT, INTS, lambda value: value >= 0),  # type: ignore[operator]
     "acme.copies": Sample(ConfigType.INT, INTS, lambda value: value >= 1, is_custom=True),  # type: ignore[operator]
@@ -110,19 +110,22 @@ Levels = dict[int, tuple[object, ...]]
 """The values that each level's rule accepts."""
 
 
-class Rules:
+def _draw_levels(rng: random.Random, sample: Sample) -> Levels:
+    """Draw some levels, each with a random subset of the sample's valid values."""
+    values = [value for value in sample.texts.values() if value is not INVALID]
+    levels = rng.sample(LEVELS, rng.choice([0, 1, 2, 6]))
+    return {level: tuple(rng.sample(values, rng.randint(0, len(values)))) for level in levels}
+
+
+class RandomRules:
     """Random constraints, as plain tables in ``by_config`` and in the mock's form in ``audit_rules``."""
 
     def __init__(self, rng: random.Random) -> None:
         self.by_config: dict[tuple[str, str], Levels] = {}
         constraints: list[Constraint] = []
-        for scope, samples in (("broker", BROKER), ("topic", TOPIC)):
+        for scope, samples in (("broker", BROKER_SAMPLES), ("topic", TOPIC_SAMPLES)):
             for name, sample in samples.items():
-                values = [value for value in sample.texts.values() if value is not INVALID]
-                levels: Levels = {
-                    level: tuple(rng.sample(values, rng.randint(0, len(values))))
-                    for level in rng.sample(LEVELS, rng.choice([0, 1, 2, 6]))
-                }
+                levels = _draw_levels(rng, sample)
                 self.by_config[scope, name] = levels
                 constraints += [
                     Constraint(name, level, Check(f"rule {level}", allowed.__contains__), scope)  # type: ignore[arg-type]
@@ -131,13 +134,13 @@ class Rules:
         rng.shuffle(constraints)
         shuffled = Constraints(tuple(constraints))
         self.audit_rules = ConfigRules(
-            shuffled.broker(_define_custom(broker_configs(), BROKER)),
-            shuffled.topic(_define_custom(topic_configs(), TOPIC)),
+            shuffled.broker(_define_custom(broker_configs(), BROKER_SAMPLES)),
+            shuffled.topic(_define_custom(topic_configs(), TOPIC_SAMPLES)),
         )
 
     def find_broken(self, scope: str, name: str, text: str, level: int) -> tuple[str, ...]:
         """Return the rules that a text breaks: ``type`` alone, or any of ``base`` and the level's rule."""
-        samples = TOPIC if scope == "topic" else BROKER
+        samples = TOPIC_SAMPLES if scope == "topic" else BROKER_SAMPLES
         config_name = next((key for key, sample in samples.items() if name in (key, sample.alias)), None)
         if config_name is None:
             return ()
@@ -181,8 +184,8 @@ def draw_image(rng: random.Random) -> Image:
     broker_ids = rng.sample(range(9), rng.randrange(6))
     image.brokers = Brokers({broker_id: _draw_broker(rng, broker_id) for broker_id in broker_ids})
     owners = [Resource(Kind.BROKER, str(broker_id)) for broker_id in range(9)] + [Resource(Kind.BROKER, "")]
-    configs = {owner: draw_configs(rng, BROKER) for owner in rng.sample(owners, rng.randrange(6))}
-    configs |= {Resource(Kind.TOPIC, f"t{n}"): draw_configs(rng, TOPIC) for n in range(rng.randrange(4))}
+    configs = {owner: draw_configs(rng, BROKER_SAMPLES) for owner in rng.sample(owners, rng.randrange(6))}
+    configs |= {Resource(Kind.TOPIC, f"t{n}"): draw_configs(rng, TOPIC_SAMPLES) for n in range(rng.randrange(4))}
     # No rules apply to these resource types.
     configs |= {
         Resource(kind, "1"): {"num.io.threads": "0", "segment.bytes": "abc"}
@@ -193,27 +196,39 @@ def draw_image(rng: random.Random) -> Image:
 
 
 def _draw_broker(rng: random.Random, broker_id: int) -> BrokerRegistration:
-    reported: dict[str, str | None] = {**draw_configs(rng, BROKER)}
+    reported: dict[str, str | None] = {**draw_configs(rng, BROKER_SAMPLES)}
     for name in reported:
         if rng.random() < 0.2:
             reported[name] = None
     return BrokerRegistration(
-        broker_id, 1, uuid.UUID(int=broker_id), fenced=rng.random() < 0.5, static_configs=tuple(reported.items())
+        broker_id,
+        epoch=1,
+        incarnation_id=uuid.UUID(int=broker_id),
+        fenced=rng.random() < 0.5,
+        static_configs=tuple(reported.items()),
     )
 
 
-def iter_audited_values(image: Image) -> Iterator[tuple[str, bool, str, str, str]]:
-    """Yield the owner, whether it is static, the scope, the name and the text of each value to audit."""
+class AuditedValue(NamedTuple):
+    owner: str
+    static: bool
+    scope: str
+    name: str
+    text: str
+
+
+def iter_audited_values(image: Image) -> Iterator[AuditedValue]:
+    """Yield each static and dynamic value that the audit must check."""
     for broker_id, broker in image.brokers.items():
         for name, text in broker.static_configs:
             if text is not None:
-                yield f"broker {broker_id}", True, "broker", name, text
+                yield AuditedValue(owner=f"broker {broker_id}", static=True, scope="broker", name=name, text=text)
     for (kind, owner), configs in image.configs.items():
         if kind in (Kind.BROKER, Kind.TOPIC):
             scope = "topic" if kind == Kind.TOPIC else "broker"
             label = f"{scope} {owner}" if owner else "the default of all brokers"
             for name, text in configs.items():
-                yield label, False, scope, name, text
+                yield AuditedValue(owner=label, static=False, scope=scope, name=name, text=text)
 
 
 class Row(NamedTuple):
@@ -226,7 +241,7 @@ class Row(NamedTuple):
     broken: tuple[str, ...]
 
 
-def find_by_brute_force(image: Image, rules: Rules, level: int) -> list[Row]:
+def find_by_brute_force(image: Image, rules: RandomRules, level: int) -> list[Row]:
     rows = []
     for owner, static, scope, name, text in iter_audited_values(image):
         broken = rules.find_broken(scope, name, text, level)
@@ -237,7 +252,7 @@ def find_by_brute_force(image: Image, rules: Rules, level: int) -> list[Row]:
 
 
 def label_rule(rule: str, has_valid_type: bool) -> str:
-    """Translate a rule of the audit into the labels of `Rules.find_broken`."""
+    """Translate a rule of the audit into the labels of `RandomRules.find_broken`."""
     rule = rule.removeprefix("overrides log.segment.bytes, which ")
     if rule.startswith("rule "):
         return rule
@@ -248,7 +263,7 @@ def list_rows(result: Audit) -> list[Row]:
     rows = []
     for finding in result.findings:
         violation = finding.violation
-        samples = TOPIC if finding.resource.type == Kind.TOPIC else BROKER
+        samples = TOPIC_SAMPLES if finding.resource.type == Kind.TOPIC else BROKER_SAMPLES
         sample = next(sample for name, sample in samples.items() if violation.config in (name, sample.alias))
         has_valid_type = sample.sensitive or sample.texts[violation.value] is not INVALID
         broken = tuple(label_rule(rule, has_valid_type) for rule in violation.rules)
@@ -270,7 +285,7 @@ def test_audit_finds_exactly_what_a_brute_force_check_finds(rng: random.Random) 
     """Every finding and no other, each once, with the rules that are broken and the value as it may be shown (C8)."""
     covered = set()
     for _ in range(60):
-        rules = Rules(rng)
+        rules = RandomRules(rng)
         for _ in range(4):
             image = draw_image(rng)
             for level in rng.sample(LEVELS, 8):
@@ -278,7 +293,7 @@ def test_audit_finds_exactly_what_a_brute_force_check_finds(rng: random.Random) 
                 expected = find_by_brute_force(image, rules, level)
                 assert list_rows(result) == expected
                 covered |= {(row.static, row.broken) for row in expected}
-            omissions = audit(image, rules.audit_rules, 0).omissions
+            omissions = audit(image, rules.audit_rules, level=0).omissions
             assert {(omission.broker_id, omission.names) for omission in omissions} == find_omissions(image)
 
     # The random cases covered each kind of violation.

@@ -23,9 +23,11 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     rng = random.Random(SEED)
     kinds = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
     batches = [[(random_message(rng, name, version), version)] for name, version in kinds * 4 * ROUNDS]
-    batches += [list(generate_history(50, rng))] * 2
+    batches += [list(generate_history(count=50, rng=rng))] * 2
     secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
-    batches += [[(secret, 0), (ConfigRecord(name=name), 0)] for name in 'a"\\\x7f\né']
+    record_version = 0
+    unusual_names = 'a"\\\x7f\né'  # each character is one name; most need escaping
+    batches += [[(secret, record_version), (ConfigRecord(name=name), record_version)] for name in unusual_names]
     path = tmp_path / "test.checkpoint"
     encoded = [metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches]
     path.write_bytes(b"".join(encoded))
@@ -42,7 +44,7 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
 
 def test_fast_record_count_matches_the_general_one():
     rng = random.Random(SEED)
-    data = build_batch(2, 1) * 3
+    data = build_batch(records=2, size=1) * 3
     count, end = backend.count_records(data, 0)
     assert count == 6
     assert end == len(data)

@@ -32,8 +32,8 @@ ODD_VALUES = [
     (),
     [1],
     {},
+    ErrorCode.NOT_CONTROLLER,
 ]
-ODD_VALUES += [ErrorCode.NOT_CONTROLLER]
 
 
 def iter_containers(value):
@@ -89,14 +89,14 @@ def test_fast_converters_agree_with_the_interpreter_for_every_message_version():
                 struct.unknown_tagged_fields = ()
             inputs = {"to_json": message, "from_json": json.loads(json.dumps(reference.to_json(message)))}
             for direction, value in inputs.items():
-                for path, convert in enumerate(converters[direction]):
-                    tried[direction, path] += 1
-                    if check_converter(convert, reference, direction, value, (SEED, name, version, path)):
-                        accepted[direction, path] += 1
+                for converter_index, convert in enumerate(converters[direction]):
+                    tried[direction, converter_index] += 1
+                    if check_converter(convert, reference, direction, value, (SEED, name, version, converter_index)):
+                        accepted[direction, converter_index] += 1
 
                 damage(rng, value)
-                for path, convert in enumerate(converters[direction]):
-                    check_converter(convert, reference, direction, value, (SEED, name, version, path))
+                for converter_index, convert in enumerate(converters[direction]):
+                    check_converter(convert, reference, direction, value, (SEED, name, version, converter_index))
 
     # Each fast converter handles nearly all intact values itself.
     assert all(accepted[key] > 0.97 * count for key, count in tried.items()), accepted

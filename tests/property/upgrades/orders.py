@@ -9,35 +9,35 @@ from tests.property.upgrades.specs import ClusterSpec
 
 
 def count_necessary_losses(spec: ClusterSpec, stopped_ids: Sequence[int], started_ids: Sequence[int]) -> int:
-    """How many of these stops leave no leader in the best order. ``started_ids`` are down, and are only started.
+    """Count the stops that leave no leader in the best order. ``started_ids`` are down, and are only started.
 
     That order first starts, repairs and waits for every node that is not gone.
     """
-    remaining = frozenset(spec.voters) | (frozenset(started_ids) & _list_all_voters(spec))
-    remaining -= spec.gone
-    stopped_voters = tuple(sorted(node_id for node_id in stopped_ids if node_id in remaining))
+    remaining_voters = frozenset(spec.voters) | (frozenset(started_ids) & _list_all_voters(spec))
+    remaining_voters -= spec.gone
+    stopped_voters = tuple(sorted(node_id for node_id in stopped_ids if node_id in remaining_voters))
     if spec.is_dynamic:
         # The gone voters can be removed first. Three voters survive each stop, and fewer survive none.
-        return 0 if len(remaining) >= 3 else len(stopped_voters)
-    lists = {node.node_id: frozenset(node.voter_list) for node in spec.nodes if node.node_id in remaining}
+        return 0 if len(remaining_voters) >= 3 else len(stopped_voters)
+    voter_lists = {node.node_id: frozenset(node.voter_list) for node in spec.nodes if node.node_id in remaining_voters}
 
     def has_leader(running: frozenset[int], restarted: frozenset[int]) -> bool:
         for node_id in running:
             # A node can drop the gone voters from its list only when it starts.
-            voters = lists[node_id] - spec.gone if node_id in restarted else lists[node_id]
+            voters = voter_lists[node_id] - spec.gone if node_id in restarted else voter_lists[node_id]
             if 2 * len(voters & running) > len(voters):
                 return True
         return False
 
     @cache
-    def search(pending: tuple[int, ...], restarted: frozenset[int]) -> int:
+    def count_fewest_losses(pending: tuple[int, ...], restarted: frozenset[int]) -> int:
         losses = []
         for index, node_id in enumerate(pending):
-            later = search(pending[:index] + pending[index + 1 :], restarted | {node_id})
-            losses.append(later if has_leader(remaining - {node_id}, restarted) else later + 1)
+            later_losses = count_fewest_losses(pending[:index] + pending[index + 1 :], restarted | {node_id})
+            losses.append(later_losses if has_leader(remaining_voters - {node_id}, restarted) else later_losses + 1)
         return min(losses, default=0)
 
-    return search(stopped_voters, frozenset(started_ids))
+    return count_fewest_losses(stopped_voters, frozenset(started_ids))
 
 
 def _list_all_voters(spec: ClusterSpec) -> set[int]:

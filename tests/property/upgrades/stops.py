@@ -32,7 +32,7 @@ class Stop:
         self.caused: set[Outage] = set()
         self._twin = describe_healthy_twin(cluster, node_id)
         self._cluster = cluster
-        self._affected: set[str | None] = {
+        self._affected_topics: set[str | None] = {
             topic
             for topic, partition in iter_partitions(cluster.image)
             if node_id in partition.replicas and _awaits_election(cluster, partition)
@@ -40,14 +40,15 @@ class Stop:
         self._outages_by_twin: dict[ClusterSpec, set[Outage]] = {}
 
     async def perform(self, before: Observation) -> None:
+        """Stop the node, and record the new outages and the affected topics, with ``None`` for the quorum."""
         cluster = self._cluster
-        hosted = {topic for topic, partition in iter_partitions(cluster.image) if self.node_id in partition.isr}
+        hosted_topics = {topic for topic, partition in iter_partitions(cluster.image) if self.node_id in partition.isr}
         await cluster.stop(self.node_id)
         after = await observe(cluster)
         self.caused = after.find_new_outages(before)
-        self._affected |= {outage.topic for outage in after.outages if outage.topic in hosted}
+        self._affected_topics |= {outage.topic for outage in after.outages if outage.topic in hosted_topics}
         if not after.commits:
-            self._affected.add(QUORUM_OUTAGE.topic)
+            self._affected_topics.add(QUORUM_OUTAGE.topic)
 
     async def verify_announcement(self, entries: list[Json], label: str, twin: ClusterSpec) -> None:
         """Check that each outage was announced, and that those called unavoidable occur in the healthy twin too."""
@@ -65,8 +66,10 @@ class Stop:
         if report["outcome"] == "passed":
             assert not self.caused, f"{label} passed, but the stop caused {self.caused}"
         if report["outcome"] == "blocked":
-            assert self._affected, f"{label} is a false alarm: {report['blockers']}"
-        false_alarms = {outage.topic for outage in read_outages(report["outages"], self.node_id)} - self._affected
+            assert self._affected_topics, f"{label} is a false alarm: {report['blockers']}"
+        false_alarms = {
+            outage.topic for outage in read_outages(report["outages"], self.node_id)
+        } - self._affected_topics
         assert not false_alarms, f"{label} names what the stop left available: {false_alarms}"
         if self.caused and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
             avoidable = await self._find_avoidable(self.caused, self._twin)

@@ -15,7 +15,7 @@ from tests.property.upgrades.properties import verify_hidden_facts, verify_plan,
 from tests.property.upgrades.simulation import run_virtually
 from tests.property.upgrades.specs import generate_cluster
 
-CLUSTERS = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 0)
+CLUSTER_COUNT = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 0)
 """The number of clusters per test. If it is 0, each test uses a small default."""
 FIRST_CLUSTER = int(os.environ.get("KAFKAPROTO_FIRST_CLUSTER") or 0)
 MAX_FAILURES = 25
@@ -54,13 +54,13 @@ def verify_clusters(verify, seed, count):
 
 
 def test_plan_causes_no_unannounced_outage(seed):
-    verify_clusters(verify_plan, seed, CLUSTERS or 16)
+    verify_clusters(verify_plan, seed, CLUSTER_COUNT or 16)
 
 
 def test_check_stop_predicts_the_stop(seed):
-    verify_clusters(verify_stop_check, seed, CLUSTERS or 32)
+    verify_clusters(verify_stop_check, seed, CLUSTER_COUNT or 32)
 
 
 def test_hiding_a_fact_never_passes_a_blocked_report(seed):
     # Each cluster takes hundreds of reports.
-    verify_clusters(verify_hidden_facts, seed, math.ceil(CLUSTERS / 50) or 1)
+    verify_clusters(verify_hidden_facts, seed, math.ceil(CLUSTER_COUNT / 50) or 1)

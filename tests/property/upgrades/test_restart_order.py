@@ -7,59 +7,59 @@ from itertools import permutations
 from mockcontroller.upgrade.transitions import change_log
 from tests.unit.upgrade.clusters import build_static_cluster, plan
 
-CLUSTERS = 100
+CLUSTER_COUNT = 100
 GONE_IDS = (7, 8, 9)
 
 
-def generate_lists(rng):
+def draw_voter_lists(rng):
     """Draw each voter's list. A follower's may omit running voters; node 1 leads, and lists them all."""
     running_ids = set(range(1, rng.randint(3, 5) + 1))
-    lists = {}
+    voter_lists = {}
     for node_id in running_ids:
         listed_running = {other for other in running_ids if node_id in (1, other) or rng.random() < 0.85}
         max_gone = min(len(GONE_IDS), len(running_ids) - 1)
-        lists[node_id] = listed_running.union(rng.sample(GONE_IDS, rng.randint(0, max_gone)))
-    return lists
+        voter_lists[node_id] = listed_running.union(rng.sample(GONE_IDS, rng.randint(0, max_gone)))
+    return voter_lists
 
 
-def list_losses(lists, stops):
+def list_losses(voter_lists, stops):
     """The stops during which no voter can win by its own list. Each stop is a node id and the ids that it drops."""
-    lists = dict(lists)
+    voter_lists = dict(voter_lists)
     losses = []
     for node_id, dropped_ids in stops:
-        running_ids = lists.keys() - {node_id}
-        if not any(2 * len(lists[other] & running_ids) > len(lists[other]) for other in running_ids):
+        running_ids = voter_lists.keys() - {node_id}
+        if not any(2 * len(voter_lists[other] & running_ids) > len(voter_lists[other]) for other in running_ids):
             losses.append(node_id)
-        lists[node_id] = lists[node_id].difference(dropped_ids)
+        voter_lists[node_id] = voter_lists[node_id].difference(dropped_ids)
     return losses
 
 
 def test_plan_keeps_the_majority_if_any_order_does(seed):
-    order_dependent = 0
-    for number in range(CLUSTERS):
-        rng = random.Random(f"{seed}/{number}")
-        lists = generate_lists(rng)
-        facts = build_static_cluster(lists, "3.9", brokers=tuple(lists))
+    order_dependent_count = 0
+    for cluster_index in range(CLUSTER_COUNT):
+        rng = random.Random(f"{seed}/{cluster_index}")
+        voter_lists = draw_voter_lists(rng)
+        facts = build_static_cluster(voter_lists, "3.9", brokers=tuple(voter_lists))
         complication = rng.choice([None, "snapshot round", "fenced broker"])
         # Not both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
         if complication == "snapshot round":
             facts = change_log(facts, has_legacy_level=True)
         elif complication == "fenced broker":
-            fenced = facts.brokers[rng.choice(sorted(lists))]
+            fenced = facts.brokers[rng.choice(sorted(voter_lists))]
             facts = facts.with_brokers(replace(fenced, running=False, fenced=True))
 
-        steps = plan(facts, gone=facts.controllers.keys() - lists.keys()).steps
+        steps = plan(facts, gone=facts.controllers.keys() - voter_lists.keys()).steps
         stops = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
-        losses = list_losses(lists, stops)
+        losses = list_losses(voter_lists, stops)
         announced_ids = {outage.node_id for step in steps for outage in step.outages}
-        assert set(losses) == announced_ids, f"cluster {number}: {lists}"
+        assert set(losses) == announced_ids, f"cluster {cluster_index}: {voter_lists}"
 
         outcomes = set()
-        for order in permutations(lists):
+        for order in permutations(voter_lists):
             other_stops = [(node_id, GONE_IDS) for node_id in order]
-            outcomes.add("lost" if list_losses(lists, other_stops) else "kept")
+            outcomes.add("lost" if list_losses(voter_lists, other_stops) else "kept")
         if losses:
-            assert outcomes == {"lost"}, f"cluster {number}: {lists}, {stops}"
+            assert outcomes == {"lost"}, f"cluster {cluster_index}: {voter_lists}, {stops}"
         if outcomes == {"lost", "kept"}:
-            order_dependent += 1
-    assert order_dependent > 0, "no cluster tested the order"
+            order_dependent_count += 1
+    assert order_dependent_count > 0, "no cluster tested the order"

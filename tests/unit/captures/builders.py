@@ -4,7 +4,10 @@ A builder is named after the layer that it adds, so that nested calls read like 
 """
 
 import struct
+from collections.abc import Callable
+from functools import partial
 from ipaddress import ip_address
+from typing import NamedTuple
 
 from kafkaproto.captures.headers import ETHERNET, RAW
 from kafkaproto.captures.packets import ACK, FIN, PSH, SYN
@@ -33,6 +36,7 @@ BRIDGED = 0x6558
 ETHER_TYPE_BY_IP_VERSION = {4: 0x0800, 6: 0x86DD}
 
 VXLAN_PORT = 4789
+_LINUX_VXLAN_PORT = 8472
 GENEVE_PORT = 6081
 
 # The flags of the optional GRE fields.
@@ -53,13 +57,41 @@ FIRST_RESPONSE = 5
 SECOND_REQUEST = 7
 FIRST_FIN = -2
 
+# Header layouts, each with the fields that the builders set. All other fields are zero.
+_IPV4_HEADER = struct.Struct(">BxHxxHBBxx")  # version and header length, total length, fragment, TTL, protocol
+_IPV6_HEADER = struct.Struct(">IHBB")  # version, payload length, next header, hop limit
+_UDP_HEADER = struct.Struct(">HHHxx")  # ports, length
+_TCP_HEADER = struct.Struct(">HHIIBBH4x")  # ports, sequence, acknowledgement, data offset, flags, window
+_VXLAN_HEADER = struct.Struct(">B3x3sx")  # flags, VNI
+_GENEVE_HEADER = struct.Struct(">BxH3sx")  # length of the options in 4-byte words, EtherType, VNI
+_PCAP_HEADER = struct.Struct("<IHH8xII")  # magic, major and minor version, snapshot length, link type
+_PCAP_RECORD_HEADER = struct.Struct("<4xIII")  # microseconds, captured length, original length
+
+_MAC_ADDRESSES = bytes.fromhex("020000000002 020000000001")
+_IPV4_VERSION_AND_LENGTH = 0x45
+_IPV4_HEADER_BYTES = 20
+_IPV6_VERSION = 6 << 28
+_TTL = 64
+_UDP_SOURCE_PORT = 55555
+_TCP_DATA_OFFSET = 5 << 4  # five words: no options
+_TCP_WINDOW = 65535
+_SEQUENCE_MODULUS = 2**32
+_VXLAN_VNI_FLAG = 0x08
+_PKTAP_PACKET_RECORD = 1
+_PCAP_MAGIC = 0xA1B2C3D4
+_PCAP_VERSION = (2, 4)
+_SNAPSHOT_LENGTH = 262_144
+_PROXY_V2_SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
+
 
 def ip(protocol, payload, hosts=NODES, fragment=0):
     source, target = map(ip_address, hosts)
     if source.version == 4:
-        header = struct.pack(">BxHxxHBBxx", 0x45, 20 + len(payload), fragment, 64, protocol)
+        header = _IPV4_HEADER.pack(
+            _IPV4_VERSION_AND_LENGTH, _IPV4_HEADER_BYTES + len(payload), fragment, _TTL, protocol
+        )
     else:
-        header = struct.pack(">IHBB", 6 << 28, len(payload), protocol, 64)
+        header = _IPV6_HEADER.pack(_IPV6_VERSION, len(payload), protocol, _TTL)
     return header + source.packed + target.packed + payload
 
 
@@ -79,29 +111,34 @@ def _encapsulate(packet, is_bridged):
 
 
 def ethernet(payload, ether_type=None):
-    return bytes.fromhex("020000000002 020000000001") + (ether_type or get_ether_type(payload)).to_bytes(2) + payload
+    ether_type = ether_type or get_ether_type(payload)
+    return _MAC_ADDRESSES + ether_type.to_bytes(2) + payload
 
 
 def udp(port, payload, hosts=NODES):
-    return ip(UDP, struct.pack(">HHHxx", 55555, port, 8 + len(payload)) + payload, hosts)
+    header = _UDP_HEADER.pack(_UDP_SOURCE_PORT, port, _UDP_HEADER.size + len(payload))
+    return ip(UDP, header + payload, hosts)
 
 
 def vxlan(packet, hosts=NODES, vni=42, port=VXLAN_PORT):
-    return udp(port, struct.pack(">II", 0x08 << 24, vni << 8) + ethernet(packet), hosts)
+    header = _VXLAN_HEADER.pack(_VXLAN_VNI_FLAG, vni.to_bytes(3))
+    return udp(port, header + ethernet(packet), hosts)
 
 
 def geneve(packet, hosts=NODES, vni=42, options=b"", is_bridged=True):
     ether_type, payload = _encapsulate(packet, is_bridged)
-    return udp(GENEVE_PORT, struct.pack(">BxHI", len(options) // 4, ether_type, vni << 8) + options + payload, hosts)
+    header = _GENEVE_HEADER.pack(len(options) // 4, ether_type, vni.to_bytes(3))
+    return udp(GENEVE_PORT, header + options + payload, hosts)
 
 
 def gre(packet, hosts=NODES, flags=0, is_bridged=False):
-    """Each optional field that ``flags`` announces has its position, from 1, as its value."""
+    """Wrap the packet in GRE. Where ``flags`` announces them, the checksum is 1, the key 2 and the sequence 3."""
     ether_type, payload = _encapsulate(packet, is_bridged)
-    fields = [
-        number.to_bytes(4) for number, flag in enumerate((GRE_CHECKSUM, GRE_KEY, GRE_SEQUENCE), 1) if flags & flag
-    ]
-    return ip(GRE, struct.pack(">HH", flags, ether_type) + b"".join(fields) + payload, hosts)
+    header = struct.pack(">HH", flags, ether_type)
+    for flag, value in ((GRE_CHECKSUM, 1), (GRE_KEY, 2), (GRE_SEQUENCE, 3)):
+        if flags & flag:
+            header += value.to_bytes(4)
+    return ip(GRE, header + payload, hosts)
 
 
 def ip_in_ip(packet, hosts=NODES):
@@ -109,33 +146,38 @@ def ip_in_ip(packet, hosts=NODES):
 
 
 def pktap(payload, link=ETHERNET, size=156):
-    return struct.pack("<III", size, 1, link).ljust(size, b"\0") + payload
+    header = struct.pack("<III", size, _PKTAP_PACKET_RECORD, link)
+    return header.ljust(size, b"\0") + payload
 
 
-_GENEVE_OPTION = bytes.fromhex("ffff 01 01 00000007")
+class Tunnel(NamedTuple):
+    """A function that wraps an IP packet, our name for the tunnel, and tshark's protocols between the IP headers."""
+
+    wrap: Callable[..., bytes]
+    name: str
+    tshark_protocols: str
+
+
+_GENEVE_OPTION = bytes.fromhex("ffff 01 01 00000007")  # class, type, length in words, data
 
 TUNNELS = {
-    "vxlan": (vxlan, "VXLAN 42", "udp:vxlan:eth:ethertype"),
-    "vxlan on Linux's port": (lambda *args: vxlan(*args, port=8472), "VXLAN 42", "udp:vxlan:eth:ethertype"),
-    "geneve": (geneve, "Geneve 42", "udp:geneve:eth:ethertype"),
-    "geneve with options": (
-        lambda *args: geneve(*args, options=_GENEVE_OPTION),
-        "Geneve 42",
-        "udp:geneve:eth:ethertype",
-    ),
-    "geneve without Ethernet": (lambda *args: geneve(*args, is_bridged=False), "Geneve 42", "udp:geneve"),
-    "gre": (gre, "GRE", "gre"),
-    "gre with a key": (lambda *args: gre(*args, flags=GRE_KEY), "GRE 2", "gre"),
-    "gre with all fields": (lambda *args: gre(*args, flags=GRE_CHECKSUM | GRE_KEY | GRE_SEQUENCE), "GRE 2", "gre"),
-    "gre with Ethernet": (lambda *args: gre(*args, is_bridged=True), "GRE", "gre:eth:ethertype"),
-    "ip in ip": (ip_in_ip, "IP-in-IP", ""),
+    "vxlan": Tunnel(vxlan, "VXLAN 42", "udp:vxlan:eth:ethertype"),
+    "vxlan on Linux's port": Tunnel(partial(vxlan, port=_LINUX_VXLAN_PORT), "VXLAN 42", "udp:vxlan:eth:ethertype"),
+    "geneve": Tunnel(geneve, "Geneve 42", "udp:geneve:eth:ethertype"),
+    "geneve with options": Tunnel(partial(geneve, options=_GENEVE_OPTION), "Geneve 42", "udp:geneve:eth:ethertype"),
+    "geneve without Ethernet": Tunnel(partial(geneve, is_bridged=False), "Geneve 42", "udp:geneve"),
+    "gre": Tunnel(gre, "GRE", "gre"),
+    "gre with a key": Tunnel(partial(gre, flags=GRE_KEY), "GRE 2", "gre"),
+    "gre with all fields": Tunnel(partial(gre, flags=GRE_CHECKSUM | GRE_KEY | GRE_SEQUENCE), "GRE 2", "gre"),
+    "gre with Ethernet": Tunnel(partial(gre, is_bridged=True), "GRE", "gre:eth:ethertype"),
+    "ip in ip": Tunnel(ip_in_ip, "IP-in-IP", ""),
 }
-"""Per tunnel: the function that wraps an IP packet, our name for it, and tshark's protocols between the IP headers."""
 
 
 def tcp(source, target, sequence, acknowledgement, flags, data=b""):
-    numbers = sequence % 2**32, acknowledgement % 2**32
-    header = struct.pack(">HHIIBBH4x", source.port, target.port, *numbers, 5 << 4, flags, 65535)
+    sequence %= _SEQUENCE_MODULUS
+    acknowledgement %= _SEQUENCE_MODULUS
+    header = _TCP_HEADER.pack(source.port, target.port, sequence, acknowledgement, _TCP_DATA_OFFSET, flags, _TCP_WINDOW)
     return ip(TCP, header + data, (source.host, target.host))
 
 
@@ -149,23 +191,25 @@ def build_connection(
     client_side = 0
     server_side = 1
     addresses = (client, server)
-    positions = list(numbers)
+    next_sequences = list(numbers)
     packets = []
 
     def send(side, flags, data=b""):
-        acknowledgement = positions[1 - side] if flags & ACK else 0
-        packets.append(tcp(addresses[side], addresses[1 - side], positions[side], acknowledgement, flags, data))
-        positions[side] += len(data)
+        acknowledgement = next_sequences[1 - side] if flags & ACK else 0
+        packets.append(tcp(addresses[side], addresses[1 - side], next_sequences[side], acknowledgement, flags, data))
+        next_sequences[side] += len(data)
         if flags & (SYN | FIN):
-            positions[side] += 1
+            next_sequences[side] += 1
 
     send(client_side, SYN, syn_data)
     send(server_side, SYN | ACK)
     send(client_side, ACK)
-    for number, frame in enumerate(frames):
+    for index, frame in enumerate(frames):
+        sender = index % 2
+        receiver = 1 - sender
         for start in range(0, len(frame), segment_size):
-            send(number % 2, PSH | ACK, frame[start : start + segment_size])
-        send(1 - number % 2, ACK)
+            send(sender, PSH | ACK, frame[start : start + segment_size])
+        send(receiver, ACK)
     send(client_side, FIN | ACK)
     send(server_side, FIN | ACK)
     return packets
@@ -182,8 +226,9 @@ def number_packets(packets, link=RAW):
 
 
 def pcap(packets, link=RAW):
-    records = (struct.pack("<IIII", 0, number, len(data), len(data)) + data for number, data in enumerate(packets))
-    return struct.pack("<IHHiIII", 0xA1B2C3D4, 2, 4, 0, 0, 262_144, link) + b"".join(records)
+    """Build a pcap file in which the packets are one microsecond apart."""
+    records = (_PCAP_RECORD_HEADER.pack(index, len(data), len(data)) + data for index, data in enumerate(packets))
+    return _PCAP_HEADER.pack(_PCAP_MAGIC, *_PCAP_VERSION, _SNAPSHOT_LENGTH, link) + b"".join(records)
 
 
 def proxy_v1(client, server):
@@ -192,7 +237,7 @@ def proxy_v1(client, server):
 
 
 def proxy_v2(body, command=PROXY_COMMAND, family=TCP4_FAMILY):
-    return b"\r\n\r\n\0\r\nQUIT\n" + struct.pack(">BBH", command, family, len(body)) + body
+    return _PROXY_V2_SIGNATURE + struct.pack(">BBH", command, family, len(body)) + body
 
 
 def proxy_v2_tcp(client, server, extensions=b"", command=PROXY_COMMAND):
@@ -203,6 +248,8 @@ def proxy_v2_tcp(client, server, extensions=b"", command=PROXY_COMMAND):
 
 ORIGINAL_CLIENT = Address("203.0.113.9", 51234)
 ORIGINAL_CLIENT_6 = Address("2001:db8::9", 51234)
+_AUTHORITY_EXTENSION = b"\x02\0\x05kafka"  # type, length, host name
+_UNIX_ADDRESSES = bytes(216)  # two empty socket paths
 
 PROXY_HEADERS = {
     "v1 TCP4": (proxy_v1(ORIGINAL_CLIENT, SERVER), ORIGINAL_CLIENT),
@@ -211,9 +258,9 @@ PROXY_HEADERS = {
     "v1 UNKNOWN with addresses": (b"PROXY UNKNOWN ::1 ::2 1 2\r\n", None),
     "v2 TCP4": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER), ORIGINAL_CLIENT),
     "v2 TCP6": (proxy_v2_tcp(ORIGINAL_CLIENT_6, SERVER_6), ORIGINAL_CLIENT_6),
-    "v2 with extensions": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER, b"\x02\0\x05kafka"), ORIGINAL_CLIENT),
+    "v2 with extensions": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER, _AUTHORITY_EXTENSION), ORIGINAL_CLIENT),
     "v2 LOCAL": (proxy_v2(b"", command=LOCAL_COMMAND, family=0), None),
     "v2 LOCAL with addresses": (proxy_v2_tcp(ORIGINAL_CLIENT, SERVER, command=LOCAL_COMMAND), None),
-    "v2 Unix socket": (proxy_v2(bytes(216), family=UNIX_FAMILY), None),
+    "v2 Unix socket": (proxy_v2(_UNIX_ADDRESSES, family=UNIX_FAMILY), None),
 }
 """Each header, with the client that it names."""

@@ -30,6 +30,11 @@ NAME_RESOLUTION_BLOCK = 4
 STATISTICS_BLOCK = 5
 ENHANCED_PACKET_BLOCK = 6
 BYTE_ORDER_MAGIC = 0x1A2B3C4D
+_BLOCK_OVERHEAD_BYTES = 12  # the type, and the size at both ends
+
+_OPENED_AT_S = 0
+_CLOSED_AT_S = 9
+_FRAMES_PER_SECOND = 10
 
 
 def encode_request(message: Message, version: int, correlation_id: int) -> bytes:
@@ -43,11 +48,13 @@ def encode_response(message: Message, version: int, correlation_id: int) -> byte
 def build_pcap(frames: Iterable[bytes], segment_size: int = 65_000) -> bytes:
     """Return a pcap file in which client and server send the frames in turn."""
     file = io.BytesIO()
-    connection = CaptureWriter(file).connection(CLIENT, SERVER, 0)
-    for number, frame in enumerate(frames):
+    connection = CaptureWriter(file).connection(CLIENT, SERVER, _OPENED_AT_S)
+    for index, frame in enumerate(frames):
+        sent_at_s = index / _FRAMES_PER_SECOND
+        is_request = index % 2 == 0
         for start in range(0, len(frame), segment_size):
-            connection.add(frame[start : start + segment_size], number / 10, by_client=number % 2 == 0)
-    connection.end(9, by_client=True)
+            connection.add(frame[start : start + segment_size], sent_at_s, by_client=is_request)
+    connection.end(_CLOSED_AT_S, by_client=True)
     return file.getvalue()
 
 
@@ -60,8 +67,10 @@ def build_conversation(exchange_count: int) -> list[bytes]:
     """Return alternating request and response frames, all of them different."""
     frames = []
     for index in range(exchange_count):
-        frames.append(encode_request(UnregisterControllerRequest(controller_id=index), 0, correlation_id=index))
-        frames.append(encode_response(UnregisterControllerResponse(error_message="x" * index), 0, correlation_id=index))
+        request = UnregisterControllerRequest(controller_id=index)
+        response = UnregisterControllerResponse(error_message="x" * index)
+        frames.append(encode_request(request, version=0, correlation_id=index))
+        frames.append(encode_response(response, version=0, correlation_id=index))
     return frames
 
 
@@ -82,5 +91,5 @@ def list_frame_pairs(capture: Capture) -> list[tuple[bytes | None, bytes | None]
 
 def build_block(kind: int, body: bytes, order: str) -> bytes:
     """Build a pcapng block. ``order`` is the byte order in the notation of ``struct``."""
-    size = len(body) + 12
+    size = len(body) + _BLOCK_OVERHEAD_BYTES
     return struct.pack(f"{order}II", kind, size) + body + struct.pack(f"{order}I", size)

@@ -8,4 +8,6 @@ import tests.golden
 
 DUMPS = Path(tests.golden.__file__).parent / "dumps"
 REQUEST = bytes.fromhex("00000012005e00000000000700026d65000000270600")
+"""UnregisterController v0 for node 9990, with correlation id 7 and client id "me"."""
 RESPONSE = bytes.fromhex("0000000d00000007000000000000880100")
+"""Its response, with error code 136 and an empty error message."""

@@ -24,6 +24,7 @@ def test_output_of_dump_tools_is_read(path: Path) -> None:
 @pytest.mark.parametrize(
     "text",
     [
+        # Hex digits, with various separators.
         REQUEST.hex(),
         f" 0x{REQUEST.hex().upper()}\n",
         REQUEST.hex(" "),
@@ -31,14 +32,17 @@ def test_output_of_dump_tools_is_read(path: Path) -> None:
         REQUEST.hex(":"),
         REQUEST.hex("-"),
         f'"{REQUEST.hex()}"',
+        # String literals: hex escapes, a continued C string, Python bytes, double quotes, octal escapes.
         "".join(f"\\x{byte:02x}" for byte in REQUEST),
         '"' + "".join(f"\\x{byte:02x}" for byte in REQUEST[:9]) + '" \\\n"' + str(REQUEST[9:])[2:-1] + '"',
         str(REQUEST),
         str(REQUEST).replace("b'", '"')[:-1] + '"',
         "".join(f"\\{byte:03o}" for byte in REQUEST),
+        # Arrays: unsigned, signed as in Java, and a C initializer.
         str(list(REQUEST)),
         str([byte - 256 if byte > 127 else byte for byte in REQUEST]),
         "{" + ", ".join(f"0x{byte:x}" for byte in REQUEST) + "}",
+        # Base64: padded, and wrapped without padding.
         "AAAAEgBeAAAAAAAHAAJtZQAAACcGAA==",
         "AAAAEgBeAAAAAAAH\nAAJtZQAAACcGAA",
     ],

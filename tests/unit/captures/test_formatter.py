@@ -43,12 +43,16 @@ from tests.unit.contents.rows import walk_rows
 BUNDLED = SchemaSet.bundled()
 ORDERS_ID = uuid.UUID(int=77)
 LENGTH_PREFIX_BYTES = 4
+RECORD_VERSION = 0
+ENVELOPE_VERSION = 0
+ALTER_CONFIGS_VERSION = 2
+FETCH_VERSION = 17
 
 
-def format_exchanges(*pairs: tuple[Message, Message, int]) -> list[str]:
+def format_exchanges(*exchanges: tuple[Message, Message, int]) -> list[str]:
     """Return the lines of consecutive exchanges, each given as a request, a response and their version."""
     frames = []
-    for correlation_id, (request_body, response_body, version) in enumerate(pairs):
+    for correlation_id, (request_body, response_body, version) in enumerate(exchanges):
         frames.append(encode_request(request_body, version, correlation_id))
         frames.append(encode_response(response_body, version, correlation_id))
     formatter = ExchangeFormatter(BUNDLED)
@@ -61,7 +65,7 @@ def format_exchanges(*pairs: tuple[Message, Message, int]) -> list[str]:
 def build_fetch_exchange(topic_id: uuid.UUID, offset: int, records: bytes) -> tuple[Message, Message, int]:
     topic = FetchTopic(topic_id=topic_id, partitions=[FetchPartition(fetch_offset=offset)])
     response_topic = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
-    return FetchRequest(topics=[topic]), FetchResponse(responses=[response_topic]), 17
+    return FetchRequest(topics=[topic]), FetchResponse(responses=[response_topic]), FETCH_VERSION
 
 
 @pytest.mark.parametrize(
@@ -101,13 +105,14 @@ def test_line_summarizes_request_and_result(
 
 def test_records_are_counted_and_metadata_records_are_listed_by_type() -> None:
     """A TopicRecord also supplies the name that later lines show for its topic id."""
-    records = [(TopicRecord(name="orders", topic_id=ORDERS_ID), 0), (NoOpRecord(), 0), (NoOpRecord(), 0)]
+    messages = [TopicRecord(name="orders", topic_id=ORDERS_ID), NoOpRecord(), NoOpRecord()]
+    records = [(message, RECORD_VERSION) for message in messages]
     metadata = metadata_batch(records, base_offset=5, leader_epoch=1, timestamp=0)
     batch = encode_batch([Record(b"a"), Record(b"b", offset=1)])
     assert format_exchanges(
-        build_fetch_exchange(METADATA_TOPIC_ID, 5, metadata),
-        build_fetch_exchange(ORDERS_ID, 0, batch + batch),
-        build_fetch_exchange(ORDERS_ID, 4, b""),
+        build_fetch_exchange(METADATA_TOPIC_ID, offset=5, records=metadata),
+        build_fetch_exchange(ORDERS_ID, offset=0, records=batch + batch),
+        build_fetch_exchange(ORDERS_ID, offset=4, records=b""),
     ) == [
         (
             "Fetch: topics __cluster_metadata (0 (fetch_offset 5)) → "
@@ -119,13 +124,13 @@ def test_records_are_counted_and_metadata_records_are_listed_by_type() -> None:
 
 
 def test_envelope_is_summarized_by_its_contents() -> None:
-    inner_request = encode_request(UnregisterControllerRequest(controller_id=9990), 0, 1)[LENGTH_PREFIX_BYTES:]
-    inner_response = encode_response(
-        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), 0, 1
-    )[LENGTH_PREFIX_BYTES:]
-    assert format_exchanges(
-        (EnvelopeRequest(request_data=inner_request), EnvelopeResponse(response_data=inner_response), 0)
-    ) == ["Envelope: UnregisterController 0: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED"]
+    rejection = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
+    request_frame = encode_request(UnregisterControllerRequest(controller_id=9990), version=0, correlation_id=1)
+    response_frame = encode_response(rejection, version=0, correlation_id=1)
+    request = EnvelopeRequest(request_data=request_frame[LENGTH_PREFIX_BYTES:])
+    response = EnvelopeResponse(response_data=response_frame[LENGTH_PREFIX_BYTES:])
+    lines = format_exchanges((request, response, ENVELOPE_VERSION))
+    assert lines == ["Envelope: UnregisterController 0: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED"]
 
 
 def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
@@ -133,8 +138,9 @@ def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
     request_body = AlterConfigsRequest(
         resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=[config])]
     )
-    assert "hunter2" not in format_exchanges((request_body, AlterConfigsResponse(), 2))[0]
-    ((_, exchange),) = read_capture(BUNDLED, build_packets([encode_request(request_body, 2, 1)])).exchanges
+    assert "hunter2" not in format_exchanges((request_body, AlterConfigsResponse(), ALTER_CONFIGS_VERSION))[0]
+    frame = encode_request(request_body, ALTER_CONFIGS_VERSION, correlation_id=1)
+    ((_, exchange),) = read_capture(BUNDLED, build_packets([frame])).exchanges
     formatter = ExchangeFormatter(BUNDLED)
     assert "hunter2" not in str(formatter.to_json(exchange))
     assert formatter.hidden == 1

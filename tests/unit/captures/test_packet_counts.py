@@ -34,7 +34,10 @@ from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
 def read_beside_kafka(*others):
     """Return the notes of a capture with a Kafka connection and further packets, each a link type and its data."""
     packets = number_packets(build_connection(FRAMES))
-    packets += [Packet(number, 1.0, link, data, len(data)) for number, (link, data) in enumerate(others, 100)]
+    packets += [
+        Packet(number, time=1.0, link=link, data=data, size=len(data))
+        for number, (link, data) in enumerate(others, 100)
+    ]
     capture = read_capture(BUNDLED, packets)
     assert list_frame_pairs(capture) == PAIRS
     assert capture.packets.total() == len(packets)
@@ -71,22 +74,28 @@ def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys)
 
 
 def test_segment_of_returns_none_for_another_protocol():
-    assert [segment_of(packet) for packet in number_packets([udp(53, b""), ip(ICMP, bytes(8))])] == [None, None]
+    assert [segment_of(packet) for packet in number_packets([udp(port=53, payload=b""), ip(ICMP, bytes(8))])] == [
+        None,
+        None,
+    ]
 
 
 def start_pcapng(snapshot_length):
+    """Build a section header (version 1.0, unspecified length) and one raw IP interface."""
     section = build_block(SECTION_BLOCK, struct.pack("<IHHq", BYTE_ORDER_MAGIC, 1, 0, -1), "<")
     return section + build_block(INTERFACE_BLOCK, struct.pack("<HHI", RAW, 0, snapshot_length), "<")
 
 
 def test_unknown_pcapng_blocks_are_counted():
     blocks = [build_block(kind, bytes(12), "<") for kind in (NAME_RESOLUTION_BLOCK, STATISTICS_BLOCK, 0xBAD)]
-    capture = read_input(BUNDLED, [start_pcapng(0) + b"".join(blocks)])
+    capture = read_input(BUNDLED, [start_pcapng(snapshot_length=0) + b"".join(blocks)])
     assert capture.notes == ["skipped 1 packet: unsupported pcapng block type (0x00000bad)"]
 
 
 def test_padding_of_a_truncated_simple_packet_is_not_data():
-    (packet,) = read_packets(start_pcapng(2) + build_block(SIMPLE_PACKET_BLOCK, struct.pack("<I", 9) + b"ab\0\0", "<"))
+    original_length = struct.pack("<I", 9)
+    block = build_block(SIMPLE_PACKET_BLOCK, original_length + b"ab\0\0", order="<")
+    (packet,) = read_packets(start_pcapng(snapshot_length=2) + block)
     assert packet.data == b"ab"
     assert packet.size == 9
 
@@ -111,6 +120,7 @@ def test_request_after_an_unrecognized_one_is_read(segment_size):
 
 
 def test_plausible_header_after_an_unrecognized_frame_is_not_a_request():
+    # An unknown API key and version, correlation id 1, and a null client id.
     plausible = with_length(struct.pack(">hhih", 900, 900, 1, -1))
     assert read_ip_packets(build_connection([PROBE + plausible])).exchanges == []
 

@@ -22,18 +22,18 @@ from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read_ip_packe
 
 
 @pytest.mark.parametrize(
-    ("numbers", "later_numbers"),
+    ("initial_sequences", "later_sequences"),
     [((0, 0), (0, 0)), ((0x31415926, 0x9E3779B9), (0x50000000, 0x70000000))],
     ids=["equal small numbers", "other large numbers"],
 )
 @pytest.mark.parametrize("is_reset", [False, True])
-@pytest.mark.parametrize("skipped", [0, 1], ids=["with the client's SYN", "without"])
-def test_handshake_after_the_end_starts_a_new_connection(skipped, is_reset, numbers, later_numbers):
-    packets = build_connection(FRAMES, numbers=numbers)
+@pytest.mark.parametrize("skipped_count", [0, 1], ids=["with the client's SYN", "without"])
+def test_handshake_after_the_end_starts_a_new_connection(skipped_count, is_reset, initial_sequences, later_sequences):
+    packets = build_connection(FRAMES, numbers=initial_sequences)
     if is_reset:
-        packets[FIRST_FIN:] = [tcp(SERVER, CLIENT, 0, 0, RST | ACK)]
-    later = build_connection(FRAMES, numbers=later_numbers)
-    capture = read_ip_packets(packets + later[skipped:])
+        packets[FIRST_FIN:] = [tcp(SERVER, CLIENT, sequence=0, acknowledgement=0, flags=RST | ACK)]
+    later = build_connection(FRAMES, numbers=later_sequences)
+    capture = read_ip_packets(packets + later[skipped_count:])
     assert list_frame_pairs(capture) == PAIRS * 2
     assert len(capture.dialogues) == 2
     assert capture.notes == []
@@ -57,21 +57,23 @@ def test_delayed_copy_of_the_handshake_starts_no_connection():
     assert capture.notes == []
 
 
-@pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
-def test_repeated_handshake_after_a_stray_rst_keeps_a_request_with_its_response(repeated):
+@pytest.mark.parametrize("repeated_index", [0, 1], ids=["SYN", "SYN-ACK"])
+def test_repeated_handshake_after_a_stray_rst_keeps_a_request_with_its_response(repeated_index):
     packets = build_connection(FRAMES)
-    stray_reset = tcp(SERVER, CLIENT, 7, 0, RST)
-    capture = read_ip_packets([*packets[:FIRST_RESPONSE], stray_reset, packets[repeated], *packets[FIRST_RESPONSE:]])
+    stray_reset = tcp(SERVER, CLIENT, sequence=7, acknowledgement=0, flags=RST)
+    capture = read_ip_packets(
+        [*packets[:FIRST_RESPONSE], stray_reset, packets[repeated_index], *packets[FIRST_RESPONSE:]]
+    )
     assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == []
 
 
-@pytest.mark.parametrize("repeated", [0, 1], ids=["SYN", "SYN-ACK"])
-def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeated):
+@pytest.mark.parametrize("repeated_index", [0, 1], ids=["SYN", "SYN-ACK"])
+def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeated_index):
     packets = build_connection(FRAMES)
     first_request = packets[FIRST_REQUEST]
-    capture = read_ip_packets([*packets, packets[repeated], first_request])
+    capture = read_ip_packets([*packets, packets[repeated_index], first_request])
     assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == ["connection 1: some packets were retransmitted"]
@@ -80,7 +82,7 @@ def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeat
 def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
     def retry(client):
         packets = build_connection(FRAMES, client)
-        reset = tcp(SERVER, client, 0, 0, RST | ACK)
+        reset = tcp(SERVER, client, sequence=0, acknowledgement=0, flags=RST | ACK)
         return [packets[0], reset, *packets]
 
     capture = read_ip_packets(interleave(retry(CLIENT), retry(MASQUERADED)))
@@ -91,14 +93,15 @@ def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
 def test_saved_connection_gets_another_port_only_while_its_own_is_in_use():
     file = io.BytesIO()
     writer = CaptureWriter(file)
-    for count in (3, 1):
-        connections = [writer.connection(CLIENT, SERVER, 0) for _ in range(count)]
-        for saved in connections:
-            saved.add(FRAMES[0], 0, by_client=True)
-            saved.end(0, by_client=True)
-        for saved in connections:
-            saved.add(FRAMES[1], 0, by_client=False)
-            saved.end(0, by_client=False)
+    time_s = 0
+    for concurrent_count in (3, 1):
+        connections = [writer.connection(CLIENT, SERVER, time_s) for _ in range(concurrent_count)]
+        for connection in connections:
+            connection.add(FRAMES[0], time_s, by_client=True)
+            connection.end(time_s, by_client=True)
+        for connection in connections:
+            connection.add(FRAMES[1], time_s, by_client=False)
+            connection.end(time_s, by_client=False)
     capture = read_input(BUNDLED, [file.getvalue()])
     assert list_frame_pairs(capture) == PAIRS[:1] * 4
     assert capture.notes == []

@@ -84,9 +84,8 @@ def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
 
 @pytest.mark.parametrize("segment_size", [1, 1400])
 def test_tls_after_a_header_is_reported(segment_size):
-    capture = read_ip_packets(
-        build_connection([HEADER + bytes.fromhex("16030100050100000100")], segment_size=segment_size)
-    )
+    tls_client_hello = bytes.fromhex("16030100050100000100")
+    capture = read_ip_packets(build_connection([HEADER + tls_client_hello], segment_size=segment_size))
     assert capture.exchanges == []
     assert [note.split(": ")[1] for note in capture.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
 

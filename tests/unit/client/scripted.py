@@ -113,10 +113,12 @@ class ScriptedNode:
         lowest, highest = self.apis[ApiKey.API_VERSIONS]
         if lowest <= request.api_version <= highest:
             return ApiVersionsResponse(api_keys=build_api_keys(self.apis)), request.api_version
-        return ApiVersionsResponse(
+        rejection = ApiVersionsResponse(
             error_code=ErrorCode.UNSUPPORTED_VERSION,
-            api_keys=build_api_keys({ApiKey.API_VERSIONS: self.apis[ApiKey.API_VERSIONS]}),
-        ), 0
+            api_keys=build_api_keys({ApiKey.API_VERSIONS: (lowest, highest)}),
+        )
+        # As in Kafka, the rejection has version 0, which every client can decode.
+        return rejection, 0
 
 
 def build_api_keys(apis: Mapping[int, tuple[int, int]]) -> list[ApiVersion]:
@@ -126,7 +128,7 @@ def build_api_keys(apis: Mapping[int, tuple[int, int]]) -> list[ApiVersion]:
 async def read_frame(stream: trio.abc.Stream) -> bytes:
     """Read a frame with its length prefix. Return no bytes at the end of the stream."""
     frame = bytearray()
-    frame_size = 4
+    frame_size = LENGTH_PREFIX_BYTES
     while len(frame) < frame_size:
         chunk = await stream.receive_some(frame_size - len(frame))
         if not chunk:
@@ -202,7 +204,7 @@ def serve_over_tcp(*nodes: ScriptedNode) -> Iterator[list[Address]]:
     thread = threading.Thread(target=trio.run, args=(serve_all,))
     thread.start()
     try:
-        assert ready.wait(30)
+        assert ready.wait(timeout=30)
         yield addresses
     finally:
         token, scope = running[0]

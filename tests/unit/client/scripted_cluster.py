@@ -40,6 +40,7 @@ UNREACHABLE = Address("unreachable.invalid", 9093)
 WILDCARD = Address("0.0.0.0", 9094)
 
 EPOCH = 5
+_RECORD_VERSION = 0
 NOW_MS = 10_000_000
 NO_DEADLINE = float("inf")
 ALL_VERSIONS = (0, 99)
@@ -48,7 +49,8 @@ LOGIN = PasswordCredentials("alice", "wonderland", "PLAIN")
 
 
 def build_batch(offset, *records):
-    return metadata_batch([(record, 0) for record in records], base_offset=offset, leader_epoch=EPOCH, timestamp=0)
+    versioned_records = [(record, _RECORD_VERSION) for record in records]
+    return metadata_batch(versioned_records, base_offset=offset, leader_epoch=EPOCH, timestamp=0)
 
 
 def build_fetch_response(leader_id=LEADER_ID, **partition_fields):

@@ -51,8 +51,8 @@ def test_voters_become_seeds_only_if_the_quorum_has_one_listener(listeners, seed
 
 
 def test_only_unfenced_brokers_become_seeds():
-    unfenced = Node(1, "unfenced.invalid", 9092)
-    fenced = Node(2, "fenced.invalid", 9092, is_fenced=True)
+    unfenced = Node(id=1, host="unfenced.invalid", port=9092)
+    fenced = Node(id=2, host="fenced.invalid", port=9092, is_fenced=True)
     book = make_book(FORWARD, role=BROKER)
     book.record_nodes((unfenced, fenced))
     assert book.seeds == [FORWARD, unfenced.address]

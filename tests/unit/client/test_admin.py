@@ -64,6 +64,7 @@ VOTER_NOT_FOUND = RemoveRaftVoterResponse(error_code=ErrorCode.VOTER_NOT_FOUND)
 DUPLICATE_VOTER = AddRaftVoterResponse(error_code=ErrorCode.DUPLICATE_VOTER)
 UNREGISTERED = build_unregister_controller_response()
 NOT_CONTROLLER = build_unregister_controller_response(ErrorCode.NOT_CONTROLLER)
+# The id of the active controller, then the id and address of each node.
 SOLE_CONTROLLER = build_cluster_response(1, (1, A))
 A_IS_ACTIVE = build_cluster_response(1, (1, A), (2, B))
 B_IS_ACTIVE = build_cluster_response(2, (1, A), (2, B))
@@ -92,7 +93,7 @@ async def test_describe_cluster_at_a_controller_lists_controllers_by_id(nursery:
         description = await admin.describe_cluster()
     assert description.cluster_id == CLUSTER_ID
     assert description.controller_id == 3000
-    assert description.nodes == (Node(3000, "a", 1), Node(3001, "b", 2))
+    assert description.nodes == (Node(id=3000, host="a", port=1), Node(id=3001, host="b", port=2))
     assert isinstance(node.received[-1].body, DescribeClusterRequest)
     assert node.received[-1].body.endpoint_type == CONTROLLER_ENDPOINTS
     assert node.received[-1].api_version == 2
@@ -447,16 +448,16 @@ async def test_invalid_host_name_is_reported_as_unreachable(autojump_clock: trio
     """Nodes may advertise any name. One with an empty label fails before the DNS lookup."""
     async with AdminClient(bootstrap_controllers="a..b:1") as admin:
         with pytest.raises(NodeUnreachableError, match=r"can't reach a\.\.b:1: invalid host name"):
-            await admin.api_versions(Node(1, "a..b", 1))
+            await admin.api_versions(Node(id=1, host="a..b", port=1))
 
 
 async def test_api_versions_is_not_retried(nursery: trio.Nursery) -> None:
     node = ScriptedNode()
     network = Network(nursery, {A: node})
     async with make_controller_client(network, C) as admin:
-        assert ApiKey.UNREGISTER_CONTROLLER in (await admin.api_versions(Node(1, "a", 1))).apis
+        assert ApiKey.UNREGISTER_CONTROLLER in (await admin.api_versions(Node(id=1, host="a", port=1))).apis
         with pytest.raises(NodeUnreachableError, match="can't reach b:2: Connection refused"):
-            await admin.api_versions(Node(2, "b", 2))
+            await admin.api_versions(Node(id=2, host="b", port=2))
     assert network.attempts == [A, B]
 
 
@@ -482,7 +483,7 @@ async def test_describe_cluster_at_a_broker_can_include_fenced_brokers(nursery: 
         handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(7, (7, A), endpoint_type=BROKER_ENDPOINTS)},
     )
     async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
-        assert (await admin.describe_cluster(include_fenced_brokers=True)).nodes == (Node(7, "a", 1),)
+        assert (await admin.describe_cluster(include_fenced_brokers=True)).nodes == (Node(id=7, host="a", port=1),)
     body = broker.received[-1].body
     assert isinstance(body, DescribeClusterRequest)
     assert body.endpoint_type == BROKER_ENDPOINTS
@@ -499,7 +500,7 @@ async def test_brokers_without_describe_cluster_are_asked_for_metadata(nursery: 
     async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
         description = await admin.describe_cluster()
         assert description.cluster_id == "old"
-        assert description.nodes == (Node(1, "a", 1, "r"),)
+        assert description.nodes == (Node(id=1, host="a", port=1, rack="r"),)
         with pytest.raises(UnsupportedByServerError, match="DescribeCluster"):
             await admin.describe_cluster(include_fenced_brokers=True)
         with pytest.raises(UnsupportedByServerError, match="UnregisterController"):

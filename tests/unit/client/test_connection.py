@@ -102,12 +102,9 @@ async def test_handshake_retries_in_the_highest_version_of_an_older_node(
 async def test_handshake_falls_back_to_version_0_if_the_node_reports_no_range(connect: Opener) -> None:
     def respond(request: Request) -> Message | Raw:
         if request.api_version:
-            return Raw(
-                encode_response(
-                    ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), 0, request.correlation_id
-                ),
-                then_close=False,
-            )
+            rejection = ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
+            frame = encode_response(rejection, version=0, correlation_id=request.correlation_id)
+            return Raw(frame, then_close=False)
         return ApiVersionsResponse()
 
     node = ScriptedNode(handlers={ApiKey.API_VERSIONS: respond})
@@ -196,15 +193,19 @@ async def test_response_may_arrive_byte_by_byte(nursery: trio.Nursery) -> None:
 
 
 def respond_with_other_id(request: Request) -> Raw:
-    return Raw(encode_response(build_unregister_controller_response(), 0, request.correlation_id + 1), then_close=False)
+    return Raw(
+        encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id + 1),
+        then_close=False,
+    )
 
 
 def respond_truncated(request: Request) -> Raw:
-    return Raw(encode_response(build_unregister_controller_response(), 0, request.correlation_id)[:-1])
+    frame = encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id)
+    return Raw(frame[:-1])
 
 
 def respond_with_trailing_byte(request: Request) -> Raw:
-    frame = encode_response(build_unregister_controller_response(), 0, request.correlation_id)
+    frame = encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id)
     return Raw(add_length_prefix(frame[LENGTH_PREFIX_BYTES:] + b"\0"), then_close=False)
 
 
@@ -258,9 +259,8 @@ async def test_trailing_bytes_of_a_response_are_ignored(connect: Opener) -> None
 
 async def test_oversized_response_is_rejected_by_its_length_prefix(connect: Opener) -> None:
     config = ClientConfig(max_frame_bytes=64)
-    connection = await connect(
-        ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: Raw(bytes.fromhex("00000041"), then_close=False)}), config
-    )
+    oversized_prefix = Raw((config.max_frame_bytes + 1).to_bytes(LENGTH_PREFIX_BYTES), then_close=False)
+    connection = await connect(ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: oversized_prefix}), config)
     await connection.handshake()
     with pytest.raises(ProtocolError, match="expected 4 to 64"):
         await connection.request(UnregisterControllerRequest(controller_id=1), UnregisterControllerResponse)

@@ -64,8 +64,8 @@ def run_before_silence_check(*actions):
 def test_unreachable_combined_node_is_not_taken_for_a_broker():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         mock.fault("ApiVersions node=3 drop=before times=always")
-        assert_rejected(mock, 3, "may be a combined broker and controller.*--assume-stopped")
-        result = decommission(mock, 3, assume_stopped=True, dry_run=True)
+        assert_rejected(mock, target=3, reason="may be a combined broker and controller.*--assume-stopped")
+        result = decommission(mock, target=3, assume_stopped=True, dry_run=True)
     assert "assumed to be stopped" in result.not_checked[0]
     assert not any("not fetching" in check for check in result.checks)
 
@@ -76,49 +76,49 @@ def test_unreachable_combined_node_is_not_taken_for_a_broker():
 def test_either_listener_proves_that_a_combined_node_is_running(unreachable, reason):
     with running_cluster(**COMBINED_OBSERVER) as mock:
         config = ClientConfig(connect_to={getattr(mock.node(3), unreachable): "127.0.0.1:1"})
-        assert_rejected(mock, 3, reason, config=config, assume_stopped=True)
+        assert_rejected(mock, target=3, reason=reason, config=config, assume_stopped=True)
 
 
 def test_fetcher_passes_only_if_its_roles_show_a_broker():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         config = ClientConfig(connect_to={mock.node(3).bootstrap: "127.0.0.1:1"})
         empty_roles_fault = mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": ""}}}, times=2)
-        assert_rejected(mock, 3, "returns an empty value", config=config)
+        assert_rejected(mock, target=3, reason="returns an empty value", config=config)
         assert empty_roles_fault.hits == 2
         mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": "broker"}}}, times="always")
-        assert "fetches as 3 is a broker" in decommission(mock, 3, config, dry_run=True).checks[-1]
+        assert "fetches as 3 is a broker" in decommission(mock, target=3, config=config, dry_run=True).checks[-1]
 
 
 def test_fenced_broker_does_not_explain_fetches_from_another_directory():
     with running(register="9=4.4") as mock:
-        register_broker(mock, 9)
-        on_progress = run_before_silence_check(lambda: fetch_once(mock, 9))
-        assert_rejected(mock, 9, "so it is running", on_progress=on_progress, assume_stopped=True)
+        register_broker(mock, broker_id=9)
+        on_progress = run_before_silence_check(lambda: fetch_once(mock, replica_id=9))
+        assert_rejected(mock, target=9, reason="so it is running", on_progress=on_progress, assume_stopped=True)
 
 
 def test_broker_does_not_explain_two_fetchers():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         mock.fault("ApiVersions node=3 drop=before times=always optional")
-        on_progress = run_before_silence_check(lambda: fetch_once(mock, 3))
-        assert_rejected(mock, 3, "so it is running", on_progress=on_progress, assume_stopped=True)
+        on_progress = run_before_silence_check(lambda: fetch_once(mock, replica_id=3))
+        assert_rejected(mock, target=3, reason="so it is running", on_progress=on_progress, assume_stopped=True)
 
 
 def test_silent_endpoint_is_rejected_once_its_node_has_fetched(monkeypatch):
     monkeypatch.setattr("kafkaproto.client.endpoint_probe.PROBE_S", 0.5)
     with forwarding() as paused, running_cluster(nodes=THREE_NODES, register=f"9=4.2@{paused.address}") as mock:
-        assert "does not respond" in decommission(mock, 9, dry_run=True).not_checked[0]
-        fetch_once(mock, 9)
-        assert_rejected(mock, 9, r"may be paused.*last fetch was \d+ s ago")
-        assert decommission(mock, 9, assume_stopped=True, dry_run=True).api is not None
+        assert "does not respond" in decommission(mock, target=9, dry_run=True).not_checked[0]
+        fetch_once(mock, replica_id=9)
+        assert_rejected(mock, target=9, reason=r"may be paused.*last fetch was \d+ s ago")
+        assert decommission(mock, target=9, assume_stopped=True, dry_run=True).api is not None
         # The next leader does not know of that fetch.
         with pytest.raises(GuardError, match="may be paused"):
-            decommission(mock, 9, on_progress=run_before_silence_check(lambda: mock.elect(2)))
+            decommission(mock, target=9, on_progress=run_before_silence_check(lambda: mock.elect(2)))
 
 
 def test_silent_node_with_an_unreachable_endpoint_passes():
     with running(register="9=4.4") as mock:
-        fetch_once(mock, 9)
-        result = decommission(mock, 9)
+        fetch_once(mock, replica_id=9)
+        result = decommission(mock, target=9)
     assert " s ago; its endpoint 127.0.0.1:1 is unreachable" in result.checks[-1]
     assert result.not_checked == ()
     assert result.cluster_id == mock.cluster_id
@@ -130,14 +130,14 @@ def test_controller_that_responds_without_fetching_is_rejected(host):
         running(node_id=9) as cut_off,
         running(cluster_id=cut_off.cluster_id, register=f"9=4.4@{host}:{cut_off.port}") as mock,
     ):
-        assert_rejected(mock, 9, "it responds at", assume_stopped=True)
+        assert_rejected(mock, target=9, reason="it responds at", assume_stopped=True)
 
 
 @pytest.mark.parametrize("occupant", [{"node_id": 9}, {"node_id": 8, "cluster_id": "ours"}])
 def test_another_node_at_the_stale_address_passes(occupant):
     with running(**occupant) as other, running(cluster_id="ours", register=f"9=4.4@{other.bootstrap}") as mock:
-        fetch_once(mock, 9)
-        assert "belongs to another node" in decommission(mock, 9).checks[-1]
+        fetch_once(mock, replica_id=9)
+        assert "belongs to another node" in decommission(mock, target=9).checks[-1]
 
 
 def test_stale_address_gets_no_credentials():
@@ -147,8 +147,8 @@ def test_stale_address_gets_no_credentials():
         forwarding(other.bootstrap) as stale,
         running(sasl_user="alice=wonderland", register=f"9=4.4@{stale.address}") as mock,
     ):
-        fetch_once(mock, 9, config)
-        assert_rejected(mock, 9, "does not show which node it is", config=config)
+        fetch_once(mock, replica_id=9, config=config)
+        assert_rejected(mock, target=9, reason="does not show which node it is", config=config)
     assert stale.connections == 1
     assert b"alice" not in stale.received
 
@@ -165,17 +165,17 @@ def test_stale_address_gets_no_client_certificate(tmp_path):
             admin.request(
                 ControllerRegistrationRequest(controller_id=9, listeners=[listener]), ControllerRegistrationResponse
             )
-        assert other.bootstrap in decommission(mock, 9, config).not_checked[0]
+        assert other.bootstrap in decommission(mock, target=9, config=config).not_checked[0]
         assert not other.received
 
 
 def test_leader_change_restarts_the_silence_check():
     with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock:
-        result = decommission(mock, 9, dry_run=True, on_progress=run_before_silence_check(lambda: mock.elect(2)))
+        result = decommission(mock, target=9, dry_run=True, on_progress=run_before_silence_check(lambda: mock.elect(2)))
         assert "under leader 2" in result.checks[-1]
         elections = [lambda: mock.elect(1), lambda: mock.elect(2)] * 2
         with pytest.raises(GuardError, match="the leader keeps changing"):
-            decommission(mock, 9, on_progress=run_before_silence_check(*elections))
+            decommission(mock, target=9, on_progress=run_before_silence_check(*elections))
 
 
 def test_registration_that_changes_during_the_checks_is_rejected():
@@ -183,7 +183,7 @@ def test_registration_that_changes_during_the_checks_is_rejected():
         request = ControllerRegistrationRequest(controller_id=9)
         on_progress = run_before_silence_check(lambda: admin.request(request, ControllerRegistrationResponse))
         with pytest.raises(GuardError, match="changed during the checks"):
-            decommission(mock, 9, on_progress=on_progress, assume_stopped=True)
+            decommission(mock, target=9, on_progress=on_progress, assume_stopped=True)
 
 
 def test_unreachable_followers_voter_list_is_shown_as_not_checked():
@@ -228,12 +228,14 @@ def test_removing_a_static_voter_points_to_unregistering():
 
 def test_wildcard_endpoint_is_shown_as_not_checked():
     with running(register="9=4.4@0.0.0.0:1") as mock:
-        assert decommission(mock, 9).not_checked == ("its endpoint 0.0.0.0:1 is a wildcard, so its host is not known",)
+        assert decommission(mock, target=9).not_checked == (
+            "its endpoint 0.0.0.0:1 is a wildcard, so its host is not known",
+        )
 
 
 def test_report_shows_the_age_of_a_silent_nodes_last_fetch():
     with running(register="9=4.4") as mock:
-        fetch_once(mock, 9)
+        fetch_once(mock, replica_id=9)
         times = {"currentVoters": {"lastFetchTimestamp": 23_000}, "observers": {"lastFetchTimestamp": 1_000}}
         mock.fault("DescribeQuorum", times=None, edit={"topics": {"partitions": times}})
         _, out, _ = run_line(f"explain-upgrade -C {mock.bootstrap} --release-version 4.4")

@@ -50,6 +50,9 @@ from tests.unit.client.scripted import (
     build_unregister_controller_response,
 )
 
+FOLLOWER_ID = 1
+LEADER_ID = 2
+STALE_ID = 9
 FOLLOWER = Address("follower", 9090)
 LEADER = Address("leader", 9090)
 STALE = Address("stale", 9090)
@@ -71,18 +74,19 @@ def make_controller(node_id, advertised=(FOLLOWER, LEADER), voter_list=""):
             results.append(DescribeConfigsResult(error_code=code, configs=[config]))
         return DescribeConfigsResponse(results=results)
 
-    voters = [ReplicaState(replica_id=1), ReplicaState(replica_id=2)]
-    partition = (
-        PartitionData(leader_id=2, current_voters=voters)
-        if node_id == 2
-        else PartitionData(error_code=ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    )
+    is_leader = node_id == LEADER_ID
+    if is_leader:
+        voters = [ReplicaState(replica_id=FOLLOWER_ID), ReplicaState(replica_id=LEADER_ID)]
+        partition = PartitionData(leader_id=LEADER_ID, current_voters=voters)
+    else:
+        partition = PartitionData(error_code=ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    voter_endpoints = zip((FOLLOWER_ID, LEADER_ID), advertised, strict=True)
     handlers = {
         ApiKey.DESCRIBE_CONFIGS: describe_configs,
         ApiKey.DESCRIBE_QUORUM: DescribeQuorumResponse(topics=[TopicData(partitions=[partition])]),
-        ApiKey.DESCRIBE_CLUSTER: build_cluster_response(2, *enumerate(advertised, 1), (9, STALE)),
+        ApiKey.DESCRIBE_CLUSTER: build_cluster_response(LEADER_ID, *voter_endpoints, (STALE_ID, STALE)),
         ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
-            ErrorCode.NONE if node_id == 2 else ErrorCode.NOT_CONTROLLER
+            ErrorCode.NONE if is_leader else ErrorCode.NOT_CONTROLLER
         ),
     }
     return ScriptedNode(
@@ -96,14 +100,16 @@ async def unregister(network, *bootstrap, target=5, **options):
 
 
 async def test_leader_at_its_advertised_address_gets_no_extra_request(nursery):
-    leader = make_controller(2)
+    leader = make_controller(LEADER_ID)
     await unregister(Network(nursery, {LEADER: leader}), LEADER, FOLLOWER)
     assert leader.keys() == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER]
 
 
 async def test_any_given_address_that_leads_is_used_despite_a_silent_one(nursery, autojump_clock):
     silent = Address("silent", 1)
-    network = Network(nursery, {FOLLOWER: make_controller(1), silent: None, PORT_FORWARD: make_controller(2)})
+    network = Network(
+        nursery, {FOLLOWER: make_controller(FOLLOWER_ID), silent: None, PORT_FORWARD: make_controller(LEADER_ID)}
+    )
     await unregister(network, FOLLOWER, silent, PORT_FORWARD)
     assert LEADER not in network.attempts
     assert autojump_clock.current_time() == 0
@@ -115,7 +121,10 @@ async def test_any_given_address_that_leads_is_used_despite_a_silent_one(nursery
 )
 async def test_discovered_wildcard_is_replaced(nursery, host, voter_list, expected):
     advertised = (Address(host, 9090), Address(host, 9091))
-    nodes = {FOLLOWER: make_controller(1, advertised, voter_list), expected: make_controller(2, advertised)}
+    nodes = {
+        FOLLOWER: make_controller(FOLLOWER_ID, advertised=advertised, voter_list=voter_list),
+        expected: make_controller(LEADER_ID, advertised=advertised),
+    }
     network = Network(nursery, nodes)
     await unregister(network, FOLLOWER)
     assert network.attempts == [FOLLOWER, expected]
@@ -123,22 +132,22 @@ async def test_discovered_wildcard_is_replaced(nursery, host, voter_list, expect
 
 async def test_given_wildcard_is_dialled_as_given(nursery):
     wildcard = Address("0.0.0.0", 9090)
-    network = Network(nursery, {wildcard: make_controller(2)})
+    network = Network(nursery, {wildcard: make_controller(LEADER_ID)})
     await unregister(network, wildcard)
     assert network.attempts == [wildcard]
 
 
 async def test_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, autojump_clock):
     localhost = Address("localhost", 9090)
-    leader = make_controller(2, [localhost] * 2)
-    follower = make_controller(1, [localhost] * 2, voter_list=f"2@{LEADER}")
+    leader = make_controller(LEADER_ID, advertised=[localhost] * 2)
+    follower = make_controller(FOLLOWER_ID, advertised=[localhost] * 2, voter_list=f"2@{LEADER}")
     await unregister(Network(nursery, {localhost: follower, LEADER: leader}), localhost)
     assert leader.keys()[-1] == ApiKey.UNREGISTER_CONTROLLER
 
 
 def make_starting_controller(*features_epochs):
     """Build a controller that rejects DescribeCluster and Fetch. Its handshakes report the epochs in turn."""
-    node = make_controller(2)
+    node = make_controller(LEADER_ID)
     node.apis[ApiKey.FETCH] = (4, 17)
     node.handlers[ApiKey.FETCH] = FetchResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
     features = [SupportedFeatureKey(name="metadata.version", min_version=1, max_version=21)]
@@ -154,7 +163,7 @@ def make_starting_controller(*features_epochs):
 
 @pytest.mark.parametrize("expected_id", [None, CLUSTER_ID])
 async def test_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock, expected_id):
-    leader = make_controller(2)
+    leader = make_controller(LEADER_ID)
     network = Network(nursery, {FOLLOWER: make_starting_controller(NOT_LOADED), LEADER: leader})
     await unregister(network, FOLLOWER, LEADER, config=ClientConfig(expect_cluster_id=expected_id))
     assert leader.keys()[-1] == ApiKey.UNREGISTER_CONTROLLER
@@ -170,7 +179,11 @@ async def test_reader_of_the_log_waits_for_a_starting_controllers_authorizer(nur
 async def test_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
     leader = make_starting_controller(NOT_LOADED, NOT_LOADED, LOADED)
     rejection = leader.handlers[ApiKey.DESCRIBE_CLUSTER]
-    leader.handlers[ApiKey.DESCRIBE_CLUSTER] = [rejection, rejection, build_cluster_response(2, (2, LEADER))]
+    leader.handlers[ApiKey.DESCRIBE_CLUSTER] = [
+        rejection,
+        rejection,
+        build_cluster_response(LEADER_ID, (LEADER_ID, LEADER)),
+    ]
     errors = []
     await unregister(Network(nursery, {LEADER: leader}), LEADER, on_retry=errors.append)
     assert [str(error) for error in errors] == ["the metadata is not loaded yet, says leader:9090"] * 2
@@ -186,7 +199,7 @@ async def test_low_metadata_version_is_final_once_the_metadata_is_loaded(nursery
 
 
 async def test_unreachable_leader_is_named_at_once_and_retried(nursery, autojump_clock):
-    network = Network(nursery, {PORT_FORWARD: make_controller(1)})
+    network = Network(nursery, {PORT_FORWARD: make_controller(FOLLOWER_ID)})
     errors = []
     with pytest.raises(DeadlineError):
         await unregister(network, PORT_FORWARD, on_retry=errors.append)
@@ -200,14 +213,15 @@ async def test_unreachable_leader_is_named_at_once_and_retried(nursery, autojump
     ("bootstrap", "owner"), [(FOLLOWER, "the leader, controller 2"), (LEADER, "a bootstrap controller")]
 )
 async def test_authentication_error_names_the_node_and_its_role(nursery, bootstrap, owner):
-    tls_listener = ScriptedNode(handlers={ApiKey.API_VERSIONS: Raw(b"\x15\x03\x03\x00")})
+    tls_alert = b"\x15\x03\x03\x00"
+    tls_listener = ScriptedNode(handlers={ApiKey.API_VERSIONS: Raw(tls_alert)})
     with pytest.raises(AuthenticationError, match=owner):
-        await unregister(Network(nursery, {FOLLOWER: make_controller(1), LEADER: tls_listener}), bootstrap)
+        await unregister(Network(nursery, {FOLLOWER: make_controller(FOLLOWER_ID), LEADER: tls_listener}), bootstrap)
 
 
 async def test_forward_that_moves_to_another_cluster_gets_no_retry(nursery, autojump_clock):
-    own_leader = make_controller(2)
-    foreign_leader = make_controller(2)
+    own_leader = make_controller(LEADER_ID)
+    foreign_leader = make_controller(LEADER_ID)
     own_leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
     foreign_leader.handlers[ApiKey.DESCRIBE_CLUSTER].cluster_id = "another"
     network = Network(nursery, {PORT_FORWARD: own_leader})
@@ -219,9 +233,9 @@ async def test_forward_that_moves_to_another_cluster_gets_no_retry(nursery, auto
     assert foreign_leader.keys() == [ApiKey.DESCRIBE_CLUSTER]
 
 
-@pytest.mark.parametrize(("bootstrap", "target"), [(PORT_FORWARD, 5), (LEADER, 9)])
+@pytest.mark.parametrize(("bootstrap", "target"), [(PORT_FORWARD, 5), (LEADER, STALE_ID)])
 async def test_registration_that_is_known_to_be_stale_is_never_dialled(nursery, autojump_clock, bootstrap, target):
-    leader = make_controller(2)
+    leader = make_controller(LEADER_ID)
     leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
     network = Network(nursery, {bootstrap: leader})
     with pytest.raises(DeadlineError):
@@ -278,8 +292,8 @@ def test_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
 
 @pytest.mark.parametrize("response", [CLOSE, SILENCE])
 async def test_follower_that_never_describes_the_quorum_does_not_block_a_call(nursery, autojump_clock, response):
-    follower = make_controller(1)
-    leader = make_controller(2)
+    follower = make_controller(FOLLOWER_ID)
+    leader = make_controller(LEADER_ID)
     follower.handlers[ApiKey.DESCRIBE_QUORUM] = response
     await unregister(Network(nursery, {FOLLOWER: follower, LEADER: leader}), FOLLOWER)
     assert leader.keys() == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER]
@@ -287,7 +301,9 @@ async def test_follower_that_never_describes_the_quorum_does_not_block_a_call(nu
 
 async def test_silent_bootstrap_address_delays_the_advertised_one_briefly(nursery, autojump_clock):
     await unregister(
-        Network(nursery, {FOLLOWER: make_controller(1), PORT_FORWARD: None, LEADER: make_controller(2)}),
+        Network(
+            nursery, {FOLLOWER: make_controller(FOLLOWER_ID), PORT_FORWARD: None, LEADER: make_controller(LEADER_ID)}
+        ),
         FOLLOWER,
         PORT_FORWARD,
     )
@@ -296,8 +312,8 @@ async def test_silent_bootstrap_address_delays_the_advertised_one_briefly(nurser
 
 @pytest.mark.parametrize("advertised", [FOLLOWER, LEADER], ids=["firewalled", "shared"])
 async def test_follower_is_found_at_a_given_address(nursery, autojump_clock, advertised):
-    follower = make_controller(1, (advertised, LEADER))
-    leader = make_controller(2, (advertised, LEADER))
+    follower = make_controller(FOLLOWER_ID, advertised=(advertised, LEADER))
+    leader = make_controller(LEADER_ID, advertised=(advertised, LEADER))
     follower.apis[ApiKey.ADD_RAFT_VOTER] = (0, 0)
     network = Network(nursery, {FOLLOWER: None, PORT_FORWARD: follower, LEADER: leader})
     config = ClientConfig(request_timeout_ms=5000, default_api_timeout_ms=5000)
@@ -308,11 +324,11 @@ async def test_follower_is_found_at_a_given_address(nursery, autojump_clock, adv
 
 
 async def test_failover_stays_on_the_clients_listener(nursery, autojump_clock):
-    leader = make_controller(2)
+    leader = make_controller(LEADER_ID)
     leader.handlers[ApiKey.DESCRIBE_QUORUM].nodes = [
         Node(node_id=1, listeners=[Listener(name="FIRST", host="follower", port=1)])
     ]
-    network = Network(nursery, {FOLLOWER: make_controller(1), LEADER: leader})
+    network = Network(nursery, {FOLLOWER: make_controller(FOLLOWER_ID), LEADER: leader})
     async with AdminClient(bootstrap_controllers=str(LEADER), connect=network.connect) as admin:
         await admin.describe_metadata_quorum()
         leader.handlers[ApiKey.DESCRIBE_CLUSTER] = CLOSE

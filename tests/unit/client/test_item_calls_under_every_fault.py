@@ -27,7 +27,9 @@ def assert_result(result, code, *, may_be_unknown):
 
 
 async def change_topics(admin, through_brokers):
-    created = await admin.create_topics([NewTopic("a", 2, 1, {"retention.ms": 5}), "old"])
+    created = await admin.create_topics(
+        [NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5}), "old"]
+    )
     grown = await admin.create_partitions({"a": 3})
     deleted = await admin.delete_topics(["old", "none"])
     for result, code in [

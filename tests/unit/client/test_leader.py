@@ -30,7 +30,7 @@ async def test_controller_with_id_zero_can_lead(cluster, client_class):
     cluster.controllers[0] = FORWARD
     cluster.add_node(0, FORWARD)
     leader = await cluster.make_client(FOLLOWER, client_class=client_class).find_active_controller()
-    assert leader == Node(0, FORWARD.host, FORWARD.port)
+    assert leader == Node(id=0, host=FORWARD.host, port=FORWARD.port)
 
 
 async def test_finding_the_leader_requires_bootstrap_controllers(cluster):

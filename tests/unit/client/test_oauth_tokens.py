@@ -36,7 +36,7 @@ def test_only_retriable_http_statuses_are_retried(statuses, settings, error):
             self.wfile.write(b'{"access_token": "a.b.c"}')
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
         try:
             if error is None:
                 assert retrieve_token(server.server_port, settings) == "a.b.c"
@@ -56,4 +56,4 @@ def test_silent_endpoint_fails_after_the_read_timeout():
 
 def test_invalid_timeout_is_named():
     with pytest.raises(ConfigError, match=r"sasl\.login\.connect\.timeout\.ms"):
-        retrieve_token(1, {"sasl.login.connect.timeout.ms": "30s"})
+        retrieve_token(port=1, settings={"sasl.login.connect.timeout.ms": "30s"})

@@ -95,4 +95,4 @@ async def test_diverging_log_and_missing_snapshot_raise_distinct_errors(
         with pytest.raises(ProtocolError, match="its log diverges"):
             await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)
         with pytest.raises(SnapshotGoneError, match="00000000000000000009-0000000005"):
-            await observer.fetch_snapshot(SnapshotId(9, LEADER_EPOCH), 0)
+            await observer.fetch_snapshot(SnapshotId(end_offset=9, epoch=LEADER_EPOCH), 0)

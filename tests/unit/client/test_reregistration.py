@@ -43,16 +43,16 @@ TARGET = RegisterControllerRecord(
 NOT_REGISTERED = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
 
 
-async def decommission(cluster, **options):
+async def register_and_decommission(cluster, **options):
     """Register the target, and then decommission it."""
     cluster.commit(TARGET)
     return await cluster.make_client(LEADER, retries=1).decommission_controller(TARGET_ID, reregister=True, **options)
 
 
-def keep_fetching(cluster, node_id, directories=1):
+def keep_fetching(cluster, node_id, directory_count=1):
     """Add observers, and return an ``on_progress`` callback that advances their last fetch."""
     cluster.observers = [
-        ReplicaState(replica_id=node_id, replica_directory_id=UUID(int=index)) for index in range(directories)
+        ReplicaState(replica_id=node_id, replica_directory_id=UUID(int=index)) for index in range(directory_count)
     ]
 
     def advance_fetches(line):
@@ -79,14 +79,14 @@ async def test_replacement_supports_a_feature_that_only_a_follower_knows(cluster
     cluster.commit(
         RegisterControllerRecord(controller_id=FOLLOWER_ID, features=[ControllerFeature(name="vendor.version")])
     )
-    result = await decommission(cluster, dry_run=True)
+    result = await register_and_decommission(cluster, dry_run=True)
     assert get_feature_ranges(result.record)["vendor.version"] == (0, MAX_LEVEL)
 
 
 async def test_progress_has_a_line_for_each_check(cluster, autojump_clock):
     cluster.observers = [ReplicaState(replica_id=TARGET_ID, last_fetch_timestamp=NOW_MS - 3_600_000)]
     lines = []
-    await decommission(cluster, dry_run=True, on_progress=lines.append)
+    await register_and_decommission(cluster, dry_run=True, on_progress=lines.append)
     assert lines == [
         f"Cluster ID: {CLUSTER_ID}",
         "Checks of controller 9:",
@@ -104,14 +104,14 @@ async def test_progress_has_a_line_for_each_check(cluster, autojump_clock):
 async def test_progress_names_a_voter_that_could_not_be_checked(cluster, autojump_clock):
     del cluster.endpoints[THIRD]
     lines = []
-    await decommission(cluster, dry_run=True, on_progress=lines.append)
+    await register_and_decommission(cluster, dry_run=True, on_progress=lines.append)
     assert "not checked: controller.quorum.voters of controller 3" in "\n".join(lines)
 
 
 async def test_voter_with_a_shared_address_is_checked_at_its_static_address(cluster, autojump_clock):
     cluster.controllers[THIRD_ID] = FOLLOWER
     cluster.settings[STATIC_VOTERS] = f"{THIRD_ID}@{THIRD}"
-    result = await decommission(cluster, dry_run=True)
+    result = await register_and_decommission(cluster, dry_run=True)
     assert result.not_checked == ()
 
 
@@ -124,7 +124,7 @@ async def test_leader_change_discards_the_results_of_earlier_checks(cluster, aut
         if "ok: registered" in line:
             cluster.epoch = EPOCH + 1
 
-    result = await decommission(cluster, dry_run=True, on_progress=elect_during_checks)
+    result = await register_and_decommission(cluster, dry_run=True, on_progress=elect_during_checks)
     assert "  the leader changed, so the checks start again" in lines
     assert result.checks.count("registered") == 1
     assert len(result.not_checked) == 1
@@ -133,19 +133,19 @@ async def test_leader_change_discards_the_results_of_earlier_checks(cluster, aut
 async def test_one_broker_does_not_explain_fetches_from_two_directories(cluster, autojump_clock):
     cluster.commit(RegisterBrokerRecord(broker_id=TARGET_ID, fenced=False))
     with pytest.raises(GuardError, match="so it is running"):
-        await decommission(cluster, on_progress=keep_fetching(cluster, TARGET_ID, directories=2))
+        await register_and_decommission(cluster, on_progress=keep_fetching(cluster, TARGET_ID, directory_count=2))
 
 
 async def test_fetching_broker_without_a_usable_listener_may_be_a_combined_node(cluster, autojump_clock):
     cluster.commit(RegisterBrokerRecord(broker_id=TARGET_ID, fenced=False))
     with pytest.raises(GuardError, match=r"combined .* has no PLAINTEXT listener"):
-        await decommission(cluster, on_progress=keep_fetching(cluster, TARGET_ID))
+        await register_and_decommission(cluster, on_progress=keep_fetching(cluster, TARGET_ID))
 
 
 async def test_lost_unregistration_is_read_back_after_both_waits(cluster, autojump_clock):
     unregister = partial(cluster.commit, UnregisterControllerRecord(controller_id=TARGET_ID))
     cluster.lose_response(LEADER, ApiKey.UNREGISTER_CONTROLLER, change=unregister, retry_response=NOT_REGISTERED)
-    result = await decommission(cluster)
+    result = await register_and_decommission(cluster)
     assert result.api == "UnregisterController"
     assert result.record is None
     assert trio.current_time() >= SILENCE_S + READ_BACK_S
@@ -154,14 +154,14 @@ async def test_lost_unregistration_is_read_back_after_both_waits(cluster, autoju
 async def test_rejection_of_the_first_attempt_is_raised(cluster, autojump_clock):
     cluster.script(LEADER, ApiKey.UNREGISTER_CONTROLLER, NOT_REGISTERED)
     with pytest.raises(AdminError, match="CONTROLLER_ID_NOT_REGISTERED"):
-        await decommission(cluster)
+        await register_and_decommission(cluster)
 
 
 async def test_registration_is_the_fallback_without_a_common_unregistration_version(cluster, autojump_clock):
     cluster.endpoints[LEADER].apis[ApiKey.UNREGISTER_CONTROLLER] = (98, 99)
     cluster.script(LEADER, ApiKey.CONTROLLER_REGISTRATION, ControllerRegistrationResponse(error_code=DENIED))
     with pytest.raises(AdminError) as raised:
-        await decommission(cluster)
+        await register_and_decommission(cluster)
     assert raised.value.api == "ControllerRegistration"
 
 
@@ -175,5 +175,5 @@ async def test_known_leader_is_used_after_the_bootstrap_node_is_gone(cluster, au
 
 
 async def test_connections_of_the_checks_are_closed(cluster, autojump_clock):
-    await decommission(cluster, dry_run=True)
+    await register_and_decommission(cluster, dry_run=True)
     assert await cluster.count_open_connections() == 0

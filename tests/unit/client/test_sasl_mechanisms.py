@@ -41,7 +41,7 @@ from tests.unit.client.scripted import (
     build_unregister_controller_response,
 )
 
-A = Address("a", 1)
+ADDRESS = Address("a", 1)
 APIS: Mapping[int, tuple[int, int]] = {
     **CONTROLLER_APIS,
     ApiKey.SASL_HANDSHAKE: (0, 1),
@@ -78,7 +78,7 @@ def make_sasl_node(*steps: SaslAuthenticateResponse) -> ScriptedNode:
 async def connect(nursery: trio.Nursery, node: ScriptedNode, credentials: Login) -> Connection:
     client_stream, node_stream = trio.testing.memory_stream_pair()
     nursery.start_soon(node.serve, node_stream)
-    connection = Connection(client_stream, A, ClientConfig(login=credentials))
+    connection = Connection(client_stream, ADDRESS, ClientConfig(login=credentials))
     await connection.handshake()
     return connection
 
@@ -184,8 +184,8 @@ async def test_rejected_authentication_is_not_retried(
 ) -> None:
     node = ScriptedNode(apis=APIS, handlers={ApiKey.SASL_HANDSHAKE: handshake, ApiKey.SASL_AUTHENTICATE: steps})
     config = ClientConfig(login=PasswordCredentials("alice", SECRET, "PLAIN"))
-    network = Network(nursery, {A: node})
-    async with AdminClient(bootstrap_controllers=str(A), config=config, connect=network.connect) as admin:
+    network = Network(nursery, {ADDRESS: node})
+    async with AdminClient(bootstrap_controllers=str(ADDRESS), config=config, connect=network.connect) as admin:
         with pytest.raises(AuthenticationError, match=text) as caught:
             await admin.describe_cluster()
     assert node.connections == 1
@@ -221,13 +221,17 @@ async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nu
         apis=APIS,
         handlers={
             ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE),
-            ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(1, (1, A))],
+            ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(1, (1, ADDRESS))],
         },
     )
-    async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: sasl_node}).connect) as admin:
+    async with AdminClient(
+        bootstrap_controllers=str(ADDRESS), connect=Network(nursery, {ADDRESS: sasl_node}).connect
+    ) as admin:
         with pytest.raises(
             AuthenticationError, match=r"requires SASL authentication \(PLAIN\); security.protocol must be SASL_PLAIN"
         ):
             await admin.describe_cluster()
-    async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: restarted}).connect) as admin:
+    async with AdminClient(
+        bootstrap_controllers=str(ADDRESS), connect=Network(nursery, {ADDRESS: restarted}).connect
+    ) as admin:
         assert (await admin.describe_cluster()).controller_id == 1

@@ -44,7 +44,9 @@ async def test_rejected_handshake_is_repeated_once_in_a_lower_version(cluster, h
     )
 
     def reject(request):
-        return Raw(SCHEMAS.encode_response(rejection, 0, correlation_id=request.correlation_id), then_close=False)
+        return Raw(
+            SCHEMAS.encode_response(rejection, version=0, correlation_id=request.correlation_id), then_close=False
+        )
 
     cluster.script(LEADER, ApiKey.API_VERSIONS, reject)
     with pytest.raises(AdminError, match="UNSUPPORTED_VERSION"):
@@ -70,8 +72,8 @@ async def test_invalid_frame_reports_reason_and_api(cluster, frame, reason):
 
 
 async def test_bytes_after_a_frame_are_left_for_the_next_response(cluster):
-    first = SCHEMAS.encode_response(UnregisterBrokerResponse(), 0, correlation_id=1)
-    second = SCHEMAS.encode_response(UnregisterBrokerResponse(error_code=DENIED), 0, correlation_id=2)
+    first = SCHEMAS.encode_response(UnregisterBrokerResponse(), version=0, correlation_id=1)
+    second = SCHEMAS.encode_response(UnregisterBrokerResponse(error_code=DENIED), version=0, correlation_id=2)
     cluster.script(LEADER, ApiKey.UNREGISTER_BROKER, Raw(first + second, then_close=False), CLOSE)
     connection = await cluster.open_connection(LEADER)
     await connection.request(UnregisterBrokerRequest(), UnregisterBrokerResponse)

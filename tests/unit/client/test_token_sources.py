@@ -26,6 +26,11 @@ class StubEndpoint:
     def __init__(self):
         self.status = HTTPStatus.OK
         self.body = b'{"access_token": "a.b.c"}'
+        self.timeout = None
+        self.context = None
+        self.target = None
+        self.form = None
+        self.credentials = None
 
     def connect(self, host, port, timeout, context=None):
         self.timeout = timeout

@@ -79,7 +79,12 @@ def name_errors(results):
 
 @pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
 def test_each_topic_has_its_own_result(admin, other_admin):
-    topics = [NewTopic("a", 2, 1, {"retention.ms": 5}), "old", "b c", NewTopic("d", assignments=[[3000]])]
+    topics = [
+        NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5}),
+        "old",
+        "b c",
+        NewTopic("d", assignments=[[3000]]),
+    ]
     expected = {"a": None, "old": "TOPIC_ALREADY_EXISTS", "b c": "INVALID_TOPIC_EXCEPTION", "d": None}
     assert name_errors(admin.create_topics(topics, validate_only=True)) == expected
     assert other_admin.list_topics() == ["old"]
@@ -93,7 +98,10 @@ def test_each_topic_has_its_own_result(admin, other_admin):
     grown = admin.create_partitions({"a": 3, "old": 2, "none": 2})
     assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS", "none": "UNKNOWN_TOPIC_OR_PARTITION"}
     described = name_errors(other_admin.describe_topics(["a", "none"]))
-    assert described["a"].partitions == tuple(PartitionDescription(i, 3000, 0, (3000,), (3000,), ()) for i in range(3))
+    assert described["a"].partitions == tuple(
+        PartitionDescription(i, leader=3000, leader_epoch=0, replicas=(3000,), isr=(3000,), offline_replicas=())
+        for i in range(3)
+    )
     assert described["none"] == "UNKNOWN_TOPIC_OR_PARTITION"
 
     assert name_errors(admin.delete_topics(["a", "none", "a"])) == {"a": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
@@ -148,7 +156,7 @@ def test_empty_and_invalid_arguments_send_nothing(mock, admin):
     for call in (admin.create_topics, admin.describe_topics, admin.delete_topics, admin.create_acls, admin.delete_acls):
         assert call([]) == {}
     with pytest.raises(ConfigError, match="topics: 'a' is given twice"):
-        admin.create_topics([NewTopic("a", 1), NewTopic("a", 2)])
+        admin.create_topics([NewTopic("a", num_partitions=1), NewTopic("a", num_partitions=2)])
     with pytest.raises(ConfigError, match="acls: the operation of an AclBinding can't be ANY"):
         admin.create_acls([AclBinding(AclResourceType.TOPIC, "a", "User:a", AclOperation.ANY)])
     with pytest.raises(ConfigError, match="filters: the permission of an AclBindingFilter can't be UNKNOWN"):
@@ -202,7 +210,12 @@ def test_item_that_the_response_omits_is_not_a_success(mock, admin):
 def test_lost_response_does_not_change_the_results(mock, admin, drop):
     for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls"):
         mock.fault(api, drop=drop)
-    created = admin.create_topics([NewTopic("a", 2, 1, {"retention.ms": 5}), NewTopic("old", 2)])
+    created = admin.create_topics(
+        [
+            NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5}),
+            NewTopic("old", num_partitions=2),
+        ]
+    )
     assert name_errors(created) == {"a": None, "old": "TOPIC_ALREADY_EXISTS"}
     grown = admin.create_partitions({"a": 3, "old": 2})
     assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS"}
@@ -270,7 +283,7 @@ def test_topic_that_came_and_went_leaves_the_outcome_unknown(mock, connect, othe
 def test_partition_count_of_a_replaced_topic_leaves_the_outcome_unknown(mock, connect, other_admin):
     def replace_topic(_):
         other_admin.delete_topics(["old"])
-        other_admin.create_topics([NewTopic("old", 3)])
+        other_admin.create_topics([NewTopic("old", num_partitions=3)])
 
     mock.fault("CreatePartitions", drop="before")
     with connect(on_retry=replace_topic) as admin:
@@ -278,11 +291,13 @@ def test_partition_count_of_a_replaced_topic_leaves_the_outcome_unknown(mock, co
 
 
 @at_controllers
-@pytest.mark.parametrize("other_topic", [NewTopic("a", 1, configs={"retention.ms": 5}), NewTopic("a", 2)])
+@pytest.mark.parametrize(
+    "other_topic", [NewTopic("a", num_partitions=1, configs={"retention.ms": 5}), NewTopic("a", num_partitions=2)]
+)
 def test_topic_of_another_client_is_not_taken_for_ours(mock, connect, other_admin, other_topic):
     mock.fault("CreateTopics", drop="before")
     with connect(on_retry=lambda _: other_admin.create_topics([other_topic])) as admin:
-        error = admin.create_topics([NewTopic("a", 2, configs={"retention.ms": 5})])["a"]
+        error = admin.create_topics([NewTopic("a", num_partitions=2, configs={"retention.ms": 5})])["a"]
     assert isinstance(error, OutcomeUnknownError)
     assert "the topic is not as requested" in str(error)
 

@@ -6,17 +6,19 @@ from kafkaproto.client.version_choice import choose_version, find_pinned_version
 from kafkaproto.messages import DeleteTopicsRequest, FetchRequest
 from kafkaproto.messages.fetch_request import FetchTopic, ReplicaState
 
+FETCH_VERSIONS = range(4, 18)
+
 
 @pytest.mark.parametrize(
     ("message", "versions", "chosen"),
     [
-        pytest.param(FetchRequest(), range(4, 18), 17, id="defaults"),
-        pytest.param(FetchRequest(replica_id=1), range(4, 18), 14, id="replaced field"),
-        pytest.param(FetchRequest(replica_id=1, cluster_id="ours"), range(4, 18), 14, id="tagged field"),
-        pytest.param(FetchRequest(topics=[FetchTopic(topic="orders")]), range(4, 18), 12, id="nested field"),
+        pytest.param(FetchRequest(), FETCH_VERSIONS, 17, id="defaults"),
+        pytest.param(FetchRequest(replica_id=1), FETCH_VERSIONS, 14, id="replaced field"),
+        pytest.param(FetchRequest(replica_id=1, cluster_id="ours"), FETCH_VERSIONS, 14, id="tagged field"),
+        pytest.param(FetchRequest(topics=[FetchTopic(topic="orders")]), FETCH_VERSIONS, 12, id="nested field"),
         pytest.param(DeleteTopicsRequest(topic_names=["orders"]), [3, 6], 3, id="version without tags"),
         pytest.param(
-            FetchRequest(replica_id=1, replica_state=ReplicaState(replica_id=1)), range(4, 18), 17, id="none fits"
+            FetchRequest(replica_id=1, replica_state=ReplicaState(replica_id=1)), FETCH_VERSIONS, 17, id="none fits"
         ),
         pytest.param(DeleteTopicsRequest(topic_names=[None]), [5, 6], 6, id="null fits nowhere"),
     ],
@@ -26,6 +28,6 @@ def test_highest_lossless_version_is_chosen_or_else_the_highest(message, version
 
 
 def test_version_is_pinned_only_inside_the_context():
-    with pin_version(FetchRequest, 12):
+    with pin_version(FetchRequest, version=12):
         assert find_pinned_version(FetchRequest) == 12
     assert find_pinned_version(FetchRequest) is None

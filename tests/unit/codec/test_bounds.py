@@ -29,6 +29,7 @@ MEMORY_PER_INPUT_BYTE = 400
 """The worst case is an array of two-byte elements, each of which becomes an object with fields."""
 
 
+# The message, its version, and its bytes in hex up to the oversized length.
 OVERSIZED_LENGTHS = {
     "an array of 2**31 - 1": ("MetadataRequest", 0, "7fffffff"),
     "a compact array of 2**32 - 2": ("MetadataRequest", 12, "ffffffff0f"),
@@ -66,6 +67,7 @@ def test_every_request_handles_a_maximal_array_length_without_elements(array_len
 
 
 def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
+    # The message, its version, and bytes with thousands of the smallest possible elements.
     dense_inputs: dict[str, tuple[type[kafkaproto.Message], int, bytes]] = {
         "structs of 3 bytes": (DescribeQuorumRequest, 0, encode_varint(2001) + b"\x01\x01\x00" * 2000 + b"\0"),
         "structs of 2 bytes": (
@@ -89,7 +91,9 @@ def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
 def decode_request_with_tags(count: int) -> UnregisterControllerRequest:
     controller_id = bytes(4)
     empty_tags = b"".join(encode_varint(tag) + b"\0" for tag in range(count))
-    return kafkaproto.decode(UnregisterControllerRequest, 0, controller_id + encode_varint(count) + empty_tags)
+    return kafkaproto.decode(
+        UnregisterControllerRequest, version=0, data=controller_id + encode_varint(count) + empty_tags
+    )
 
 
 def test_tagged_fields_are_limited_to_ten_thousand() -> None:
@@ -103,7 +107,7 @@ def test_tagged_fields_are_limited_to_ten_thousand() -> None:
 
 def test_arrays_are_limited_to_a_million_elements() -> None:
     data = (MAX_ELEMENTS + 1).to_bytes(4, "big") + bytes(2 * MAX_ELEMENTS + 2)
-    error = catch_decode_error(lambda: kafkaproto.decode(MetadataRequest, 0, data))
+    error = catch_decode_error(lambda: kafkaproto.decode(MetadataRequest, version=0, data=data))
     assert error.path == "topics"
     assert error.reason == "an array of 1000001 elements, more than 1000000"
 
@@ -142,5 +146,5 @@ def test_large_fields_are_held_once() -> None:
     """A request with 1 MiB of records takes little more than that."""
     records = bytes(1024 * 1024)
     partition = PartitionProduceData(index=0, records=records)
-    data = kafkaproto.encode(ProduceRequest(topic_data=[TopicProduceData(partition_data=[partition])]), 13)
-    assert measure_peak_memory(lambda: kafkaproto.decode(ProduceRequest, 13, data)) < 2.5 * len(records)
+    data = kafkaproto.encode(ProduceRequest(topic_data=[TopicProduceData(partition_data=[partition])]), version=13)
+    assert measure_peak_memory(lambda: kafkaproto.decode(ProduceRequest, version=13, data=data)) < 2.5 * len(records)

@@ -69,13 +69,13 @@ def nest_inline_structs(depth: int) -> Definition:
 @pytest.mark.parametrize("piece", ['\\"', '"a', "/* ", '"a" // "b\n'])
 def test_removing_comments_takes_linear_time(piece: str) -> None:
     """Regression: 400 KB of escaped quotes took many minutes, since each began a string without an end."""
-    assert grows_in_proportion(lambda size: "//\n" + piece * size, without_comments, 20_000)
+    assert grows_in_proportion(lambda size: "//\n" + piece * size, without_comments, size=20_000)
 
 
 @pytest.mark.parametrize("define", [define_plain_fields, define_structs, define_tags])
 def test_parsing_takes_linear_time(define: Callable[[int], str]) -> None:
     """Regression: 20,000 plain fields took minutes."""
-    assert grows_in_proportion(define, lambda source: parse_message(source, "Sample.json"), 150)
+    assert grows_in_proportion(define, lambda source: parse_message(source, "Sample.json"), size=150)
 
 
 def make_schema_builder(define: Callable[[int], str]) -> Callable[[int], MessageSchema]:
@@ -84,16 +84,16 @@ def make_schema_builder(define: Callable[[int], str]) -> Callable[[int], Message
 
 @pytest.mark.parametrize("define", [define_plain_fields, define_tags])
 def test_resolving_a_layout_takes_linear_time(define: Callable[[int], str]) -> None:
-    assert grows_in_proportion(make_schema_builder(define), lambda schema: resolve(schema, 0), 500)
+    assert grows_in_proportion(make_schema_builder(define), lambda schema: resolve(schema, version=0), size=500)
 
 
 @pytest.mark.parametrize("define", [define_plain_fields, define_struct_uses, define_structs])
 def test_compiling_takes_linear_time(define: Callable[[int], str]) -> None:
     def compile_source(schema: MessageSchema) -> str:
         message = class_of(schema)
-        return source_of(resolve(schema, 0), {**message.STRUCTS, schema.name: message})
+        return source_of(resolve(schema, version=0), {**message.STRUCTS, schema.name: message})
 
-    assert grows_in_proportion(make_schema_builder(define), compile_source, 150)
+    assert grows_in_proportion(make_schema_builder(define), compile_source, size=150)
 
 
 def fill_nested_arrays(struct, struct_classes) -> None:
@@ -117,17 +117,18 @@ def test_definition_at_the_limits_supports_every_operation(tmp_path: Path, sourc
     message = schemas.message("Sample")()
     fill_nested_arrays(message, message.STRUCTS)
 
-    data = schemas.encode(message, 0)
+    data = schemas.encode(message, version=0)
 
-    assert schemas.decode("Sample", 0, data) == message
-    assert schemas.from_json("Sample", 0, schemas.to_json(message, 0)) == message
-    assert schemas.explain("Sample", 0, data).fault is None
-    assert schemas.explain("Sample", 0, data[:-1]).fault is not None
+    assert schemas.decode("Sample", version=0, data=data) == message
+    assert schemas.from_json("Sample", version=0, value=schemas.to_json(message, version=0)) == message
+    assert schemas.explain("Sample", version=0, data=data).fault is None
+    assert schemas.explain("Sample", version=0, data=data[:-1]).fault is not None
     assert len(list(definition_lines(schema))) > schema.field_count
-    assert layout_json(resolve(schema, 0))
+    assert layout_json(resolve(schema, version=0))
     assert not compare(schemas, schemas)
 
 
+# Each source, and the field path and rule that its error names.
 OVER_LIMIT = {
     "characters": (
         " " * limits.MAX_CHARACTERS + dump_definition(build_definition()),
@@ -138,12 +139,12 @@ OVER_LIMIT = {
     "brackets in an error": ('{"name": ' + "[" * 900 + "]" * 900 + "}", "", ""),
     "fields": (define_plain_fields(limits.MAX_FIELDS + 1), "Sample", "5001 fields"),
     "fields by use": (
-        dump_definition(nest_common_structs(6, 4)),
+        dump_definition(nest_common_structs(depth=6, uses=4)),
         "Sample.First",
         "9556 fields, counting a struct once for each use",
     ),
     "fields by use in 3 KB": (
-        dump_definition(nest_common_structs(25, 9)),
+        dump_definition(nest_common_structs(depth=25, uses=9)),
         "Sample.First" + ".F0" * 20,
         "fields, counting a struct",
     ),
@@ -153,7 +154,7 @@ OVER_LIMIT = {
         "more than 32 deep",
     ),
     "common structs in a row": (
-        dump_definition(nest_common_structs(2000, 1)),
+        dump_definition(nest_common_structs(depth=2000, uses=1)),
         "Sample.First.F0.F0.",
         "more than 32 deep",
     ),
@@ -208,8 +209,8 @@ def test_version_with_zero_byte_array_elements_is_unsupported() -> None:
         "Sample.json",
     )
     with pytest.raises(UnsupportedVersionError, match=r"Sample\.X: version 0 "):
-        resolve(schema, 0)
-    assert resolve(schema, 1).root.fields
+        resolve(schema, version=0)
+    assert resolve(schema, version=1).root.fields
 
 
 def test_limits_are_at_least_five_times_what_kafka_needs() -> None:

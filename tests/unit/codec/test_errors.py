@@ -144,9 +144,13 @@ def test_path_of_an_oversized_length_ends_at_the_array(version: int, length_size
 
 
 def test_offsets_count_from_the_start_of_the_data() -> None:
-    error = catch_decode_error(lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, 0, b"ab" + bytes(3), 2))
+    error = catch_decode_error(
+        lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"ab" + bytes(3), offset=2)
+    )
     assert error.offset == 2
-    error = catch_decode_error(lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, 0, b"ab", 9))
+    error = catch_decode_error(
+        lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"ab", offset=9)
+    )
     assert error.offset == 9
 
 
@@ -166,7 +170,7 @@ def test_tag_of_another_version_is_rejected() -> None:
 def test_every_truncation_is_an_error_with_an_offset_inside_the_data() -> None:
     data = encode_metadata_response(12)
     for size in range(len(data)):
-        error = catch_decode_error(lambda size=size: kafkaproto.decode(MetadataResponse, 12, data[:size]))  # type: ignore[misc]
+        error = catch_decode_error(lambda size=size: kafkaproto.decode(MetadataResponse, version=12, data=data[:size]))  # type: ignore[misc]
         assert 0 <= error.offset <= size
         assert str(error)
 
@@ -176,6 +180,7 @@ def build_create_topics(**fields: object) -> CreateTopicsRequest:
 
 
 INVALID_MESSAGES: dict[str, tuple[Message, int, str, str]] = {
+    # message, version, path, reason
     "null": (build_create_topics(name=None), 7, "topics[1].name", "null, where this version has no null"),
     "null array": (build_create_topics(assignments=None), 7, "topics[1].assignments", "null, where"),
     "null where only later versions have it": (MetadataRequest(topics=None), 0, "topics", "null, where"),
@@ -233,7 +238,7 @@ INVALID_MESSAGES: dict[str, tuple[Message, int, str, str]] = {
         "65536 is not a valid uint16",
     ),
     "unknown tags without a tag section": (
-        MetadataRequest(topics=[MetadataRequestTopic(unknown_tagged_fields=[UnknownTag(1, b"")])]),
+        MetadataRequest(topics=[MetadataRequestTopic(unknown_tagged_fields=[UnknownTag(tag=1, data=b"")])]),
         8,
         "topics[0]",
         "version 8 has no tag section",
@@ -255,20 +260,20 @@ def test_encode_error_reports_path_and_reason(message: Message, version: int, pa
 @pytest.mark.parametrize(
     ("tags", "reason"),
     [
-        ([UnknownTag(2, b""), UnknownTag(2, b"")], "unknown tag 2 after 2"),
-        ([UnknownTag(2, b""), UnknownTag(1, b"")], "unknown tag 1 after 2"),
-        ([UnknownTag(-1, b"")], "unknown tag -1 after -1"),
+        ([UnknownTag(tag=2, data=b""), UnknownTag(tag=2, data=b"")], "unknown tag 2 after 2"),
+        ([UnknownTag(tag=2, data=b""), UnknownTag(tag=1, data=b"")], "unknown tag 1 after 2"),
+        ([UnknownTag(tag=-1, data=b"")], "unknown tag -1 after -1"),
         ([UnknownTag(2**31 - 1, b"")], "unknown tag 2147483647, more than 2147483646"),
         ([UnknownTag(2**40, b"")], "more than 2147483646"),
-        ([UnknownTag(1, "text")], "UnknownTag among the unknown tagged fields"),  # type: ignore[arg-type]
-        ([UnknownTag(1, 5)], "UnknownTag among the unknown tagged fields"),  # type: ignore[arg-type]
+        ([UnknownTag(tag=1, data="text")], "UnknownTag among the unknown tagged fields"),  # type: ignore[arg-type]
+        ([UnknownTag(tag=1, data=5)], "UnknownTag among the unknown tagged fields"),  # type: ignore[arg-type]
         ([3], "int among the unknown tagged fields"),
         (5, "int among the unknown tagged fields"),
     ],
 )
 def test_invalid_unknown_tags_are_rejected(tags: list[UnknownTag], reason: str) -> None:
     with pytest.raises(EncodeError) as caught:
-        kafkaproto.encode(UnregisterControllerRequest(unknown_tagged_fields=tags), 0)
+        kafkaproto.encode(UnregisterControllerRequest(unknown_tagged_fields=tags), version=0)
     assert caught.value.path == ""
     assert reason in caught.value.reason
 
@@ -276,12 +281,13 @@ def test_invalid_unknown_tags_are_rejected(tags: list[UnknownTag], reason: str) 
 def test_defined_tag_is_rejected_among_the_unknown_tags() -> None:
     """ApiVersionsResponse v3 defines tag 1."""
     with pytest.raises(EncodeError, match="unknown tag 1, which this version defines"):
-        kafkaproto.encode(ApiVersionsResponse(unknown_tagged_fields=[UnknownTag(1, b"")]), 3)
+        kafkaproto.encode(ApiVersionsResponse(unknown_tagged_fields=[UnknownTag(tag=1, data=b"")]), version=3)
 
 
 def test_string_of_maximum_length_round_trips() -> None:
     message = UnregisterControllerResponse(error_message="é" * 16383 + "a")
-    assert kafkaproto.decode(UnregisterControllerResponse, 0, kafkaproto.encode(message, 0)) == message
+    data = kafkaproto.encode(message, version=0)
+    assert kafkaproto.decode(UnregisterControllerResponse, version=0, data=data) == message
 
 
 @pytest.mark.parametrize("version", [-1, 1, 99, 32768])
@@ -305,7 +311,7 @@ def test_every_entry_point_rejects_an_unsupported_version(version: int) -> None:
 
 def test_setting_a_field_that_the_version_lacks_is_an_error() -> None:
     with pytest.raises(UnsupportedVersionError) as caught:
-        kafkaproto.encode(MetadataRequest(topics=[], allow_auto_topic_creation=False), 0)
+        kafkaproto.encode(MetadataRequest(topics=[], allow_auto_topic_creation=False), version=0)
     assert caught.value.path == "allow_auto_topic_creation"
     assert str(caught.value) == "MetadataRequest.allow_auto_topic_creation: set, but version 0 has no such field"
 
@@ -319,12 +325,12 @@ def test_empty_tuple_is_the_empty_array() -> None:
 
 
 FAILING_CALLS = [
-    lambda: kafkaproto.decode(UnregisterControllerRequest, 0, b""),
+    lambda: kafkaproto.decode(UnregisterControllerRequest, version=0, data=b""),
     lambda: kafkaproto.decode_request(b"\0\0\0\4abcd"),
-    lambda: kafkaproto.encode(build_create_topics(name=None), 7),
-    lambda: kafkaproto.encode(MetadataRequest(allow_auto_topic_creation=False), 0),
-    lambda: kafkaproto.decode("Nothing", 0, b""),
-    lambda: kafkaproto.from_json(UnregisterControllerRequest, 0, {}),
+    lambda: kafkaproto.encode(build_create_topics(name=None), version=7),
+    lambda: kafkaproto.encode(MetadataRequest(allow_auto_topic_creation=False), version=0),
+    lambda: kafkaproto.decode("Nothing", version=0, data=b""),
+    lambda: kafkaproto.from_json(UnregisterControllerRequest, version=0, value={}),
     lambda: SchemaSet.bundled("nothing"),
 ]
 

@@ -25,6 +25,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.codec.samples import catch_decode_error
 
 BUNDLED = SchemaSet.bundled()
+# The length; API key, version, correlation id, client id and tag count; controller id and tag count.
 REQUEST = bytes.fromhex("00000015  005e 0000 0000002a 0005 61646d696e 00  00002706 00")
 LENGTH_PREFIX_BYTES = 4
 UNKNOWN_API_KEY = 95
@@ -34,6 +35,7 @@ def build_frame(payload: str | bytes) -> bytes:
     return frames.with_length(bytes.fromhex(payload) if isinstance(payload, str) else payload)
 
 
+# Each frame, and the path, offset and reason of its error.
 INVALID_REQUESTS = {
     "nothing": (b"", "length", 0, "0 bytes, less than a frame's length"),
     "half a length": (b"\0\0", "length", 0, "2 bytes, less than"),
@@ -94,7 +96,9 @@ def test_invalid_request_reports_path_offset_and_reason(frame: bytes, path: str,
 
 
 @pytest.mark.parametrize(
-    "start", [b"GET / HTTP/1.1\r\n\r\n", bytes.fromhex("16030100c8010000c40303"), b"SSH-2.0-x\r\n"]
+    "start",
+    [b"GET / HTTP/1.1\r\n\r\n", bytes.fromhex("16030100c8010000c40303"), b"SSH-2.0-x\r\n"],
+    ids=["HTTP", "TLS", "SSH"],
 )
 def test_other_protocol_is_reported_as_an_invalid_length(start: bytes) -> None:
     assert catch_decode_error(lambda: kafkaproto.decode_request(start)).path == "length"
@@ -122,23 +126,28 @@ def test_trailing_bytes_are_counted() -> None:
     assert request.body == UnregisterControllerRequest(controller_id=9990)
     assert request.trailing == 4
     frame = build_frame("00000001 00  00000000 0000 00 00  ff")
-    response = kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, 0)
+    response = kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0)
     assert response.body == UnregisterControllerResponse(error_message=None)
     assert response.trailing == 1
 
 
 def test_unknown_tags_of_a_header_are_kept() -> None:
     request = kafkaproto.decode_request(build_frame("005e 0000 00000007 ffff 01 09 02 abcd  00000001 00"))
-    assert request.header.unknown_tagged_fields == (UnknownTag(9, b"\xab\xcd"),)
+    assert request.header.unknown_tagged_fields == (UnknownTag(tag=9, data=b"\xab\xcd"),)
     assert kafkaproto.encode(request.header, request.header_version).hex() == "005e000000000007ffff010902abcd"
 
 
 @pytest.mark.parametrize("correlation_id", [0, -1, 2**31 - 1, -(2**31)])
 def test_any_int32_is_a_valid_correlation_id(correlation_id: int) -> None:
-    frame = kafkaproto.encode_request(UnregisterControllerRequest(), 0, correlation_id=correlation_id)
+    frame = kafkaproto.encode_request(UnregisterControllerRequest(), version=0, correlation_id=correlation_id)
     assert kafkaproto.decode_request(frame).correlation_id == correlation_id
-    response_frame = kafkaproto.encode_response(UnregisterControllerResponse(), 0, correlation_id=correlation_id)
-    assert kafkaproto.decode_response(response_frame, ApiKey.UNREGISTER_CONTROLLER, 0).correlation_id == correlation_id
+    response_frame = kafkaproto.encode_response(
+        UnregisterControllerResponse(), version=0, correlation_id=correlation_id
+    )
+    assert (
+        kafkaproto.decode_response(response_frame, ApiKey.UNREGISTER_CONTROLLER, version=0).correlation_id
+        == correlation_id
+    )
 
 
 @pytest.mark.parametrize(("version", "request_header", "response_header"), [(8, 1, 0), (9, 2, 1)])
@@ -148,30 +157,30 @@ def test_only_flexible_versions_have_flexible_headers(version: int, request_head
 
 
 def test_api_versions_response_always_has_header_version_0() -> None:
-    """KIP-511."""
+    """A client must be able to read the header before it knows the server's versions (KIP-511)."""
     assert [BUNDLED.request_header_version(ApiKey.API_VERSIONS, version) for version in range(5)] == [1, 1, 1, 2, 2]
     assert [BUNDLED.response_header_version(ApiKey.API_VERSIONS, version) for version in range(5)] == [0, 0, 0, 0, 0]
     frame = kafkaproto.encode_response(
-        ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), 4, correlation_id=1
+        ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION), version=4, correlation_id=1
     )
     assert frame == bytes.fromhex("0000000c  00000001  0023 01 00000000 00")
 
 
 def test_header_version_is_known_for_a_future_version_but_not_for_an_unknown_key() -> None:
     """A server has to read the header to respond with UNSUPPORTED_VERSION."""
-    assert BUNDLED.request_header_version(ApiKey.API_VERSIONS, 99) == 2
+    assert BUNDLED.request_header_version(ApiKey.API_VERSIONS, version=99) == 2
     with pytest.raises(UnknownMessageError):
-        BUNDLED.request_header_version(UNKNOWN_API_KEY, 0)
+        BUNDLED.request_header_version(UNKNOWN_API_KEY, version=0)
 
 
 def test_client_id_keeps_its_int16_length() -> None:
-    frame = kafkaproto.encode_request(ApiVersionsRequest(), 3, correlation_id=1, client_id="é")
+    frame = kafkaproto.encode_request(ApiVersionsRequest(), version=3, correlation_id=1, client_id="é")
     assert frame[LENGTH_PREFIX_BYTES:].hex().startswith("00120003000000010002c3a900")
     assert kafkaproto.decode_request(frame).client_id == "é"
 
 
 def test_client_id_is_null_by_default() -> None:
-    request = kafkaproto.decode_request(kafkaproto.encode_request(MetadataRequest(), 12))
+    request = kafkaproto.decode_request(kafkaproto.encode_request(MetadataRequest(), version=12))
     assert request.client_id is None
     assert request.header_version == 2
     assert request.api_key == ApiKey.METADATA
@@ -180,27 +189,30 @@ def test_client_id_is_null_by_default() -> None:
 
 def test_header_can_be_decoded_without_the_body() -> None:
     assert frames.peek(REQUEST) == (ApiKey.UNREGISTER_CONTROLLER, 0)
-    header, start = BUNDLED.decode_request_header(REQUEST, 2)
+    header, start = BUNDLED.decode_request_header(REQUEST, header_version=2)
     assert header == RequestHeader(
         request_api_key=ApiKey.UNREGISTER_CONTROLLER, request_api_version=0, correlation_id=42, client_id="admin"
     )
-    assert start == len(REQUEST) - 5
-    older, start = BUNDLED.decode_request_header(REQUEST, 1)
+    body_size = 5
+    assert start == len(REQUEST) - body_size
+
+    # Version 1 ends before the header's tag count.
+    older, start = BUNDLED.decode_request_header(REQUEST, header_version=1)
     assert older == header
-    assert start == len(REQUEST) - 6
+    assert start == len(REQUEST) - body_size - 1
 
 
 def test_message_of_another_kind_cannot_be_framed() -> None:
     for message in (UnregisterControllerResponse(), RegisterBrokerRecord(), RequestHeader()):
         with pytest.raises(EncodeError, match="expected a request"):
-            kafkaproto.encode_request(message, 0)
+            kafkaproto.encode_request(message, version=0)
     with pytest.raises(EncodeError, match="expected a response"):
-        kafkaproto.encode_response(UnregisterControllerRequest(), 0, correlation_id=1)
+        kafkaproto.encode_response(UnregisterControllerRequest(), version=0, correlation_id=1)
 
 
 def test_correlation_id_outside_int32_is_rejected() -> None:
     with pytest.raises(EncodeError) as caught:
-        kafkaproto.encode_request(UnregisterControllerRequest(), 0, correlation_id=2**31)
+        kafkaproto.encode_request(UnregisterControllerRequest(), version=0, correlation_id=2**31)
     assert caught.value.message == "RequestHeader"
     assert caught.value.path == "correlation_id"
 
@@ -208,16 +220,18 @@ def test_correlation_id_outside_int32_is_rejected() -> None:
 def test_invalid_response_key_version_or_frame_is_rejected() -> None:
     frame = build_frame("00000001 00  00000000 0000 00 00")
     with pytest.raises(UnknownMessageError):
-        kafkaproto.decode_response(frame, UNKNOWN_API_KEY, 0)
+        kafkaproto.decode_response(frame, UNKNOWN_API_KEY, version=0)
     with pytest.raises(UnsupportedVersionError):
-        kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, 1)
-    error = catch_decode_error(lambda: kafkaproto.decode_response(frame[:-1], ApiKey.UNREGISTER_CONTROLLER, 0))
+        kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=1)
+    error = catch_decode_error(lambda: kafkaproto.decode_response(frame[:-1], ApiKey.UNREGISTER_CONTROLLER, version=0))
     assert error.path == "length"
-    error = catch_decode_error(lambda: kafkaproto.decode_response(build_frame("0000"), ApiKey.UNREGISTER_CONTROLLER, 0))
+    error = catch_decode_error(
+        lambda: kafkaproto.decode_response(build_frame("0000"), ApiKey.UNREGISTER_CONTROLLER, version=0)
+    )
     assert error.path == "header.correlation_id"
     assert error.offset == 4
     error = catch_decode_error(
-        lambda: kafkaproto.decode_response(build_frame("00000001 00 000000"), ApiKey.UNREGISTER_CONTROLLER, 0)
+        lambda: kafkaproto.decode_response(build_frame("00000001 00 000000"), ApiKey.UNREGISTER_CONTROLLER, version=0)
     )
     assert error.path == "body.throttle_time_ms"
     assert error.offset == 9
@@ -234,25 +248,23 @@ def test_bytearray_and_memoryview_decode_like_bytes() -> None:
     buffer_types: list[Any] = [bytearray, memoryview]
     for buffer_type in buffer_types:
         assert kafkaproto.decode_request(buffer_type(REQUEST)) == expected
-        assert (
-            kafkaproto.decode(ProduceRequest, 13, buffer_type(kafkaproto.encode(ProduceRequest(), 13)))
-            == ProduceRequest()
-        )
+        buffer = buffer_type(kafkaproto.encode(ProduceRequest(), version=13))
+        assert kafkaproto.decode(ProduceRequest, version=13, data=buffer) == ProduceRequest()
 
 
 def test_response_class_can_replace_the_api_key() -> None:
     frame = kafkaproto.encode_response(
-        UnregisterControllerResponse(error_code=ErrorCode.NOT_CONTROLLER), 0, correlation_id=7
+        UnregisterControllerResponse(error_code=ErrorCode.NOT_CONTROLLER), version=0, correlation_id=7
     )
     for data in (frame, build_frame(frame[LENGTH_PREFIX_BYTES:] + b"more")):
         by_key = kafkaproto.decode_response(data, api_key=ApiKey.UNREGISTER_CONTROLLER, version=0)
-        assert kafkaproto.decode_response(data, UnregisterControllerResponse, 0) == by_key
+        assert kafkaproto.decode_response(data, UnregisterControllerResponse, version=0) == by_key
 
-    explained_by_class = kafkaproto.explain_response(frame, UnregisterControllerResponse, 0)
-    explained_by_key = kafkaproto.explain_response(frame, ApiKey.UNREGISTER_CONTROLLER, 0)
+    explained_by_class = kafkaproto.explain_response(frame, UnregisterControllerResponse, version=0)
+    explained_by_key = kafkaproto.explain_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0)
     assert str(explained_by_class) == str(explained_by_key)
 
-    overlaid = kafkaproto.decode_response(frame, DecommissionControllerResponse, 0)
+    overlaid = kafkaproto.decode_response(frame, DecommissionControllerResponse, version=0)
     assert type(overlaid.body) is DecommissionControllerResponse
     with pytest.raises(UnknownMessageError, match=r"no response MetadataRequest .*it is a message of type request"):
-        kafkaproto.decode_response(frame, MetadataRequest, 0)
+        kafkaproto.decode_response(frame, MetadataRequest, version=0)

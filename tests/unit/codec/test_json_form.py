@@ -31,24 +31,25 @@ SAMPLE_UUID = uuid.UUID(bytes=bytes(range(16)))
 
 def test_integers_uuids_booleans_and_arrays_round_trip() -> None:
     message = ControllerRegistrationRequest(controller_id=1, incarnation_id=SAMPLE_UUID, zk_migration_ready=True)
-    assert kafkaproto.to_json(message, 0) == {
+    assert kafkaproto.to_json(message, version=0) == {
         "controllerId": 1,
         "incarnationId": "AAECAwQFBgcICQoLDA0ODw",
         "zkMigrationReady": True,
         "listeners": [],
         "features": [],
     }
-    assert kafkaproto.from_json(ControllerRegistrationRequest, 0, kafkaproto.to_json(message, 0)) == message
+    value = kafkaproto.to_json(message, version=0)
+    assert kafkaproto.from_json(ControllerRegistrationRequest, version=0, value=value) == message
 
 
 def test_names_only_change_their_first_letter() -> None:
-    assert kafkaproto.to_json(KRaftVersionRecord(kraft_version=1), 0) == {"version": 0, "kRaftVersion": 1}
+    assert kafkaproto.to_json(KRaftVersionRecord(kraft_version=1), version=0) == {"version": 0, "kRaftVersion": 1}
 
 
 def test_bytes_are_padded_base64() -> None:
     message = SaslAuthenticateRequest(auth_bytes=b"\xfb\xff")
-    assert kafkaproto.to_json(message, 2) == {"authBytes": "+/8="}
-    assert kafkaproto.from_json(SaslAuthenticateRequest, 2, {"authBytes": "+/8="}) == message
+    assert kafkaproto.to_json(message, version=2) == {"authBytes": "+/8="}
+    assert kafkaproto.from_json(SaslAuthenticateRequest, version=2, value={"authBytes": "+/8="}) == message
 
 
 @pytest.mark.parametrize(
@@ -56,43 +57,43 @@ def test_bytes_are_padded_base64() -> None:
 )
 def test_floats_round_trip_with_infinities_as_strings(number: float, json_value: object) -> None:
     message = DescribeClientQuotasResponse(entries=[EntryData(values=[ValueData(key="k", value=number)])])
-    value = kafkaproto.to_json(message, 1)
+    value = kafkaproto.to_json(message, version=1)
     assert json.loads(json.dumps(value))["entries"][0]["values"] == [{"key": "k", "value": json_value}]
-    assert kafkaproto.from_json(DescribeClientQuotasResponse, 1, value) == message
+    assert kafkaproto.from_json(DescribeClientQuotasResponse, version=1, value=value) == message
 
 
 def test_nan_and_integers_are_read_as_floats() -> None:
     value: dict[str, object] = {"throttleTimeMs": 0, "errorCode": 0, "errorMessage": None}
     value |= {"entries": [{"entity": [], "values": [{"key": "a", "value": "NaN"}, {"key": "b", "value": 2}]}]}
-    message = kafkaproto.from_json(DescribeClientQuotasResponse, 1, value)
+    message = kafkaproto.from_json(DescribeClientQuotasResponse, version=1, value=value)
     assert message.entries is not None
     nan, two = message.entries[0].values
     assert math.isnan(nan.value)
     assert isinstance(two.value, float)
-    assert kafkaproto.to_json(message, 1) == value
+    assert kafkaproto.to_json(message, version=1) == value
 
 
 def test_tagged_fields_are_absent_at_their_default() -> None:
-    assert "zkMigrationReady" not in kafkaproto.to_json(ApiVersionsResponse(), 3)
-    json_value = kafkaproto.to_json(ApiVersionsResponse(finalized_features_epoch=5), 3)
+    assert "zkMigrationReady" not in kafkaproto.to_json(ApiVersionsResponse(), version=3)
+    json_value = kafkaproto.to_json(ApiVersionsResponse(finalized_features_epoch=5), version=3)
     assert json_value == {"errorCode": 0, "apiKeys": [], "throttleTimeMs": 0, "finalizedFeaturesEpoch": 5}
-    assert kafkaproto.from_json(ApiVersionsResponse, 3, json_value).finalized_features_epoch == 5
+    assert kafkaproto.from_json(ApiVersionsResponse, version=3, value=json_value).finalized_features_epoch == 5
 
 
 def test_fields_that_the_version_lacks_are_absent() -> None:
-    assert kafkaproto.to_json(MetadataRequest(topics=[]), 0) == {"topics": []}
-    assert kafkaproto.to_json(MetadataRequest(), 4) == {"topics": [], "allowAutoTopicCreation": True}
+    assert kafkaproto.to_json(MetadataRequest(topics=[]), version=0) == {"topics": []}
+    assert kafkaproto.to_json(MetadataRequest(), version=4) == {"topics": [], "allowAutoTopicCreation": True}
 
 
 def test_unknown_tags_are_omitted() -> None:
-    message = UnregisterControllerRequest(controller_id=1, unknown_tagged_fields=(UnknownTag(7, b"x"),))
-    assert kafkaproto.to_json(message, 0) == {"controllerId": 1}
+    message = UnregisterControllerRequest(controller_id=1, unknown_tagged_fields=(UnknownTag(tag=7, data=b"x"),))
+    assert kafkaproto.to_json(message, version=0) == {"controllerId": 1}
 
 
 def test_default_message_with_a_records_field_round_trips() -> None:
     """As in Kafka's converter, records may be null in JSON even if they are not nullable on the wire."""
-    name = "FetchSnapshotResponse"
-    assert kafkaproto.from_json(name, 0, kafkaproto.to_json(FetchSnapshotResponse(), 0)) == FetchSnapshotResponse()
+    value = kafkaproto.to_json(FetchSnapshotResponse(), version=0)
+    assert kafkaproto.from_json("FetchSnapshotResponse", version=0, value=value) == FetchSnapshotResponse()
 
 
 def test_uuid_is_22_characters() -> None:
@@ -105,6 +106,7 @@ def test_uuid_is_22_characters() -> None:
 
 
 INVALID_JSON: dict[str, tuple[type[Message], int, object, str, str]] = {
+    # class, version, JSON value, path, reason
     "no object": (UnregisterControllerRequest, 0, [], "", "a list, expected an object"),
     "null": (UnregisterControllerRequest, 0, None, "", "null, where this version has no null"),
     "missing key": (UnregisterControllerRequest, 0, {}, "controllerId", "missing"),

@@ -57,9 +57,9 @@ def test_mutable_defaults_are_not_shared() -> None:
     request.topics.append(MetadataRequestTopic())
     assert other.topics == []
 
-    data = kafkaproto.encode(FetchRequest(), 17)
-    first = kafkaproto.decode(FetchRequest, 17, data)
-    second = kafkaproto.decode(FetchRequest, 17, data)
+    data = kafkaproto.encode(FetchRequest(), version=17)
+    first = kafkaproto.decode(FetchRequest, version=17, data=data)
+    second = kafkaproto.decode(FetchRequest, version=17, data=data)
     assert first == second
     assert first.topics is not second.topics
     assert FetchRequest().replica_state is not FetchRequest().replica_state
@@ -77,9 +77,9 @@ def test_equality_compares_class_fields_and_unknown_tags() -> None:
     assert UnregisterControllerRequest(controller_id=1) != UnregisterControllerRequest(controller_id=2)
     assert UnregisterControllerRequest() != DecommissionControllerRequest()
     assert UnregisterControllerRequest() != "UnregisterControllerRequest"
-    tagged = UnregisterControllerRequest(unknown_tagged_fields=(UnknownTag(1, b"x"),))
+    tagged = UnregisterControllerRequest(unknown_tagged_fields=(UnknownTag(tag=1, data=b"x"),))
     assert tagged != UnregisterControllerRequest()
-    assert tagged == UnregisterControllerRequest(unknown_tagged_fields=[UnknownTag(1, b"x")])
+    assert tagged == UnregisterControllerRequest(unknown_tagged_fields=[UnknownTag(tag=1, data=b"x")])
     assert ApiVersionsResponse(api_keys=[ApiVersion(api_key=1)]) != ApiVersionsResponse(
         api_keys=[ApiVersion(api_key=2)]
     )
@@ -93,7 +93,7 @@ def test_messages_are_not_hashable() -> None:
 
 def test_repr_evaluates_to_an_equal_message() -> None:
     message = ApiVersionsResponse(
-        api_keys=[ApiVersion(api_key=94, max_version=0)], unknown_tagged_fields=(UnknownTag(9, b"x"),)
+        api_keys=[ApiVersion(api_key=94, max_version=0)], unknown_tagged_fields=(UnknownTag(tag=9, data=b"x"),)
     )
     names = {"ApiVersionsResponse": ApiVersionsResponse, "ApiVersion": ApiVersion, "UnknownTag": UnknownTag}
     assert eval(repr(message), dict(names)) == message
@@ -102,7 +102,8 @@ def test_repr_evaluates_to_an_equal_message() -> None:
 
 def test_copies_and_pickles_are_equal() -> None:
     message = MetadataRequest(
-        topics=[MetadataRequestTopic(name="a", topic_id=uuid.UUID(int=1))], unknown_tagged_fields=(UnknownTag(9, b"x"),)
+        topics=[MetadataRequestTopic(name="a", topic_id=uuid.UUID(int=1))],
+        unknown_tagged_fields=(UnknownTag(tag=9, data=b"x"),),
     )
     for duplicate in (copy.copy(message), copy.deepcopy(message), pickle.loads(pickle.dumps(message))):
         assert duplicate == message
@@ -167,7 +168,7 @@ def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None
         one=other(),
         late=other(size=6),  # type: ignore[call-arg]
     )
-    data = schemas.encode(message, 2)
+    data = schemas.encode(message, version=2)
     assert data == bytes.fromhex(
         f"{7:032x}"  # Id
         "00"  # Notes
@@ -175,15 +176,15 @@ def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None
         "01 0005 00"  # One
         "01 00 03 0006 00"  # the tag section with Late
     )
-    assert schemas.decode("Sample", 2, data) == message
-    assert schemas.decode(sample_class, 2, data) == message
-    value = schemas.to_json(message, 2)
+    assert schemas.decode("Sample", version=2, data=data) == message
+    assert schemas.decode(sample_class, version=2, data=data) == message
+    value = schemas.to_json(message, version=2)
     assert value["parts"] == [{"kRaftName": "x", "data": "eXo="}]
     assert value["late"] == {"size": 6}
-    assert schemas.from_json("Sample", 2, value) == message
+    assert schemas.from_json("Sample", version=2, value=value) == message
     assert copy.deepcopy(message) == message
     with pytest.raises(kafkaproto.UnsupportedVersionError) as caught:
-        schemas.encode(message, 0)
+        schemas.encode(message, version=0)
     assert caught.value.path == "notes"
 
 
@@ -206,8 +207,8 @@ def test_reserved_field_names_get_a_trailing_underscore(tmp_path: Path) -> None:
     sample_class = schemas.message("Sample")
     assert sample_class.FIELDS[:6] == ("from_", "class_", "self_", "schema_", "bind_", "unknown_tagged_fields_")
     message = sample_class(**dict.fromkeys(sample_class.FIELDS, 2.5))
-    assert schemas.decode("Sample", 0, schemas.encode(message, 0)) == message
-    assert set(schemas.to_json(message, 0)) == {name[:1].lower() + name[1:] for name in names}
+    assert schemas.decode("Sample", version=0, data=schemas.encode(message, version=0)) == message
+    assert set(schemas.to_json(message, version=0)) == {name[:1].lower() + name[1:] for name in names}
 
 
 @pytest.mark.parametrize(
@@ -224,14 +225,14 @@ def test_reserved_field_names_get_a_trailing_underscore(tmp_path: Path) -> None:
 )
 def test_about_text_cannot_inject_code(tmp_path: Path, about: str) -> None:
     schemas = load_definition(tmp_path, build_definition(build_field("A", about=about), about=about))
-    assert schemas.encode(schemas.from_json("Sample", 0, {"a": 1}), 0).hex() == "0000000100"
+    assert schemas.encode(schemas.from_json("Sample", version=0, value={"a": 1}), version=0).hex() == "0000000100"
 
 
 def test_message_without_fields_encodes_as_an_empty_tag_section(tmp_path: Path) -> None:
     schemas = load_definition(tmp_path, build_definition())
-    assert schemas.encode(schemas.message("Sample")(), 0) == b"\0"
-    assert repr(schemas.decode("Sample", 0, b"\0")) == "Sample()"
-    assert schemas.to_json(schemas.message("Sample")(), 0) == {}
+    assert schemas.encode(schemas.message("Sample")(), version=0) == b"\0"
+    assert repr(schemas.decode("Sample", version=0, data=b"\0")) == "Sample()"
+    assert schemas.to_json(schemas.message("Sample")(), version=0) == {}
 
 
 def test_only_top_level_classes_are_messages() -> None:

@@ -26,8 +26,8 @@ ENCODED_RECORD = bytes.fromhex("01 1d 00  00002706 00")
 
 def test_metadata_record_round_trips() -> None:
     record = UnregisterControllerRecord(controller_id=9990)
-    assert prefixes.encode_metadata_record(BUNDLED, record, 0) == ENCODED_RECORD
-    assert prefixes.decode_metadata_record(BUNDLED, ENCODED_RECORD) == Prefixed(record, 0)
+    assert prefixes.encode_metadata_record(BUNDLED, record, version=0) == ENCODED_RECORD
+    assert prefixes.decode_metadata_record(BUNDLED, ENCODED_RECORD) == Prefixed(record, version=0)
 
 
 INVALID_RECORDS = {
@@ -67,9 +67,9 @@ def test_overlong_varints_are_read() -> None:
 
 def test_metadata_record_is_encoded_only_in_a_valid_version() -> None:
     record = FeatureLevelRecord(name="x", feature_level=1)
-    assert prefixes.encode_metadata_record(BUNDLED, record, 0).hex() == "010c00" + "0278" + "0001" + "00"
+    assert prefixes.encode_metadata_record(BUNDLED, record, version=0).hex() == "010c00" + "0278" + "0001" + "00"
     with pytest.raises(UnsupportedVersionError):
-        prefixes.encode_metadata_record(BUNDLED, record, 300)
+        prefixes.encode_metadata_record(BUNDLED, record, version=300)
 
 
 def test_every_metadata_record_round_trips_in_every_version() -> None:
@@ -90,7 +90,7 @@ def test_record_version_of_an_overlay_needs_that_overlay() -> None:
     """C2: version 5 of RegisterBrokerRecord is the overlay's; 4.4.0 rejects it."""
     overlaid = SchemaSet.bundled("static-configs")
     register_broker_key = 0
-    data = prefixes.encode_metadata_record(overlaid, overlaid.record(register_broker_key)(), 5)
+    data = prefixes.encode_metadata_record(overlaid, overlaid.record(register_broker_key)(), version=5)
     assert prefixes.decode_metadata_record(overlaid, data).version == 5
     error = catch_decode_error(lambda: prefixes.decode_metadata_record(BUNDLED, data))
     assert error.path == "version"
@@ -100,7 +100,7 @@ def test_coordinator_key_is_prefixed_with_its_type() -> None:
     key = OffsetCommitKey(group="g", topic="t", partition=1)
     data = bytes.fromhex("0001 0001 67 0001 74 00000001")
     assert prefixes.encode_coordinator_key(BUNDLED, key) == data
-    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data) == Prefixed(key, 0)
+    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data) == Prefixed(key, version=0)
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data + b"x").trailing == 1
 
     error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, data))
@@ -115,16 +115,16 @@ def test_coordinator_key_is_prefixed_with_its_type() -> None:
 
 def test_value_is_prefixed_with_its_version() -> None:
     value = TransactionLogValue(producer_id=5)
-    data = prefixes.encode_versioned(BUNDLED, value, 1)
+    data = prefixes.encode_versioned(BUNDLED, value, version=1)
     assert data[:10].hex() == "0001" + f"{5:016x}"
-    assert prefixes.decode_versioned(BUNDLED, TransactionLogValue, data) == Prefixed(value, 1)
-    subscription = prefixes.encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["t"]), 0)
+    assert prefixes.decode_versioned(BUNDLED, TransactionLogValue, data) == Prefixed(value, version=1)
+    subscription = prefixes.encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["t"]), version=0)
     assert subscription.hex() == "0000" + "00000001" + "000174" + "ffffffff"
 
 
 @pytest.mark.parametrize("prefix", ["0002", "ffff"])
 def test_value_with_an_unknown_version_is_rejected(prefix: str) -> None:
-    data = bytes.fromhex(prefix) + BUNDLED.encode(TransactionLogValue(producer_id=5), 1)
+    data = bytes.fromhex(prefix) + BUNDLED.encode(TransactionLogValue(producer_id=5), version=1)
     error = catch_decode_error(lambda: prefixes.decode_versioned(BUNDLED, TransactionLogValue, data))
     assert error.path == "version"
     assert error.offset == 0
@@ -146,7 +146,7 @@ def test_unknown_control_record_type_is_preserved() -> None:
     assert future_key.kind == ControlRecordType.UNKNOWN
     assert future_key.type == 99
     assert future_key.version == 1
-    assert prefixes.encode_control_record_key(ControlRecordKey(99, 1)).hex() == "00010063"
+    assert prefixes.encode_control_record_key(ControlRecordKey(type=99, version=1)).hex() == "00010063"
     assert prefixes.decode_control_record_key(bytes.fromhex("0000 ffff")).kind is ControlRecordType.UNKNOWN
 
 
@@ -166,9 +166,9 @@ def test_control_record_type_outside_int16_is_rejected() -> None:
 
 def test_encoding_rejects_another_message_kind_or_an_invalid_field() -> None:
     with pytest.raises(EncodeError, match="a message of type coordinator-key, expected a metadata"):
-        prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), 0)
+        prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), version=0)
     with pytest.raises(EncodeError, match="expected a coordinator-key"):
         prefixes.encode_coordinator_key(BUNDLED, ClearElrRecord())
     with pytest.raises(EncodeError) as caught:
-        prefixes.encode_metadata_record(BUNDLED, RegisterControllerRecord(controller_id="x"), 0)  # type: ignore[arg-type]
+        prefixes.encode_metadata_record(BUNDLED, RegisterControllerRecord(controller_id="x"), version=0)  # type: ignore[arg-type]
     assert caught.value.path == "controller_id"

@@ -11,10 +11,10 @@ from tests.growth import grows_in_proportion
 def test_entries_are_unescaped_and_keep_their_line_numbers() -> None:
     text = "# a=1\n\n a : b c \\\n   # d\\u00e9\\\\\r\n!no\nkey\\ one=\\\n\n=\nlast\\"
     assert list(entries(text)) == [
-        Entry("a", "b c # dé\\", 3),
-        Entry("key one", "", 6),
-        Entry("", "", 8),
-        Entry("last", "", 9),
+        Entry("a", "b c # dé\\", line=3),
+        Entry("key one", "", line=6),
+        Entry("", "", line=8),
+        Entry("last", "", line=9),
     ]
 
 
@@ -28,4 +28,4 @@ def test_invalid_escape_is_reported_without_the_value() -> None:
 @pytest.mark.parametrize("line", ["a=b\\\n", "\\\n", "a=b\n", "#\\\n", "\\", "\\u0041", " ", "="])
 def test_parsing_takes_linear_time(line: str) -> None:
     """Regression: 60 KB of lines that continue each other took half a minute."""
-    assert grows_in_proportion(lambda size: line * size, lambda text: list(entries(text)), 2000)
+    assert grows_in_proportion(lambda size: line * size, lambda text: list(entries(text)), size=2000)

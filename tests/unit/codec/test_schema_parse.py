@@ -114,6 +114,7 @@ def build_struct(name: str, *fields: Definition, versions: str = "0+") -> Defini
 
 
 TAG_0: dict[str, Any] = {"tag": 0, "taggedVersions": "0+"}
+# Each definition, and the field path and rule that its error names.
 INVALID_DEFINITIONS: dict[str, tuple[Definition, str, str]] = {
     "misspelt key of a field": (
         build_definition(build_field("A", nullableVersion="0+")),

@@ -81,9 +81,9 @@ def test_every_bundled_message_is_found() -> None:
 def test_module_functions_use_the_cached_bundled_set() -> None:
     assert SchemaSet.bundled() is BUNDLED
     assert SchemaSet.bundled(*OVERLAYS) is SchemaSet.bundled(*OVERLAYS)
-    assert kafkaproto.decode("UnregisterControllerRequest", 0, bytes.fromhex("0000270600")) == BUNDLED.decode(
-        "UnregisterControllerRequest", 0, bytes.fromhex("0000270600")
-    )
+    data = bytes.fromhex("0000270600")
+    expected = BUNDLED.decode("UnregisterControllerRequest", version=0, data=data)
+    assert kafkaproto.decode("UnregisterControllerRequest", version=0, data=data) == expected
 
 
 def test_unknown_name_or_key_is_an_error() -> None:
@@ -96,9 +96,9 @@ def test_unknown_name_or_key_is_an_error() -> None:
     with pytest.raises(UnknownMessageError, match="no metadata with API key 30"):
         BUNDLED.record(30)
     with pytest.raises(UnknownMessageError):
-        kafkaproto.decode("NoSuchThing", 0, b"")
+        kafkaproto.decode("NoSuchThing", version=0, data=b"")
     with pytest.raises(LookupError):
-        kafkaproto.from_json("NoSuchThing", 0, {})
+        kafkaproto.from_json("NoSuchThing", version=0, value={})
 
 
 def test_concurrent_threads_load_a_definition_once(monkeypatch) -> None:
@@ -234,14 +234,13 @@ def test_set_from_a_flat_directory_has_its_own_working_classes(tmp_path: Path) -
         shutil.copy(path, tmp_path)
     schemas = SchemaSet.from_path(tmp_path)
     assert summarize(schemas) == summarize(BUNDLED)
-    message = schemas.decode("UnregisterControllerRequest", 0, bytes.fromhex("0000270600"))
-    assert schemas.encode(message, 0).hex() == "0000270600"
+    message = schemas.decode("UnregisterControllerRequest", version=0, data=bytes.fromhex("0000270600"))
+    assert schemas.encode(message, version=0).hex() == "0000270600"
     assert type(message) is schemas.request(ApiKey.UNREGISTER_CONTROLLER)
     assert type(message) is not BUNDLED.request(ApiKey.UNREGISTER_CONTROLLER)
     patched = SchemaSet.from_path(tmp_path, overlays=["decommission"])
-    assert patched.request(ApiKey.UNREGISTER_CONTROLLER) is SchemaSet.bundled("decommission").request(
-        ApiKey.UNREGISTER_CONTROLLER
-    )
+    overlay_class = SchemaSet.bundled("decommission").request(ApiKey.UNREGISTER_CONTROLLER)
+    assert patched.request(ApiKey.UNREGISTER_CONTROLLER) is overlay_class
 
 
 # For each of Kafka's jars: the directory of its definitions, and the bundled directory with the same ones.
@@ -347,7 +346,7 @@ def test_class_belongs_to_its_set(tmp_path: Path) -> None:
         write_definitions(tmp_path / "set", Sample=dump_definition(build_definition(build_field("A"))))
     )
     sample = schemas.message("Sample")
-    assert isinstance(BUNDLED.decode(sample, 0, bytes.fromhex("0000000100")), sample)
+    assert isinstance(BUNDLED.decode(sample, version=0, data=bytes.fromhex("0000000100")), sample)
     with pytest.raises(UnknownMessageError):
-        BUNDLED.decode("Sample", 0, b"")
+        BUNDLED.decode("Sample", version=0, data=b"")
     assert issubclass(sample, Message)

@@ -32,7 +32,7 @@ def build_response(error_message: bytes) -> bytes:
 )
 def test_encoding_replaces_only_lone_surrogates(text: str, data: str) -> None:
     assert write_text(text).hex() == data
-    encoded = kafkaproto.encode(UnregisterControllerResponse(error_message=text), 0)
+    encoded = kafkaproto.encode(UnregisterControllerResponse(error_message=text), version=0)
     assert encoded == build_response(bytes.fromhex(data))
 
 
@@ -40,6 +40,7 @@ def test_encoding_replaces_only_lone_surrogates(text: str, data: str) -> None:
     ("data", "text"),
     [
         ("c3a9", "é"),
+        # An invalid byte, a stray continuation byte, and truncated or overlong sequences.
         ("ff", "\ufffd"),
         ("80", "\ufffd"),
         ("c3", "\ufffd"),
@@ -51,7 +52,9 @@ def test_encoding_replaces_only_lone_surrogates(text: str, data: str) -> None:
         ("eda080edb080", "\ufffd\ufffd"),
         ("eda0", "\ufffd"),
         ("eda041", "\ufffdA"),
+        # The last code point before the surrogates is valid.
         ("ed9fbf", "\ud7ff"),
+        # Beyond U+10FFFF, a truncated four-byte sequence, and the start of a five-byte one.
         ("f4908080", "\ufffd\ufffd\ufffd\ufffd"),
         ("f09f98", "\ufffd"),
         ("f8888080", "\ufffd\ufffd\ufffd\ufffd"),
@@ -60,4 +63,4 @@ def test_encoding_replaces_only_lone_surrogates(text: str, data: str) -> None:
 def test_decoding_replaces_malformed_sequences(data: str, text: str) -> None:
     assert read_text(bytes.fromhex(data)) == text
     encoded = build_response(bytes.fromhex(data))
-    assert kafkaproto.decode(UnregisterControllerResponse, 0, encoded).error_message == text
+    assert kafkaproto.decode(UnregisterControllerResponse, version=0, data=encoded).error_message == text

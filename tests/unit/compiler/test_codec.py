@@ -89,7 +89,8 @@ def make_counting_codec(message_class: type[kafkaproto.Message], version: int) -
 
 def test_reference_path_locates_an_error_only_on_demand() -> None:
     """K5: a server that closes the connection pays for nothing more."""
-    codec = make_counting_codec(MetadataRequest, 12)
+    codec = make_counting_codec(MetadataRequest, version=12)
+    # Two topics are declared, but only one follows.
     with pytest.raises(DecodeError) as raised:
         codec.decode(b"\x03" + bytes(16) + b"\x02a\x00")
     error = raised.value
@@ -103,12 +104,13 @@ def test_reference_path_locates_an_error_only_on_demand() -> None:
 
 
 def test_only_unusual_messages_are_encoded_by_the_reference_path() -> None:
-    codec = make_counting_codec(MetadataRequest, 12)
+    codec = make_counting_codec(MetadataRequest, version=12)
     plain = MetadataRequest(topics=[MetadataRequestTopic(name="é" * 200)])
     data = codec.encode(plain)
     assert CountingCodec.runs == 0
-    tagged = MetadataRequest(topics=plain.topics, unknown_tagged_fields=[UnknownTag(1, b"x")])
-    assert codec.encode(tagged) == data[:-1] + b"\x01\x01\x01x"
+    tagged = MetadataRequest(topics=plain.topics, unknown_tagged_fields=[UnknownTag(tag=1, data=b"x")])
+    tag_section = b"\x01\x01\x01x"  # count, tag, size, data
+    assert codec.encode(tagged) == data[:-1] + tag_section
     before = CountingCodec.runs
     assert codec.encode(MetadataRequest(topics=[MetadataRequestTopic(name="\ud800")])).count(b"?") == 1
     assert CountingCodec.runs == before + 1
@@ -128,8 +130,9 @@ def test_oversized_string_is_rejected_in_both_directions() -> None:
     for version in (0, 12):
         message = MetadataRequest(topics=[MetadataRequestTopic(name="a" * 32768)])
         assert isinstance(encode_with_all(message, version), kafkaproto.EncodeError)
+    # One topic: its id, the compact length of 32,768 bytes, its name, and the remaining fields.
     oversized = b"\x02" + bytes(16) + b"\x81\x80\x02" + b"a" * 32768 + bytes(4)
-    assert decode_with_all("MetadataRequest", 12, oversized) is None
+    assert decode_with_all("MetadataRequest", version=12, data=oversized) is None
 
 
 @pytest.mark.parametrize(
@@ -139,11 +142,13 @@ def test_oversized_string_is_rejected_in_both_directions() -> None:
         (MetadataRequest, 12, "ffffffff0f"),  # negative: null
         (MetadataRequest, 0, "7fffffff"),
         (MetadataRequest, 12, "02" + "00" * 16 + "ffffffff07"),  # a string
+        # The partitions of a topic, and the topics of a fetch.
         (MetadataResponse, 12, "00000000" + "01" + "01" + "00000000" + "02" + "0000" + "01" + "00" * 17 + "ffffff7f"),
         (FetchResponse, 12, "00" * 10 + "ffffffff07"),
         (WriteTxnMarkersRequest, 1, "c0843d"),  # a million and more
         (UnregisterControllerRequest, 0, "00000000ffffffff0f"),  # tagged fields
         (UnregisterControllerRequest, 0, "000000000101ffffffff07"),  # the size of one
+        # The assignments of a topic.
         (CreateTopicsRequest, 2, "00000001" + "0001" + "61" + "00000000" + "0001" + "000f4241"),
     ],
 )
@@ -161,8 +166,8 @@ def test_declared_length_is_not_allocated(message_class: type[kafkaproto.Message
 
 
 def test_caches_keyed_by_length_are_bounded() -> None:
-    texts = runtime.TextThen(1, "hB")
-    numbers = runtime.Numbers(0, "i")
+    texts = runtime.TextThen(shift=1, then="hB")
+    numbers = runtime.Numbers(shift=0, code="i")
     packs = runtime.Packs([("i", 1), ("B", 1, "i"), ("B", 1, "i")])
     varints = runtime.Varints()
     for length in range(1, 3000):
@@ -237,11 +242,11 @@ def test_single_segment_frame_equals_the_frame_encoded_in_parts(tmp_path: Path, 
         if "[]int32" in kinds:
             request.field0 = response.field0 = [1, 2, 3]  # type: ignore[attr-defined]
         request_frame = schemas.encode_request(request, version, correlation_id=5, client_id="é")
-        assert request_frame == schemas._encode_request_in_parts(request, version, 5, "é")
+        assert request_frame == schemas._encode_request_in_parts(request, version, correlation_id=5, client_id="é")
         assert schemas._frame_writers[type(request), version](request, 5, "é") == request_frame
 
         response_frame = schemas.encode_response(response, version, correlation_id=5)
-        assert response_frame == schemas._encode_response_in_parts(response, version, 5)
+        assert response_frame == schemas._encode_response_in_parts(response, version, correlation_id=5)
         assert schemas._frame_writers[type(response), version](response, 5) == response_frame
         assert schemas.decode_request(request_frame).body == request
         assert schemas.decode_response(response_frame, SAMPLE_API_KEY, version).body == response
@@ -297,13 +302,15 @@ def test_bytearray_and_memoryview_are_decoded() -> None:
     message = UnregisterControllerRequest(controller_id=5)
     kinds: tuple[Any, ...] = (bytearray, memoryview)
     for kind in kinds:
-        assert kafkaproto.decode(UnregisterControllerRequest, 0, kind(b"\0\0\0\5\0")) == message
-        assert kafkaproto.decode_prefix(UnregisterControllerRequest, 0, kind(b"\1\0\0\0\5\0"), 1) == (message, 5)
+        assert kafkaproto.decode(UnregisterControllerRequest, version=0, data=kind(b"\0\0\0\5\0")) == message
+        assert kafkaproto.decode_prefix(
+            UnregisterControllerRequest, version=0, data=kind(b"\1\0\0\0\5\0"), offset=1
+        ) == (message, 5)
 
 
 def test_offset_that_leaves_no_complete_message_is_rejected() -> None:
     with pytest.raises(ValueError, match="offset"):
-        kafkaproto.decode_prefix(UnregisterControllerRequest, 0, b"\0\0\0\5\0", -5)
+        kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"\0\0\0\5\0", offset=-5)
     for offset in (3, 5, 6, 100):
         with pytest.raises(DecodeError):
-            kafkaproto.decode_prefix(UnregisterControllerRequest, 0, b"\0\0\0\5\0", offset)
+            kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"\0\0\0\5\0", offset=offset)

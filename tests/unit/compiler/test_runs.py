@@ -49,9 +49,11 @@ def build_metadata(
 def check_round_trip(message: Message, version: int) -> bytes:
     """Check that every codec decodes the message from the middle of a buffer, and return its bytes."""
     data = kafkaproto.encode(message, version)
-    result = decode_with_all(type(message).NAME, version, b"\x01" + data + b"\x00\x00", 1)
+    buffer = b"\x01" + data + b"\x00\x00"
+    start = 1
+    result = decode_with_all(type(message).NAME, version, buffer, offset=start)
     assert result is not None
-    assert result == (message, 1 + len(data))
+    assert result == (message, start + len(data))
     return data
 
 
@@ -70,14 +72,15 @@ SHAPES: dict[str, Callable[[int], tuple[int, int, int]]] = {
 def test_every_sequence_of_shapes_round_trips(shape: str, seed: int) -> None:
     rng = random.Random(seed)
     for sizes in ([0], [1], [2, 3], [200], [10] * 40, [33, 1, 64, 300]):
-        check_round_trip(build_metadata(rng, SHAPES[shape], sizes), 12)
+        check_round_trip(build_metadata(rng, SHAPES[shape], sizes), version=12)
 
 
 def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) -> None:
     rng = random.Random(seed)
-    codec = get_codec("MetadataResponse", 12)
-    check_round_trip(build_metadata(rng, SHAPES["all alike"], [100] * 3), 12)
-    data = check_round_trip(build_metadata(rng, SHAPES["all alike"], [40]), 12)
+    codec = get_codec("MetadataResponse", version=12)
+    # Decode the shape often enough for it to be compiled.
+    check_round_trip(build_metadata(rng, SHAPES["all alike"], [100] * 3), version=12)
+    data = check_round_trip(build_metadata(rng, SHAPES["all alike"], [40]), version=12)
     for end in range(len(data)):
         with pytest.raises(kafkaproto.DecodeError):
             codec.decode(data[:end])
@@ -85,7 +88,7 @@ def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) 
         damaged = bytearray(data)
         damaged[offset] = rng.choice((0, 1, 2, 3, 5, 127, 128, 255))
         if offset % 7 == 0:
-            decode_with_all("MetadataResponse", 12, bytes(damaged))
+            decode_with_all("MetadataResponse", version=12, data=bytes(damaged))
 
 
 def test_unknown_tags_inside_a_run_are_kept(seed: int) -> None:
@@ -93,20 +96,20 @@ def test_unknown_tags_inside_a_run_are_kept(seed: int) -> None:
     message = build_metadata(rng, SHAPES["all alike"], [100] * 3)
     for index in (0, 1, 5, 50, 99):
         message.topics[1].partitions[index].unknown_tagged_fields = (UnknownTag(index, bytes(index)),)
-    check_round_trip(message, 12)
+    check_round_trip(message, version=12)
 
 
 def test_runs_of_fixed_size_elements_round_trip(seed: int) -> None:
     rng = random.Random(seed)
     keys = [ApiVersion(api_key=index, min_version=rng.randrange(9), max_version=99) for index in range(300)]
     for count in (0, 1, 2, 126, 127, 128, 300):
-        data = check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 4)
-        check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), 0)
+        data = check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=4)
+        check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=0)
         for end in range(0, len(data), 5):
-            assert decode_with_all("ApiVersionsResponse", 4, data[:end]) is None
-    keys[7].unknown_tagged_fields = (UnknownTag(3, b"abc"),)
-    keys[299].unknown_tagged_fields = (UnknownTag(0, b""), UnknownTag(2**31 - 2, bytes(200)))
-    check_round_trip(ApiVersionsResponse(api_keys=keys), 4)
+            assert decode_with_all("ApiVersionsResponse", version=4, data=data[:end]) is None
+    keys[7].unknown_tagged_fields = (UnknownTag(tag=3, data=b"abc"),)
+    keys[299].unknown_tagged_fields = (UnknownTag(tag=0, data=b""), UnknownTag(2**31 - 2, bytes(200)))
+    check_round_trip(ApiVersionsResponse(api_keys=keys), version=4)
 
 
 def test_only_frequent_shapes_are_compiled_up_to_a_limit() -> None:
@@ -114,7 +117,7 @@ def test_only_frequent_shapes_are_compiled_up_to_a_limit() -> None:
 
     def compile_shape(key: tuple[int, ...]) -> Shape:
         compiled_keys.append(key)
-        return Shape(1, (), lambda *_: [])
+        return Shape(size=1, marks=(), read=lambda *_: [])
 
     shapes = Shapes(compile_shape)
     for _ in range(Shapes.WORTH - 1):
@@ -125,6 +128,7 @@ def test_only_frequent_shapes_are_compiled_up_to_a_limit() -> None:
     shapes[4, 4, 1]
     assert compiled_keys == [(4, 4, 1)]
 
+    # More frequent shapes than the limit allows.
     for first in range(1, 128):
         for _ in range(Shapes.WORTH):
             shapes[first, 1, 1]

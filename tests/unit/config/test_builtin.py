@@ -92,12 +92,12 @@ REJECTED = [
 
 @pytest.mark.parametrize(("name", "text"), ACCEPTED)
 def test_valid_value_is_accepted(name: str, text: str) -> None:
-    assert broker_configs().violations(name, text, None) == []
+    assert broker_configs().violations(name, text, metadata_version=None) == []
 
 
 @pytest.mark.parametrize(("name", "text"), REJECTED)
 def test_invalid_value_is_reported_with_its_config(name: str, text: str) -> None:
-    (violation,) = broker_configs().violations(name, text, None)
+    (violation,) = broker_configs().violations(name, text, metadata_version=None)
     assert violation.config == name
     assert violation.value == text
 
@@ -115,14 +115,14 @@ def test_duplicate_list_entries_are_dropped_where_kafka_drops_them(
 ) -> None:
     """As Kafka does where the config's entries must differ, before it validates."""
     assert broker_configs().parse(name, text) == value
-    assert broker_configs().violations(name, text, None) == []
+    assert broker_configs().violations(name, text, metadata_version=None) == []
 
 
 @pytest.mark.parametrize(
     ("text", "accepted"), [("", True), ("*", True), ("0:1,1:2", True), ("0", False), (",", True), ("*,*", False)]
 )
 def test_throttled_replicas_must_be_pairs_or_a_wildcard(text: str, accepted: bool) -> None:
-    violations = topic_configs().violations("leader.replication.throttled.replicas", text, None)
+    violations = topic_configs().violations("leader.replication.throttled.replicas", text, metadata_version=None)
     assert (violations == []) is accepted
 
 
@@ -150,7 +150,7 @@ def test_topic_and_group_configs_may_have_a_broker_synonym() -> None:
 def test_listener_prefixed_config_uses_the_definition_of_its_suffix() -> None:
     configs = broker_configs()
     name = "listener.name.x.max.connections"
-    assert configs.violations(name, "-1", None) == [Violation(name, "-1", ("must be at least 0",))]
+    assert configs.violations(name, "-1", metadata_version=None) == [Violation(name, "-1", ("must be at least 0",))]
     assert configs.key_of("listener.name.x.plain.sasl.jaas.config") is configs.keys["sasl.jaas.config"]
     for unknown in ("listener.name.x", "listener.name.x.", "listener.name.x.my.own", "x.max.connections"):
         assert configs.key_of(unknown) is None
@@ -213,7 +213,7 @@ GROUP_VALUES = [
 @pytest.mark.parametrize(("name", "text", "accepted"), GROUP_VALUES)
 def test_group_configs_are_validated_as_by_kafka(name: str, text: str, accepted: bool) -> None:
     """The expected results were recorded from a real 4.4.0 controller."""
-    assert (definitions("group").violations(name, text, None) == []) is accepted
+    assert (definitions("group").violations(name, text, metadata_version=None) == []) is accepted
 
 
 @pytest.mark.parametrize(
@@ -233,4 +233,4 @@ def test_group_configs_are_validated_as_by_kafka(name: str, text: str, accepted:
 )
 def test_client_metrics_match_must_be_a_valid_pattern(text: str, accepted: bool) -> None:
     """Patterns are Java's (KIP-714)."""
-    assert (definitions("client_metrics").violations("match", text, None) == []) is accepted
+    assert (definitions("client_metrics").violations("match", text, metadata_version=None) == []) is accepted

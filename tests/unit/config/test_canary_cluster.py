@@ -144,7 +144,7 @@ def _send_request(port: int, request: Message, version: int) -> bytes:
 
 
 def _build_invalid_frames() -> list[bytes]:
-    frame = CODEC.encode_request(_build_incremental_alter(SECRET, CANARY), 1)
+    frame = CODEC.encode_request(_build_incremental_alter(SECRET, CANARY), version=1)
     value_offset = frame.index(CANARY.encode())
     return [
         frame[:6] + b"\0\x63" + frame[8:],  # unsupported version
@@ -221,7 +221,7 @@ def test_secret_appears_in_no_output_of_a_cluster(log_format: str, tmp_path: Pat
     with MockProcess(
         "--from", str(log_directory), "--static-configs", "--log-format", log_format, "--log-level", "debug"
     ) as mock:
-        assert CANARY.encode() not in _send_request(mock.port, _build_describe(BROKER, ""), 4)
+        assert CANARY.encode() not in _send_request(mock.port, _build_describe(BROKER, ""), version=4)
         process = mock.end()
     assert CANARY not in process.stdout + process.stderr
 

@@ -50,7 +50,7 @@ Capture = pytest.CaptureFixture[str]
 
 
 _RECORD = encode_latest(ConfigRecord(resource_type=BROKER, resource_name="1", name="my.own", value=CANARY))
-_FORM = CODEC.to_json(build_incremental_alter("ssl.key.password"), 1)
+_FORM = CODEC.to_json(build_incremental_alter("ssl.key.password"), version=1)
 
 
 def _build_record(**fields: object) -> ConfigRecord:
@@ -73,36 +73,50 @@ def _build_json(**overrides: object) -> dict[str, object]:
 
 
 CODEC_ERRORS: dict[str, Callable[[], object]] = {
-    "bytes in place of a text": lambda: CODEC.encode(_build_alter(CANARY.encode()), 1),
-    "a list in place of a text": lambda: CODEC.encode(_build_alter([CANARY]), 1),
-    "a text that is too long": lambda: CODEC.encode(_build_alter(CANARY * 4000), 1),
-    "the same in a frame": lambda: CODEC.encode_request(_build_alter(CANARY * 4000), 1),
+    "bytes in place of a text": lambda: CODEC.encode(_build_alter(CANARY.encode()), version=1),
+    "a list in place of a text": lambda: CODEC.encode(_build_alter([CANARY]), version=1),
+    "a text that is too long": lambda: CODEC.encode(_build_alter(CANARY * 4000), version=1),
+    "the same in a frame": lambda: CODEC.encode_request(_build_alter(CANARY * 4000), version=1),
     "a lone surrogate and an invalid field": lambda: CODEC.encode(
-        _build_record(value=f"{CANARY}\ud800", resource_type=1000), 0
+        _build_record(value=f"{CANARY}\ud800", resource_type=1000), version=0
     ),
-    "an invalid field after the secret": lambda: CODEC.encode(_build_alter(CANARY, None), 1),
-    "JSON form of bytes": lambda: CODEC.to_json(_build_alter(CANARY.encode()), 1),
-    "JSON form of a record with bytes": lambda: CODEC.to_json(_build_record(value=CANARY.encode()), 0),
-    "a version without the field": lambda: CODEC.encode(MESSAGES["registration"]("my.own"), 4),
-    "no such version": lambda: CODEC.encode(_build_record(), 9),
-    "truncated inside the secret": lambda: CODEC.decode(ConfigRecord, 0, _RECORD[:-4]),
-    "trailing bytes": lambda: CODEC.decode(ConfigRecord, 0, _RECORD + CANARY.encode()),
-    "a length too long": lambda: CODEC.decode(ConfigRecord, 0, _RECORD.replace(b"\x0ccanary", b"\x7fcanary")),
-    "no UTF-8, and cut": lambda: CODEC.decode(ConfigRecord, 0, _RECORD.replace(b"canary", b"\xff\xfeanar")[:-1]),
-    "cut, in a frame": lambda: CODEC.decode_request(CODEC.encode_request(build_incremental_alter("my.own"), 1)[:-2]),
+    "an invalid field after the secret": lambda: CODEC.encode(_build_alter(CANARY, None), version=1),
+    "JSON form of bytes": lambda: CODEC.to_json(_build_alter(CANARY.encode()), version=1),
+    "JSON form of a record with bytes": lambda: CODEC.to_json(_build_record(value=CANARY.encode()), version=0),
+    "a version without the field": lambda: CODEC.encode(MESSAGES["registration"]("my.own"), version=4),
+    "no such version": lambda: CODEC.encode(_build_record(), version=9),
+    "truncated inside the secret": lambda: CODEC.decode(ConfigRecord, version=0, data=_RECORD[:-4]),
+    "trailing bytes": lambda: CODEC.decode(ConfigRecord, version=0, data=_RECORD + CANARY.encode()),
+    "a length too long": lambda: CODEC.decode(
+        ConfigRecord, version=0, data=_RECORD.replace(b"\x0ccanary", b"\x7fcanary")
+    ),
+    "no UTF-8, and cut": lambda: CODEC.decode(
+        ConfigRecord, version=0, data=_RECORD.replace(b"canary", b"\xff\xfeanar")[:-1]
+    ),
+    "cut, in a frame": lambda: CODEC.decode_request(
+        CODEC.encode_request(build_incremental_alter("my.own"), version=1)[:-2]
+    ),
     "an array in place of a string": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, 1, _build_json(value=[CANARY])
+        IncrementalAlterConfigsRequest, version=1, value=_build_json(value=[CANARY])
     ),
     "an object in place of a string": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, 1, _build_json(value={CANARY: 1})
+        IncrementalAlterConfigsRequest, version=1, value=_build_json(value={CANARY: 1})
     ),
     "in place of a number": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, 1, _build_json(configOperation=CANARY)
+        IncrementalAlterConfigsRequest, version=1, value=_build_json(configOperation=CANARY)
     ),
-    "in place of a list": lambda: CODEC.from_json(IncrementalAlterConfigsRequest, 1, {**_FORM, "resources": CANARY}),
-    "in place of a bool": lambda: CODEC.from_json(IncrementalAlterConfigsRequest, 1, {**_FORM, "validateOnly": CANARY}),
-    "in place of base64": lambda: CODEC.from_json("SaslAuthenticateRequest", 2, {"authBytes": f"{CANARY}!"}),
-    "a key too many": lambda: CODEC.from_json(IncrementalAlterConfigsRequest, 1, _build_json(more=CANARY)),
+    "in place of a list": lambda: CODEC.from_json(
+        IncrementalAlterConfigsRequest, version=1, value={**_FORM, "resources": CANARY}
+    ),
+    "in place of a bool": lambda: CODEC.from_json(
+        IncrementalAlterConfigsRequest, version=1, value={**_FORM, "validateOnly": CANARY}
+    ),
+    "in place of base64": lambda: CODEC.from_json(
+        "SaslAuthenticateRequest", version=2, value={"authBytes": f"{CANARY}!"}
+    ),
+    "a key too many": lambda: CODEC.from_json(
+        IncrementalAlterConfigsRequest, version=1, value=_build_json(more=CANARY)
+    ),
     "properties with a bad escape": lambda: read_properties(f"ssl.key.password=\\u{CANARY}"),
 }
 

@@ -29,9 +29,8 @@ def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> Non
 def test_every_example_has_a_source() -> None:
     for constraint in EXAMPLES.constraints:
         assert constraint.source == "illustrative" or constraint.source.startswith("Kafka 4.4: ")
-    assert "broker log.segment.bytes from metadata.version 30: must be at least 16777216 (illustrative)" in describe(
-        EXAMPLES.constraints
-    )
+    lines = describe(EXAMPLES.constraints)
+    assert "broker log.segment.bytes from metadata.version 30: must be at least 16777216 (illustrative)" in lines
 
 
 @pytest.mark.parametrize(
@@ -50,7 +49,7 @@ def test_validity_of_a_value_depends_on_the_level(
     (violation,) = configs.violations(name, text, invalid_level)
     assert violation.config == name
     assert violation.value == text
-    assert configs.violations(name, text, None) == []
+    assert configs.violations(name, text, metadata_version=None) == []
 
 
 def test_applying_constraints_leaves_the_original_definitions_unchanged() -> None:
@@ -103,11 +102,11 @@ at_most = 64
 def test_toml_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     path = tmp_path / "constraints.toml"
     path.write_text(TOML, "utf-8")
-    loaded = load_constraints(str(path))
-    broker = loaded.broker(broker_configs())
-    topic = loaded.topic(topic_configs())
+    rules = load_constraints(str(path))
+    broker = rules.broker(broker_configs())
+    topic = rules.topic(topic_configs())
     compacted = validators.list_of(validators.in_list(["compact"]))
-    assert describe(loaded.constraints) == [
+    assert describe(rules.constraints) == [
         "broker acme.tier from metadata.version 33: must match s.* (illustrative)",
         f"topic cleanup.policy from metadata.version 28: {compacted.rule} and must not be empty",
         "broker num.io.threads from metadata.version 30: must be between 2 and 64",
@@ -119,14 +118,19 @@ def test_toml_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     assert "acme.tier" not in topic.keys
     assert not topic.keys["acme.secret"].has_default
 
-    assert [violation.rules for violation in broker.violations("acme.tier", "bronze", 33)] == [
+    assert [violation.rules for violation in broker.violations("acme.tier", "bronze", metadata_version=33)] == [
         ("must be one of gold, silver", "must match s.*")
     ]
-    assert broker.violations("acme.tier", "gold", 32) == []
-    assert topic.violations("cleanup.policy", "delete", 27) == []
-    assert len(topic.violations("cleanup.policy", "delete", 28)) == 1
-    assert len(topic.violations("cleanup.policy", "", 28)) == 1
-    assert [len(broker.violations("num.io.threads", text, 30)) for text in ("1", "2", "64", "65")] == [1, 0, 0, 1]
+    assert broker.violations("acme.tier", "gold", metadata_version=32) == []
+    assert topic.violations("cleanup.policy", "delete", metadata_version=27) == []
+    assert len(topic.violations("cleanup.policy", "delete", metadata_version=28)) == 1
+    assert len(topic.violations("cleanup.policy", "", metadata_version=28)) == 1
+    assert [len(broker.violations("num.io.threads", text, metadata_version=30)) for text in ("1", "2", "64", "65")] == [
+        1,
+        0,
+        0,
+        1,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -180,10 +184,10 @@ def topic(configs):
 def test_python_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     path = tmp_path / "rules.py"
     path.write_text(PYTHON, "utf-8")
-    loaded = load_constraints(path)
-    topic = loaded.topic(topic_configs())
+    rules = load_constraints(path)
+    topic = rules.topic(topic_configs())
     assert [len(topic.violations("acme.size", "4", level)) for level in (29, 30)] == [0, 1]
-    assert "acme.size" not in loaded.broker(broker_configs()).keys
+    assert "acme.size" not in rules.broker(broker_configs()).keys
 
 
 _IMPORTS = """
@@ -221,7 +225,7 @@ def test_missing_file_raises_file_not_found(tmp_path: Path, name: str) -> None:
 
 
 def test_constraint_object_applies_from_its_level() -> None:
-    loaded = Constraints((Constraint("node.id", 8, validators.at_least(5)),))
-    configs = loaded.broker(broker_configs())
+    rules = Constraints((Constraint("node.id", level=8, validator=validators.at_least(5)),))
+    configs = rules.broker(broker_configs())
     assert [len(configs.violations("node.id", "4", level)) for level in (7, 8)] == [0, 1]
-    assert describe(loaded.constraints) == ["broker node.id from metadata.version 8: must be at least 5"]
+    assert describe(rules.constraints) == ["broker node.id from metadata.version 8: must be at least 5"]

@@ -56,7 +56,7 @@ def test_floor_validator_applies_beside_the_base_one(
     rules = tuple(validator.rule for validator in (base, expected) if validator is not None)
     assert configs.violations("a", "1", current_level) == ([Violation("a", "1", rules)] if rules else [])
     only_base = [Violation("a", "1", (base.rule,))] if base else []
-    assert configs.violations("a", "1", None) == only_base
+    assert configs.violations("a", "1", metadata_version=None) == only_base
 
 
 @given(
@@ -77,9 +77,8 @@ def test_violations_are_those_of_a_brute_force_check(
             if not minimum <= value <= maximum:
                 expected.append(f"must be between {minimum} and {maximum}")
             break
-    assert [
-        rule for violation in configs.violations("a", f" {value} ", current_level) for rule in violation.rules
-    ] == expected
+    violations = configs.violations("a", f" {value} ", current_level)
+    assert [rule for violation in violations for rule in violation.rules] == expected
 
 
 def test_config_key_and_config_type_match_kafka() -> None:
@@ -162,7 +161,7 @@ def test_define_stores_every_argument() -> None:
 
 def test_keys_and_validators_are_read_only() -> None:
     by_level = {20: validators.at_least(1)}
-    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators=by_level)
+    configs = ConfigDef().define("a", ConfigType.INT, default_value=1, mv_validators=by_level)
     by_level[5] = validators.at_least(5)
     key = configs.keys["a"]
     assert list(key.mv_validators) == [20]
@@ -175,8 +174,8 @@ def test_keys_and_validators_are_read_only() -> None:
 
 
 def test_copy_is_independent() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, 1)
-    copy = configs.copy().constrain("a", {3: validators.at_least(2)}).define("b", ConfigType.INT, 1)
+    configs = ConfigDef().define("a", ConfigType.INT, default_value=1)
+    copy = configs.copy().constrain("a", {3: validators.at_least(2)}).define("b", ConfigType.INT, default_value=1)
     assert list(configs.keys) == ["a"]
     assert not configs.keys["a"].mv_validators
     assert list(copy.keys) == ["a", "b"]
@@ -184,9 +183,9 @@ def test_copy_is_independent() -> None:
 
 
 def test_invalid_definition_or_unknown_name_is_rejected() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, 1)
+    configs = ConfigDef().define("a", ConfigType.INT, default_value=1)
     with pytest.raises(ConfigError, match=r"^a: is defined twice$"):
-        configs.define("a", ConfigType.INT, 1)
+        configs.define("a", ConfigType.INT, default_value=1)
     with pytest.raises(ConfigError, match=r"^b: must be a whole number of 32 bits$"):
         configs.define("b", ConfigType.INT, "one")
     with pytest.raises(ConfigError, match=r"^b: the default value breaks the rule: must be at least 2$"):
@@ -232,27 +231,33 @@ def test_null_is_a_violation_for_required_and_ranged_configs() -> None:
         .define("may", ConfigType.STRING, None)
         .define("ranged", ConfigType.INT, 1, validators.at_least(1))
     )
-    assert configs.violations("must", None, None) == [Violation("must", "null", ("must be given: it has no default",))]
-    assert configs.violations("may", None, None) == []
-    assert configs.violations("ranged", None, None) == [Violation("ranged", "null", ("must be at least 1",))]
+    assert configs.violations("must", None, metadata_version=None) == [
+        Violation("must", "null", ("must be given: it has no default",))
+    ]
+    assert configs.violations("may", None, metadata_version=None) == []
+    assert configs.violations("ranged", None, metadata_version=None) == [
+        Violation("ranged", "null", ("must be at least 1",))
+    ]
 
 
 def test_value_that_breaks_both_rules_is_named_once() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, 5, validators.at_least(5), {7: validators.in_list(["x"])})
-    (violation,) = configs.violations("a", "3", 7)
+    (violation,) = configs.violations("a", "3", metadata_version=7)
     assert violation.rules == ("must be at least 5", "must be one of x")
     assert str(violation) == "a=3: must be at least 5 and must be one of x"
-    assert str(configs.violations("a", "3", 6)[0]) == "a=3: must be at least 5"
+    assert str(configs.violations("a", "3", metadata_version=6)[0]) == "a=3: must be at least 5"
 
 
 def test_type_error_is_reported_without_running_validators() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, 1, mv_validators={1: make_rejecting_validator("later")})
-    (violation,) = configs.violations("a", "one", 5)
+    configs = ConfigDef().define(
+        "a", ConfigType.INT, default_value=1, mv_validators={1: make_rejecting_validator("later")}
+    )
+    (violation,) = configs.violations("a", "one", metadata_version=5)
     assert str(violation) == "a=one: must be a whole number of 32 bits"
-    assert configs.violations("unknown", "one", 5) == []
+    assert configs.violations("unknown", "one", metadata_version=5) == []
 
 
 def test_validator_that_raises_rejects_the_value() -> None:
     configs = ConfigDef().define("a", ConfigType.INT, mv_validators={1: Check("rule", lambda value: bool(1 // value))})  # type: ignore[operator]
-    assert [violation.rule for violation in configs.violations("a", "0", 1)] == ["rule"]
-    assert configs.violations("a", "1", 1) == []
+    assert [violation.rule for violation in configs.violations("a", "0", metadata_version=1)] == ["rule"]
+    assert configs.violations("a", "1", metadata_version=1) == []

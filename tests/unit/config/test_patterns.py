@@ -48,7 +48,9 @@ def test_pattern_matches_the_same_texts_as_re(pattern: str, texts: tuple[str, ..
 def test_matching_takes_linear_time(pattern: str) -> None:
     """Regression: ``(a+)+b`` took seconds for 26 letters, and twice as long for each letter more."""
     compiled = Pattern(pattern)
-    assert grows_in_proportion(lambda size: "a" * size, lambda text: [compiled.matches(text) for _ in range(10)], 3)
+    assert grows_in_proportion(
+        lambda size: "a" * size, lambda text: [compiled.matches(text) for _ in range(10)], size=3
+    )
 
 
 @pytest.mark.parametrize(
@@ -89,5 +91,7 @@ def test_unclosed_character_properties_are_validated_in_linear_time() -> None:
     """The input repeats the start of Java's ``\\p{L}``."""
     configs = definitions("client_metrics")
     assert grows_in_proportion(
-        lambda size: "client_id=" + r"\p{" * size, lambda text: configs.violations("match", text, LATEST_LEVEL), 2000
+        lambda size: "client_id=" + r"\p{" * size,
+        lambda text: configs.violations("match", text, LATEST_LEVEL),
+        size=2000,
     )

@@ -159,12 +159,12 @@ def test_fields_that_identify_a_secret_precede_it_in_every_version(secret: Secre
 def test_secret_is_hidden_in_every_version(secret: Secret) -> None:
     """It is hidden in the explanation, the JSON form and the repr, while the codec itself preserves it."""
     message_class = CODEC.message(secret.message)
-    versions = 0
+    version_count = 0
     for version in message_class.schema().valid_versions:
         path = find_path(resolve(message_class.schema(), version).root, secret)
         if path is None:
             continue
-        versions += 1
+        version_count += 1
         message = build_message_with_canary(message_class, path)
         data = CODEC.encode(message, version)
         assert CANARY.encode() in data
@@ -179,7 +179,7 @@ def test_secret_is_hidden_in_every_version(secret: Secret) -> None:
         assert CODEC.encode(CODEC.from_json(secret.message, version, form), version) == data
         assert hide_in_form(message, form) == explanation.hidden
         assert not leaks(str(form))
-    assert versions > 0
+    assert version_count > 0
 
 
 def test_structs_with_the_same_name_identify_their_secrets_alike() -> None:

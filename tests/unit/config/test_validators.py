@@ -13,7 +13,7 @@ from kafkaproto.config.values import ConfigValue
 
 # Each validator with its rule, the values that it accepts, and those that it rejects.
 CASES: list[tuple[Validator, str, list[ConfigValue], list[ConfigValue]]] = [
-    (validators.range_of(1, 9), "must be between 1 and 9", [1, 9, 1.5, math.nan], [0, 10, None, "5", True]),
+    (validators.range_of(low=1, high=9), "must be between 1 and 9", [1, 9, 1.5, math.nan], [0, 10, None, "5", True]),
     (validators.range_of(), "must be a number", [-(2**63), 0.5], [None, "a"]),
     (validators.at_least(1), "must be at least 1", [1, math.inf], [0.99, None]),
     (validators.at_most(0.5), "must be at most 0.5", [0.5, -1], [0.51, None]),
@@ -63,7 +63,7 @@ def test_validator_states_and_enforces_its_rule(
 
 def test_empty_range_and_invalid_pattern_are_rejected() -> None:
     with pytest.raises(ValueError, match="a range from 2 to 1 is empty"):
-        validators.range_of(2, 1)
+        validators.range_of(low=2, high=1)
     with pytest.raises(ValueError, match=r"'\(' is not a valid pattern"):
         validators.regex("(")
 

@@ -26,9 +26,9 @@ PASSWORD = ConfigRecord(
     resource_type=ConfigResourceType.BROKER, resource_name="1", name="ssl.key.password", value="hunter2-hunter2"
 )
 CREDENTIAL = UserScramCredentialRecord(name="u", salt=b"hunter2", stored_key=b"hunter2", server_key=b"hunter2")
-PASSWORD_VALUE = encode_metadata_record(BUNDLED, PASSWORD, 0)
-CREDENTIAL_VALUE = encode_metadata_record(BUNDLED, CREDENTIAL, 0)
-NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), 0)
+PASSWORD_VALUE = encode_metadata_record(BUNDLED, PASSWORD, version=0)
+CREDENTIAL_VALUE = encode_metadata_record(BUNDLED, CREDENTIAL, version=0)
+NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), version=0)
 
 
 def explain(capsys, *arguments):
@@ -79,29 +79,30 @@ def test_invalid_checksum_is_an_error_in_every_format(capsys):
         assert list_values(output)[-1] == "hello"
 
 
-@pytest.mark.parametrize("before", [b"", BATCH], ids=["first", "last"])
+@pytest.mark.parametrize("preceding", [b"", BATCH], ids=["first", "last"])
 @pytest.mark.parametrize("size", [23, 60, len(BATCH) - 1])
-def test_truncated_batch_is_an_error(before, size, capsys):
-    output = explain(capsys, (before + BATCH[:size]).hex())
+def test_truncated_batch_is_an_error(preceding, size, capsys):
+    output = explain(capsys, (preceding + BATCH[:size]).hex())
     assert output["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
-    assert output["rest"]["offset"] == len(before)
+    assert output["rest"]["offset"] == len(preceding)
 
 
 def test_length_that_was_never_filled_in_is_an_error(capsys):
-    zero_length = replace_byte(BATCH, LENGTH_AT + 3, 0)
+    zero_length = replace_byte(BATCH, LENGTH_AT + 3, value=0)
     output = explain(capsys, zero_length.hex())
     assert output["fault"]["path"] == "length"
 
 
 def test_invalid_compressed_record_is_an_error(capsys):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
-    output = explain(capsys, seal(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
+    overcounted = seal(replace_byte(batch, position=RECORDS_AT - 1, value=2))  # the low byte of the record count
+    output = explain(capsys, overcounted.hex())
     assert output["fault"]["path"] == "records"
     assert output["fault"]["offset"] == RECORDS_AT
 
 
 def test_records_option_explains_an_unrecognized_batch(capsys):
-    unknown_magic = replace_byte(BATCH, MAGIC_AT, 9)
+    unknown_magic = replace_byte(BATCH, MAGIC_AT, value=9)
     output = explain(capsys, "--records", unknown_magic.hex())
     assert output["fault"]["path"] == "magic"
 
@@ -116,10 +117,11 @@ def test_options_for_messages_are_rejected(arguments, capsys):
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
 def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
-    batch = encode_batch([Record(encode_metadata_record(BUNDLED, PASSWORD, 0))], compression=compression)
+    batch = encode_batch([Record(encode_metadata_record(BUNDLED, PASSWORD, version=0))], compression=compression)
     assert "ssl.key.password" in json.dumps(explain(capsys, batch.hex()))
     assert "hunter2" in json.dumps(explain(capsys, "--show-secrets", batch.hex()))
     damaged_checksum = replace_byte(batch, RecordBatch.CRC_AT, batch[RecordBatch.CRC_AT] ^ 1)
+    # The length of the config value now exceeds the record.
     damaged_record = batch.replace(b"\x10hunter2", b"\x7fhunter2")
     for data in (batch, batch[:-1], batch + batch[:-1], damaged_checksum, damaged_record):
         output = json.dumps(explain(capsys, data.hex()))
@@ -127,7 +129,7 @@ def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
         assert b"hunter2".hex() not in output
 
 
-@pytest.mark.parametrize("before", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
+@pytest.mark.parametrize("preceding", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
 @pytest.mark.parametrize(
     "batch",
     [
@@ -138,11 +140,11 @@ def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
     ],
     ids=["password", "credential", "lz4", "format 1"],
 )
-def test_no_changed_byte_reveals_a_secret(batch, before):
+def test_no_changed_byte_reveals_a_secret(batch, preceding):
     assert b"hunt" in batch
     for position, original in enumerate(batch):
         for changed in {0, 1, 2, 9, 0x7F, 0xFF, original ^ 1, (original + 2) % 256}:
-            assert not shows_secret(before + replace_byte(batch, position, changed)), (position, changed)
+            assert not shows_secret(preceding + replace_byte(batch, position, changed)), (position, changed)
 
 
 def test_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
@@ -153,7 +155,7 @@ def test_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
-@pytest.mark.parametrize("before", [[], [NO_OP_VALUE], [b"hello"] * 3], ids=["first", "metadata", "ordinary"])
+@pytest.mark.parametrize("preceding", [[], [NO_OP_VALUE], [b"hello"] * 3], ids=["first", "metadata", "ordinary"])
 @pytest.mark.parametrize(
     "value",
     [
@@ -164,8 +166,8 @@ def test_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
         pytest.param(b"\x02" + PASSWORD_VALUE[1:], id="later frame version"),
     ],
 )
-def test_record_of_another_release_keeps_its_secret(value, before, compression):
-    assert not shows_secret(build_batch([*before, value], compression))
+def test_record_of_another_release_keeps_its_secret(value, preceding, compression):
+    assert not shows_secret(build_batch([*preceding, value], compression))
 
 
 def test_secret_after_the_sample_is_hidden():
@@ -177,16 +179,19 @@ def test_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
     values = [number.to_bytes(8, "little") for number in range(start, start + 1000)]
     explanation = explain_batches(BUNDLED, build_batch(values))
     value_rows = [row for row in explanation.rows if row.name == "value"]
+    # A metadata record starts with frame version 1.
     assert [row.hidden for row in value_rows] == [value[0] == 1 for value in values]
     assert {row.note for row in value_rows} == {"", "may be a metadata record"}
     assert not any(row.inside for row in value_rows)
 
 
 @pytest.mark.parametrize(
-    ("before", "note"), [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")], ids=["alone", "in a log"]
+    ("preceding", "note"),
+    [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")],
+    ids=["alone", "in a log"],
 )
-def test_invalid_metadata_record_is_only_a_note(before, note, capsys):
-    output = explain(capsys, build_batch([*before, PASSWORD_VALUE[:-3]]).hex())
+def test_invalid_metadata_record_is_only_a_note(preceding, note, capsys):
+    output = explain(capsys, build_batch([*preceding, PASSWORD_VALUE[:-3]]).hex())
     value_row = output["rows"][-2]
     assert output["fault"] is None
     assert value_row["value"] == "[hidden]"
@@ -198,10 +203,10 @@ def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
     record_bytes = 100_000
     batch = build_batch([b"\xff" * record_bytes], Compression.GZIP)
 
-    def measure_peak(count):
+    def measure_peak(batch_count):
         tracemalloc.start()
         try:
-            assert explain_batches(BUNDLED, batch * count).fault is None
+            assert explain_batches(BUNDLED, batch * batch_count).fault is None
             _, peak = tracemalloc.get_traced_memory()
             return peak
         finally:

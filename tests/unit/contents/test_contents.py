@@ -55,12 +55,12 @@ def explain(message: Message, version: int) -> Explanation:
 
 def explain_produce(records: bytes, topic: str = "orders") -> Explanation:
     data = TopicProduceData(name=topic, partition_data=[PartitionProduceData(records=records)])
-    return explain(ProduceRequest(topic_data=[data]), 9)
+    return explain(ProduceRequest(topic_data=[data]), version=9)
 
 
 def explain_fetch(records: bytes, topic_id: uuid.UUID = METADATA_TOPIC_ID) -> Explanation:
     data = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
-    return explain(FetchResponse(responses=[data]), 17)
+    return explain(FetchResponse(responses=[data]), version=17)
 
 
 def list_values(explanation: Explanation, name: str) -> list[object]:
@@ -89,10 +89,10 @@ def test_records_of_topics_are_shown(compression: Compression) -> None:
 
 
 def test_offsets_of_nested_rows_refer_to_the_outer_data() -> None:
-    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), 1)
+    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), version=1)
     key = encode_coordinator_key(BUNDLED, GroupMetadataKey(group="g"))
     group = GroupMetadataValue(protocol_type="consumer", members=[MemberMetadata(subscription=subscription)])
-    value = encode_versioned(BUNDLED, group, 3)
+    value = encode_versioned(BUNDLED, group, version=3)
     explanation = explain_produce(encode_batch([Record(value, key=key)]), "__consumer_offsets")
     assert list_messages(explanation) == [
         ("GroupMetadataKey", 0),
@@ -114,7 +114,9 @@ def test_offsets_of_nested_rows_refer_to_the_outer_data() -> None:
 def test_coordinator_records_are_decoded_unless_the_topic_has_another_name(
     topic: str, key: Message, value: Message
 ) -> None:
-    batch = encode_batch([Record(encode_versioned(BUNDLED, value, 1), key=encode_coordinator_key(BUNDLED, key))])
+    batch = encode_batch(
+        [Record(encode_versioned(BUNDLED, value, version=1), key=encode_coordinator_key(BUNDLED, key))]
+    )
     expected = [(key.NAME, 0), (value.NAME, 1)]
     assert list_messages(explain_produce(batch, topic)) == expected
     assert list_messages(explain_fetch(batch, uuid.UUID(int=5))) == expected
@@ -127,7 +129,8 @@ def test_records_of_the_metadata_log_are_shown_without_their_secrets() -> None:
         ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="hunter2"),
         ConfigRecord(resource_type=ConfigResourceType.BROKER, name="num.io.threads", value="9"),
     ]
-    batch = metadata_batch([(record, 0) for record in records], base_offset=0, leader_epoch=1, timestamp=0)
+    record_version = 0
+    batch = metadata_batch([(record, record_version) for record in records], base_offset=0, leader_epoch=1, timestamp=0)
     explanation = explain_fetch(batch)
     assert [name for name, _ in list_messages(explanation)] == ["TopicRecord", "ConfigRecord", "ConfigRecord"]
     text = plain_text(explanation, full=True)
@@ -171,30 +174,32 @@ def test_corrupt_records_are_explained_with_a_checksum_note(position: int) -> No
 
 
 def test_subscription_is_decoded_only_for_the_consumer_protocol() -> None:
-    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), 3)
+    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(topics=["orders"]), version=3)
     protocol = JoinGroupRequestProtocol(name="range", metadata=subscription)
-    assert list_messages(explain(JoinGroupRequest(protocol_type="consumer", protocols=[protocol]), 9)) == [
-        ("ConsumerProtocolSubscription", 3)
-    ]
-    assert list_messages(explain(JoinGroupRequest(protocol_type="connect", protocols=[protocol]), 9)) == []
+    consumer_join = explain(JoinGroupRequest(protocol_type="consumer", protocols=[protocol]), version=9)
+    assert list_messages(consumer_join) == [("ConsumerProtocolSubscription", 3)]
+    assert list_messages(explain(JoinGroupRequest(protocol_type="connect", protocols=[protocol]), version=9)) == []
 
 
 def test_assignment_is_decoded_only_if_valid() -> None:
-    assignment = SyncGroupRequestAssignment(assignment=encode_versioned(BUNDLED, ConsumerProtocolAssignment(), 0))
-    assert list_messages(explain(SyncGroupRequest(assignments=[assignment]), 3)) == [("ConsumerProtocolAssignment", 0)]
+    assignment = SyncGroupRequestAssignment(
+        assignment=encode_versioned(BUNDLED, ConsumerProtocolAssignment(), version=0)
+    )
+    explanation = explain(SyncGroupRequest(assignments=[assignment]), version=3)
+    assert list_messages(explanation) == [("ConsumerProtocolAssignment", 0)]
     assignment.assignment = b"\x00\x01other"
-    assert list_messages(explain(SyncGroupRequest(assignments=[assignment]), 3)) == []
+    assert list_messages(explain(SyncGroupRequest(assignments=[assignment]), version=3)) == []
 
 
 def test_envelope_response_is_decoded_with_the_help_of_its_request() -> None:
-    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), 0)[LENGTH_PREFIX_BYTES:]
+    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), version=0)[LENGTH_PREFIX_BYTES:]
     response = BUNDLED.encode_response(
-        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), 0, correlation_id=1
+        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), version=0, correlation_id=1
     )[LENGTH_PREFIX_BYTES:]
-    explained_request = explain(EnvelopeRequest(request_data=request), 0)
+    explained_request = explain(EnvelopeRequest(request_data=request), version=0)
     assert list_values(explained_request, "controller_id") == [9990]
-    data = BUNDLED.encode(EnvelopeResponse(response_data=response), 0)
-    explained_response = BUNDLED.explain("EnvelopeResponse", 0, data)
+    data = BUNDLED.encode(EnvelopeResponse(response_data=response), version=0)
+    explained_response = BUNDLED.explain("EnvelopeResponse", version=0, data=data)
     assert list_values(expand_nested(BUNDLED, explained_response), "error_code") == [ErrorCode.NONE]
     assert list_values(expand_nested(BUNDLED, explained_response, request=explained_request), "error_code") == [
         ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
@@ -210,7 +215,8 @@ def test_c8_no_flipped_bit_reveals_a_secret(compression: Compression) -> None:
         for name in ("ssl.key.password", "my.own")
     ]
     values = [
-        Record(encode_metadata_record(BUNDLED, record, 0), offset=offset) for offset, record in enumerate(records)
+        Record(encode_metadata_record(BUNDLED, record, version=0), offset=offset)
+        for offset, record in enumerate(records)
     ]
     batch = encode_batch(values, compression=compression)
     assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))

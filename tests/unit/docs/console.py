@@ -36,6 +36,7 @@ ROOT = Path(__file__).resolve().parents[3]
 _ELLIPSIS = "…"
 _TIMEOUT_S = 60.0
 _PORT = r"(?<=\b127\.0\.0\.1[: ])\d{4,5}\b"
+# A UUID in base64. Requiring a capital and a digit excludes option names of the same length.
 _ID = r"(?<![\w-])(?=[\w-]*[A-Z])(?=[\w-]*[0-9])[\w-]{22}(?![\w-])"
 _VARIABLE = re.compile(f"({_PORT}|{_ID})")
 """A value that differs in each run, for which the page shows an example."""
@@ -59,7 +60,7 @@ _SERVERS = {
     "real-kafka": (_REAL_KAFKA,),
 }
 """For each server, its module, and the options that are appended to override those of the page."""
-_PROGRAMS = {"cp", "grep", "rm", "sed"}
+_SYSTEM_PROGRAMS = {"cp", "grep", "rm", "sed"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +137,7 @@ class Session:
             case ["real-kafka", *_]:
                 # The stderr of Kafka's tools differs between releases, so pages redirect it to a file.
                 return self._run_process([sys.executable, "-m", _REAL_KAFKA, *arguments[1:]])
-            case [program, *_] if program in _PROGRAMS:
+            case [program, *_] if program in _SYSTEM_PROGRAMS:
                 return self._run_process(arguments)
         return self._call_main(arguments)
 
@@ -182,7 +183,8 @@ class Session:
         server = _Server(process, ports)
         self._servers.append(server)
         if in_background:
-            self._jobs[max(self._jobs, default=0) + 1] = server
+            job_number = max(self._jobs, default=0) + 1
+            self._jobs[job_number] = server
         assert process.stdout is not None
         return process.stdout.readline() or log.read_text("utf-8")
 

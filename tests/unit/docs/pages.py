@@ -14,7 +14,8 @@ from typing import Any
 
 from .console import PATH, Session, parse_steps
 
-_BLOCK = re.compile(r"^```(\w*)(?: (\S+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+# A fenced code block, whose language may be followed by a file name.
+_BLOCK = re.compile(r"^```(?P<language>\w*)(?: (?P<name>\S+))?\n(?P<text>.*?)^```$", re.MULTILINE | re.DOTALL)
 _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
 
 WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
@@ -57,9 +58,9 @@ class Reader:
     def read(self, page: str) -> None:
         """Write each named block to a file, and run the others. Blocks with tests run last, in one pytest process."""
         tests = []
-        for number, (language, name, text) in enumerate(_BLOCK.findall(page)):
+        for block_index, (language, name, text) in enumerate(_BLOCK.findall(page)):
             if language == "python" and "def test_" in text:
-                name = f"test_{number}.py"
+                name = f"test_{block_index}.py"
                 tests.append(name)
             if name:
                 file = self._directory / name
@@ -77,7 +78,7 @@ class Reader:
             self._session.check(step)
 
     def _run_doctest(self, text: str) -> None:
-        example = doctest.DocTestParser().get_doctest(text, self._globals, "page", None, None)
+        example = doctest.DocTestParser().get_doctest(text, self._globals, name="page", filename=None, lineno=None)
         report: list[str] = []
         with contextlib.chdir(self._directory):
             doctest.DocTestRunner(verbose=False, optionflags=_DOCTEST_OPTIONS).run(

@@ -123,7 +123,7 @@ def test_every_mutated_message_reports_the_same_error_as_decoding() -> None:
 
 
 def test_row_has_position_bytes_name_type_and_value() -> None:
-    explanation = kafkaproto.explain(ApiVersionsRequest, 3, bytes.fromhex("036162 02 31 00"))
+    explanation = kafkaproto.explain(ApiVersionsRequest, version=3, data=bytes.fromhex("036162 02 31 00"))
     name, version, tags = explanation.rows
     assert name.offset == 0
     assert name.length == 3
@@ -150,7 +150,7 @@ def test_every_kind_of_field_gets_a_row(sample: SchemaSet) -> None:
         "0278 00"  # plain
         "02 00 03 036869 01 03 01 01 00"  # tags: late, struct
     )
-    explanation = sample.explain("Sample", 0, data)
+    explanation = sample.explain("Sample", version=0, data=data)
     assert explanation.fault is None, explanation
     assert find_row(explanation, "flag").note == "written back as 01"
     assert math.isnan(float(str(find_row(explanation, "half").value)))
@@ -172,15 +172,15 @@ def test_every_kind_of_field_gets_a_row(sample: SchemaSet) -> None:
 
 def test_nulls_are_visible(sample: SchemaSet) -> None:
     data = bytes.fromhex(f"{UNTAGGED_SAMPLE} 01 01 01 00")
-    explanation = sample.explain("Sample", 0, data)
+    explanation = sample.explain("Sample", version=0, data=data)
     assert explanation.fault is None
     nulls = [line.split()[3] for line in str(explanation).splitlines() if line.endswith(" null")]
     assert nulls == ["data", "batches", "inner", "struct"]
 
 
 def test_null_array_is_distinguished_from_an_empty_one() -> None:
-    null = kafkaproto.explain(MetadataRequest, 9, bytes.fromhex("00 00000000"))
-    empty = kafkaproto.explain(MetadataRequest, 9, bytes.fromhex("01 00000000"))
+    null = kafkaproto.explain(MetadataRequest, version=9, data=bytes.fromhex("00 00000000"))
+    empty = kafkaproto.explain(MetadataRequest, version=9, data=bytes.fromhex("01 00000000"))
     assert find_row(null, "topics", Kind.COUNT).value is None
     assert find_row(empty, "topics", Kind.COUNT).value == 0
     assert "null" in str(null)
@@ -189,8 +189,8 @@ def test_null_array_is_distinguished_from_an_empty_one() -> None:
 
 def test_unknown_tag_is_shown_inside_its_struct() -> None:
     message = MetadataRequest(topics=[metadata.MetadataRequestTopic(name="t")])
-    message.topics[0].unknown_tagged_fields = [UnknownTag(9, b"\x01\x02")]  # type: ignore[index]
-    explanation = kafkaproto.explain(MetadataRequest, 12, kafkaproto.encode(message, 12))
+    message.topics[0].unknown_tagged_fields = [UnknownTag(tag=9, data=b"\x01\x02")]  # type: ignore[index]
+    explanation = kafkaproto.explain(MetadataRequest, version=12, data=kafkaproto.encode(message, version=12))
     tag = find_row(explanation, "topics[0]", Kind.UNKNOWN_TAG)
     assert tag.name == "tag 9"
     assert tag.value == b"\x01\x02"
@@ -209,7 +209,7 @@ def test_unknown_tag_is_shown_inside_its_struct() -> None:
     ],
 )
 def test_non_canonical_unknown_tag_gets_a_note(tags: str, note: str) -> None:
-    explanation = kafkaproto.explain(UnregisterControllerRequest, 0, bytes.fromhex(f"00000001 {tags}"))
+    explanation = kafkaproto.explain(UnregisterControllerRequest, version=0, data=bytes.fromhex(f"00000001 {tags}"))
     assert explanation.fault is None
     assert explanation.rows[-1].note == note
 
@@ -222,22 +222,22 @@ def test_non_canonical_unknown_tag_gets_a_note(tags: str, note: str) -> None:
     ],
 )
 def test_non_canonical_known_tag_gets_a_note(sample: SchemaSet, tags: str, note: str) -> None:
-    explanation = sample.explain("Sample", 0, bytes.fromhex(f"{UNTAGGED_SAMPLE} {tags}"))
+    explanation = sample.explain("Sample", version=0, data=bytes.fromhex(f"{UNTAGGED_SAMPLE} {tags}"))
     assert explanation.fault is None, explanation
     assert [row.note for row in explanation.rows if row.kind is Kind.TAG][-1] == note
 
 
 def test_tag_of_another_version_is_an_error(sample: SchemaSet) -> None:
     data = bytes.fromhex(f"{UNTAGGED_SAMPLE} 01 02 01 07")
-    explanation = sample.explain("Sample", 0, data)
+    explanation = sample.explain("Sample", version=0, data=data)
     assert explanation.fault is not None
     assert explanation.fault.reason == "tag 2, which only other versions have"
     assert explanation.rest == data[-3:]
-    assert sample.explain("Sample", 1, data).fault is None
+    assert sample.explain("Sample", version=1, data=data).fault is None
 
 
 def test_invalid_utf8_and_overlong_length_get_notes() -> None:
-    explanation = kafkaproto.explain(ApiVersionsRequest, 3, bytes.fromhex("03 ff61 8200 31 00"))
+    explanation = kafkaproto.explain(ApiVersionsRequest, version=3, data=bytes.fromhex("03 ff61 8200 31 00"))
     name, version, _ = explanation.rows
     assert name.value == "�a"
     assert name.note == "not UTF-8: what is malformed reads as U+FFFD"
@@ -245,14 +245,14 @@ def test_invalid_utf8_and_overlong_length_get_notes() -> None:
 
 
 def test_non_canonical_null_length_gets_a_note() -> None:
-    explanation = kafkaproto.explain("MetadataRequest", 1, bytes.fromhex("fffffffe"))
+    explanation = kafkaproto.explain("MetadataRequest", version=1, data=bytes.fromhex("fffffffe"))
     assert explanation.rows[0].value is None
     assert explanation.rows[0].note == "written back as ff ff ff ff"
 
 
 def test_long_value_is_abbreviated_except_in_the_full_view() -> None:
-    data = kafkaproto.encode(ApiVersionsRequest(client_software_name="n" * 100, client_software_version="1"), 3)
-    explanation = kafkaproto.explain(ApiVersionsRequest, 3, data)
+    data = kafkaproto.encode(ApiVersionsRequest(client_software_name="n" * 100, client_software_version="1"), version=3)
+    explanation = kafkaproto.explain(ApiVersionsRequest, version=3, data=data)
     assert f'"{"n" * 40}" … (100 characters)' in str(explanation)
     assert f'"{"n" * 100}"' not in str(explanation)
     assert f'"{"n" * 100}"' in plain_text(explanation, full=True)
@@ -261,21 +261,21 @@ def test_long_value_is_abbreviated_except_in_the_full_view() -> None:
 
 def test_control_characters_are_escaped() -> None:
     name = '\x1b[2J"\n\u202e\x9b'
-    data = kafkaproto.encode(ApiVersionsRequest(client_software_name=name, client_software_version="1"), 3)
-    view = str(kafkaproto.explain(ApiVersionsRequest, 3, data))
+    data = kafkaproto.encode(ApiVersionsRequest(client_software_name=name, client_software_version="1"), version=3)
+    view = str(kafkaproto.explain(ApiVersionsRequest, version=3, data=data))
     assert all(line.isprintable() for line in view.split("\n"))
     assert r'"\x1b[2J\"\n\u202e\x9b"' in view
 
 
 def test_long_trailing_data_is_abbreviated() -> None:
-    view = str(kafkaproto.explain(UnregisterControllerRequest, 0, bytes(5) + bytes(1000)))
+    view = str(kafkaproto.explain(UnregisterControllerRequest, version=0, data=bytes(5) + bytes(1000)))
     assert "broken at offset 5: the message: 1000 bytes left over" in view
     assert "… 936 more" in view
 
 
 def test_json_view_has_rows_error_and_rest() -> None:
     data = bytes.fromhex("0000270600ff")
-    document = json.loads(json.dumps(kafkaproto.explain(UnregisterControllerRequest, 0, data).to_json()))
+    document = json.loads(json.dumps(kafkaproto.explain(UnregisterControllerRequest, version=0, data=data).to_json()))
     assert document["rows"][0] == {
         "offset": 0,
         "length": 4,
@@ -296,21 +296,25 @@ def test_json_view_has_rows_error_and_rest() -> None:
 
 
 def test_json_view_shows_bytes_as_base64() -> None:
-    (row,) = kafkaproto.explain("SaslAuthenticateRequest", 0, bytes.fromhex("00000002 fffe")).rows
+    (row,) = kafkaproto.explain("SaslAuthenticateRequest", version=0, data=bytes.fromhex("00000002 fffe")).rows
     assert row.to_json(show_secrets=True)["value"] == base64.b64encode(b"\xff\xfe").decode()
 
 
 def test_known_error_code_is_annotated_with_its_name() -> None:
-    explanation = kafkaproto.explain("UnregisterControllerResponse", 0, bytes.fromhex("00000000 0088 00 00"))
+    explanation = kafkaproto.explain(
+        "UnregisterControllerResponse", version=0, data=bytes.fromhex("00000000 0088 00 00")
+    )
     assert find_row(explanation, "error_code").note == "CONTROLLER_ID_NOT_REGISTERED"
-    explanation = kafkaproto.explain("UnregisterControllerResponse", 0, bytes.fromhex("00000000 7000 00 00"))
+    explanation = kafkaproto.explain(
+        "UnregisterControllerResponse", version=0, data=bytes.fromhex("00000000 7000 00 00")
+    )
     assert find_row(explanation, "error_code").note == ""
 
 
 @pytest.fixture
 def frame() -> bytes:
     request = UnregisterControllerRequest(controller_id=9990)
-    return kafkaproto.encode_request(request, 0, correlation_id=7, client_id="me")
+    return kafkaproto.encode_request(request, version=0, correlation_id=7, client_id="me")
 
 
 def test_request_frame_is_identified_by_its_header(frame: bytes) -> None:
@@ -387,8 +391,8 @@ def test_frame_of_every_request_and_response_is_explained_completely() -> None:
 
 
 def test_response_frame_shows_header_and_body() -> None:
-    frame = kafkaproto.encode_response(MetadataResponse(cluster_id="c"), 12, correlation_id=-1)
-    explanation = kafkaproto.explain_response(frame, ApiKey.METADATA, 12)
+    frame = kafkaproto.encode_response(MetadataResponse(cluster_id="c"), version=12, correlation_id=-1)
+    explanation = kafkaproto.explain_response(frame, ApiKey.METADATA, version=12)
     assert explanation.subject == "response frame of MetadataResponse, version 12, with header version 1"
     assert find_row(explanation, "header.correlation_id").value == -1
     assert find_row(explanation, "body.cluster_id").value == "c"
@@ -398,24 +402,26 @@ def test_response_frame_shows_header_and_body() -> None:
 
 def test_unknown_message_or_version_raises() -> None:
     with pytest.raises(kafkaproto.UnsupportedVersionError):
-        kafkaproto.explain("MetadataRequest", 99, b"")
+        kafkaproto.explain("MetadataRequest", version=99, data=b"")
     with pytest.raises(kafkaproto.UnknownMessageError):
-        kafkaproto.explain("MetadatRequest", 1, b"")
+        kafkaproto.explain("MetadatRequest", version=1, data=b"")
     with pytest.raises(kafkaproto.UnknownMessageError):
-        kafkaproto.explain_response(b"", 999, 0)
+        kafkaproto.explain_response(b"", api_key=999, version=0)
     with pytest.raises(kafkaproto.UnsupportedVersionError):
-        kafkaproto.explain_response(b"", ApiKey.METADATA, 99)
+        kafkaproto.explain_response(b"", ApiKey.METADATA, version=99)
 
 
 def test_overlaid_set_explains_with_its_own_names() -> None:
     schemas = SchemaSet.bundled("decommission")
-    explanation = schemas.explain_request(kafkaproto.encode_request(UnregisterControllerRequest(controller_id=1), 0))
+    explanation = schemas.explain_request(
+        kafkaproto.encode_request(UnregisterControllerRequest(controller_id=1), version=0)
+    )
     assert explanation.subject.startswith("request frame of DecommissionControllerRequest")
 
 
 @pytest.mark.parametrize("kind", [bytes, bytearray, memoryview])
 def test_any_bytes_like_input_is_accepted(kind: type) -> None:
-    assert kafkaproto.explain(UnregisterControllerRequest, 0, kind(b"\0\0'\x06\0")).fault is None
+    assert kafkaproto.explain(UnregisterControllerRequest, version=0, data=kind(b"\0\0'\x06\0")).fault is None
 
 
 @pytest.mark.parametrize("width", [140, 100, 80, 60, 50])

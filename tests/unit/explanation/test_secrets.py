@@ -37,7 +37,7 @@ def _encode_alter(name: str) -> bytes:
     request = IncrementalAlterConfigsRequest(
         resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=configs)]
     )
-    return kafkaproto.encode_request(request, 1, client_id="me")
+    return kafkaproto.encode_request(request, version=1, client_id="me")
 
 
 def _render_all_views(explanation: Explanation) -> str:
@@ -119,18 +119,20 @@ def test_body_that_cannot_be_decoded_is_hidden() -> None:
 
 
 def test_trailing_bytes_are_shown_if_the_message_has_no_secret_field() -> None:
-    assert kafkaproto.explain(UnregisterControllerRequest, 0, bytes(5) + b"x").hidden_from is None
+    assert kafkaproto.explain(UnregisterControllerRequest, version=0, data=bytes(5) + b"x").hidden_from is None
 
 
 def test_unknown_tags_are_hidden_where_a_secret_may_be() -> None:
-    tagged = UnknownTag(9, CANARY.encode())
-    explanation = kafkaproto.explain(
-        "ConfigRecord", 0, kafkaproto.encode(ConfigRecord(unknown_tagged_fields=(tagged,)), 0)
-    )
+    tagged = UnknownTag(tag=9, data=CANARY.encode())
+    record_data = kafkaproto.encode(ConfigRecord(unknown_tagged_fields=(tagged,)), version=0)
+    explanation = kafkaproto.explain("ConfigRecord", version=0, data=record_data)
     assert not _leaks(_render_all_views(explanation))
     assert _leaks(plain_text(explanation, full=True, show_secrets=True))
-    request = UnregisterControllerRequest(unknown_tagged_fields=(tagged,))
-    assert _leaks(plain_text(kafkaproto.explain(type(request), 0, kafkaproto.encode(request, 0)), full=True))
+
+    # A message without secret fields shows its tags.
+    request_data = kafkaproto.encode(UnregisterControllerRequest(unknown_tagged_fields=(tagged,)), version=0)
+    explanation = kafkaproto.explain(UnregisterControllerRequest, version=0, data=request_data)
+    assert _leaks(plain_text(explanation, full=True))
 
 
 @pytest.mark.parametrize("version", [4, 12, 13, 17])

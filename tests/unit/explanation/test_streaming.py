@@ -26,11 +26,11 @@ from tests.property.random_messages import BUNDLED, PAIRS, get_layout, random_da
 from tests.seeding import SEED
 
 
-def save_input(tmp_path, shape, count):
+def save_input(tmp_path, shape, element_count):
     """Write a large message to a file, and return the arguments that explain it and the expected exit code."""
     build, arguments, exit_code = SHAPES[shape]
     path = tmp_path / "message"
-    path.write_bytes(build(count))
+    path.write_bytes(build(element_count))
     return ["explain", "--raw", *arguments, "--file", str(path)], exit_code
 
 
@@ -41,8 +41,8 @@ def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monk
     monkeypatch.setattr(json_stream, "_BLOCK_CHARACTERS", 1000)
     monkeypatch.setattr(text, "_MEASURED_AT_ONCE", 10)
 
-    def measure_peak(count):
-        arguments, exit_code = save_input(tmp_path, shape, count)
+    def measure_peak(element_count):
+        arguments, exit_code = save_input(tmp_path, shape, element_count)
         with Path(os.devnull).open("w", encoding="utf-8") as sink, redirect_stdout(sink):
             tracemalloc.start()
             try:
@@ -61,7 +61,7 @@ def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monk
 @pytest.mark.parametrize("options", [[], ["--full"], ["--json"]], ids=str)
 @pytest.mark.parametrize("shape", SHAPES)
 def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeypatch, capsys):
-    arguments, exit_code = save_input(tmp_path, shape, 100)
+    arguments, exit_code = save_input(tmp_path, shape, element_count=100)
     assert main([*arguments, *options]) == exit_code
     kept = capsys.readouterr()
     monkeypatch.setattr(streams, "KEPT_BYTES", 0)
@@ -102,7 +102,8 @@ def test_rows_are_nested_tuples_at_any_size(monkeypatch):
 @pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
 def test_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
     monkeypatch.setattr(streams, "KEPT_BYTES", kept_bytes)
-    explanation = kafkaproto.explain("MetadataRequest", 1, (100).to_bytes(4) + b"\0\1a" * 100 + b"rest")
+    topics = (100).to_bytes(4) + b"\0\1a" * 100  # 100 topics named "a", in 304 bytes
+    explanation = kafkaproto.explain("MetadataRequest", version=1, data=topics + b"rest")
     assert explanation.end == 304
     visited = []
     monkeypatch.setattr(streams.Summary, "add", lambda _, row: visited.append(row))
@@ -137,15 +138,16 @@ def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
 
 
 def test_repeated_tag_shows_its_structs_again():
-    feature = "02" + "0261" + "0001" + "0002" + "00"
-    data = bytes.fromhex("0000" + "01" + "00000000" + "02" + f"0008{feature}" * 2)
-    explanation = kafkaproto.explain("ApiVersionsResponse", 3, data)
+    untagged_fields = "0000 01 00000000"  # error code, no API keys, throttle time
+    features_tag = "00 08 02 0261 0001 0002 00"  # tag 0 of 8 bytes: one feature "a" with levels 1 to 2
+    data = bytes.fromhex(f"{untagged_fields} 02 {features_tag} {features_tag}")
+    explanation = kafkaproto.explain("ApiVersionsResponse", version=3, data=data)
     assert [row.path for row in explanation.rows if row.kind is Kind.STRUCT] == ["supported_features[0]"] * 2
 
 
 def test_fields_that_describe_nested_content_come_before_it():
     """Rows are expanded in one pass, which could not use a topic's name after its records."""
-    checked = 0
+    container_count = 0
     for name, version in PAIRS:
         containers = []
         for path, field, _ in fields_of(get_layout(name, version)):
@@ -155,8 +157,8 @@ def test_fields_that_describe_nested_content_come_before_it():
             is_embedded = any(field.attribute == attribute for _, attribute in expand._OF_CONSUMERS)
             if isinstance(field.node, nodes.Blob) and (field.node.records or is_embedded):
                 containers.append(path)
-        checked += len(containers)
-    assert checked > 50
+        container_count += len(containers)
+    assert container_count > 50
 
 
 @pytest.mark.parametrize(

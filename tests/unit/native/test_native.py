@@ -62,6 +62,7 @@ def run_python(program: str) -> str:
 @pytest.mark.parametrize(
     ("name", "version", "limit", "build_data"),
     [
+        # One topic with a long name, and many topics with empty names.
         ("MetadataRequest", 0, MAX_TEXT, lambda size: b"\0\0\0\1" + size.to_bytes(2, "big") + b"x" * size),
         ("MetadataRequest", 0, MAX_ELEMENTS, lambda count: count.to_bytes(4, "big") + bytes(2 * count)),
         # A response without API keys, whose unknown tagged fields are empty. Their number is a varint of two bytes.
@@ -102,7 +103,7 @@ def test_no_comparison_in_python_is_called() -> None:
     message = ApiVersionsResponse(api_keys=[ApiVersion()], finalized_features_epoch=MutatingInt(5))
     MutatingInt.message = message
     with pytest.raises(Refused):
-        write_in_c(message, 3)
+        write_in_c(message, version=3)
     assert message.api_keys == [ApiVersion()]
 
 
@@ -177,14 +178,14 @@ def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
     """Each writes the message as it was at one moment: all its topics, or none."""
     topics = [MetadataRequestTopic(name=f"topic-{number}") for number in range(50)]
     message = MetadataRequest(topics=topics[:])
-    whole = write_in_c(message, 12)
-    empty = write_in_c(MetadataRequest(topics=[]), 12)
+    whole = write_in_c(message, version=12)
+    empty = write_in_c(MetadataRequest(topics=[]), version=12)
     written: set[bytes] = set()
     writer_finished = threading.Event()
 
     def write() -> None:
         for _ in range(2000):
-            written.add(write_in_c(message, 12))
+            written.add(write_in_c(message, version=12))
         writer_finished.set()
 
     def change() -> None:
@@ -253,7 +254,7 @@ def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
     class Fresh(UnregisterControllerRequest):
         __slots__ = ()
 
-    codec = program(get_codec("UnregisterControllerRequest", 0).layout, {"UnregisterControllerRequest": Fresh})
+    codec = program(get_codec("UnregisterControllerRequest", version=0).layout, {"UnregisterControllerRequest": Fresh})
     assert type(codec.decode(bytes(5), 0)[0]) is Fresh
     Fresh.kept = codec  # type: ignore[attr-defined]
     class_reference = weakref.ref(Fresh)
@@ -283,8 +284,10 @@ for name, version in (("MetadataResponse", 12), ("ApiVersionsResponse", 4), ("Cr
     data = native.encode(message)
     calls += [(native.encode, (message,)), (native.decode, (data, 0))]
 records = [Record(b"x" * 3000, key=b"key", headers=(Header("a", b"b"),), offset=offset) for offset in range(5)]
-data = _in_c.write(records, 0, 0)
-calls += [(_in_c.write, (records, 0, 0)), (_in_c.read, (data, 0, 5, 0, 0))]
+start = base_offset = base_timestamp = 0
+data = _in_c.write(records, base_offset, base_timestamp)
+calls.append((_in_c.write, (records, base_offset, base_timestamp)))
+calls.append((_in_c.read, (data, start, len(records), base_offset, base_timestamp)))
 failed = 0
 for call, arguments in calls:
     for number in range(1, 400):
@@ -301,7 +304,7 @@ print(failed > 100)
 
 
 def test_only_bytes_are_read() -> None:
-    native = get_codec("MetadataRequest", 0).native
+    native = get_codec("MetadataRequest", version=0).native
     assert native is not None
     for value in (bytearray(4), "text", None):
         with pytest.raises(TypeError, match="where bytes belong"):
@@ -321,6 +324,7 @@ def test_request_decoding_falls_back_to_python() -> None:
         request = codec.decode_request(data)  # type: ignore[arg-type]
         assert request.body == UnregisterControllerRequest(controller_id=5)
         assert request.correlation_id == 7
-    for broken in (b"", frame[:7], frame[:-1], frame[:4] + b"\x7f\xff" + frame[6:]):
+    unknown_api_key = frame[:4] + b"\x7f\xff" + frame[6:]
+    for broken in (b"", frame[:7], frame[:-1], unknown_api_key):
         with pytest.raises(DecodeError):
             codec.decode_request(broken)

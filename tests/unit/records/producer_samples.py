@@ -9,8 +9,9 @@ SNAPSHOT_NAME = f"{5:020}.snapshot"
 INDEX_NAME = f"{0:020}.txnindex"
 
 BROKER_SNAPSHOT = bytes.fromhex(
-    "0001 1107cd13 00000001 0000000000000000 0000 00000002 0000000000000003 00000000 000001a2ac7adda5 00000000"
-    "ffffffffffffffff"
+    "0001 1107cd13 00000001"  # version, checksum, number of producers
+    "0000000000000000 0000 00000002 0000000000000003 00000000 000001a2ac7adda5 00000000"  # one ProducerEntry
+    "ffffffffffffffff"  # its last field: no open transaction
 )
 """Written by a broker after an aborted transaction."""
 
@@ -28,9 +29,20 @@ class ProducerEntry(NamedTuple):
     transaction_first_offset: int = -1
 
 
+_PRODUCER_ENTRY_LAYOUT = struct.Struct(">qhiqiqiq")
+
+
+class DamagedFile(NamedTuple):
+    name: str
+    data: bytes
+    error_prefix: str
+
+
 def build_snapshot(producers, version=1, trailing=b""):
-    body = struct.pack(">i", len(producers)) + b"".join(struct.pack(">qhiqiqiq", *fields) for fields in producers)
-    return struct.pack(">hI", version, crc32c(body + trailing)) + body + trailing
+    """Build a producer snapshot with a valid checksum, which also covers the ``trailing`` bytes."""
+    entries = b"".join(_PRODUCER_ENTRY_LAYOUT.pack(*producer) for producer in producers)
+    body = struct.pack(">i", len(producers)) + entries + trailing
+    return struct.pack(">hI", version, crc32c(body)) + body
 
 
 def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last_stable_offset=5, version=0):
@@ -40,15 +52,18 @@ def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last
 def draw_producer(rng):
     """Draw a producer with or without a last batch and an open transaction. Its sequences may wrap around."""
     offset = rng.randrange(2**40)
-    last_batch = (rng.choice([0, 1, 7, 2**31 - 1]), offset, rng.choice([0, 3, 500]))
-    first_offset = rng.choice([-1, 0, offset])
-    timestamp = rng.choice([-1, 2**40])
-    coordinator_epoch = rng.choice([-1, 9])
-    producer_id = rng.randrange(2**62)
-    epoch = rng.randrange(2**15)
-    no_batch = (-1, -1, 0)
-    batch_fields = rng.choice([last_batch, no_batch])
-    return ProducerEntry(producer_id, epoch, *batch_fields, timestamp, coordinator_epoch, first_offset)
+    producer = ProducerEntry(
+        last_offset=offset,
+        last_sequence=rng.choice([0, 1, 7, 2**31 - 1]),
+        offset_delta=rng.choice([0, 3, 500]),
+        transaction_first_offset=rng.choice([-1, 0, offset]),
+        timestamp=rng.choice([-1, 2**40]),
+        coordinator_epoch=rng.choice([-1, 9]),
+        producer_id=rng.randrange(2**62),
+        epoch=rng.randrange(2**15),
+    )
+    without_batch = producer._replace(last_sequence=-1, last_offset=-1, offset_delta=0)
+    return rng.choice([producer, without_batch])
 
 
 OPEN_PRODUCER = ProducerEntry(
@@ -62,11 +77,14 @@ OPEN_PRODUCER = ProducerEntry(
     transaction_first_offset=90,
 )
 DAMAGED = {
-    "empty snapshot": (SNAPSHOT_NAME, b"", "at byte 0: version"),
-    "snapshot version": (SNAPSHOT_NAME, build_snapshot([OPEN_PRODUCER], version=2), "at byte 0: version"),
-    "snapshot checksum": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-1] + b"\0", "at byte 2: the checksum"),
-    "truncated snapshot": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-3], "at byte 48: producer_entries[0].current_txn"),
-    "index version": (INDEX_NAME, build_aborted_transaction(version=1), "at byte 0: version"),
-    "truncated index": (INDEX_NAME, (build_aborted_transaction() * 2)[:-1], "at byte 34: an entry of 34 bytes"),
+    "empty snapshot": DamagedFile(SNAPSHOT_NAME, b"", "at byte 0: version"),
+    "snapshot version": DamagedFile(SNAPSHOT_NAME, build_snapshot([OPEN_PRODUCER], version=2), "at byte 0: version"),
+    "snapshot checksum": DamagedFile(SNAPSHOT_NAME, BROKER_SNAPSHOT[:-1] + b"\0", "at byte 2: the checksum"),
+    "truncated snapshot": DamagedFile(
+        SNAPSHOT_NAME, BROKER_SNAPSHOT[:-3], "at byte 48: producer_entries[0].current_txn"
+    ),
+    "index version": DamagedFile(INDEX_NAME, build_aborted_transaction(version=1), "at byte 0: version"),
+    "truncated index": DamagedFile(
+        INDEX_NAME, (build_aborted_transaction() * 2)[:-1], "at byte 34: an entry of 34 bytes"
+    ),
 }
-"""The name and bytes of each file, and the start of its error."""

@@ -108,7 +108,7 @@ def test_empty_batch_left_by_compaction_round_trips() -> None:
 
 
 def test_restamp_moves_a_batch_and_keeps_its_checksum() -> None:
-    batch = decode_batch(restamp(SMALL_BATCH, 1000, 8))
+    batch = decode_batch(restamp(SMALL_BATCH, base_offset=1000, leader_epoch=8))
     assert batch.base_offset == 1000
     assert batch.leader_epoch == 8
     assert batch.is_valid is True
@@ -116,7 +116,7 @@ def test_restamp_moves_a_batch_and_keeps_its_checksum() -> None:
 
 
 def test_consecutive_batches_are_read_up_to_a_truncated_one() -> None:
-    data = SMALL_BATCH + restamp(SMALL_BATCH, 43, 1)
+    data = SMALL_BATCH + restamp(SMALL_BATCH, base_offset=43, leader_epoch=1)
     assert [(batch.position, batch.base_offset) for batch in iter_batches(data)] == [(0, 40), (len(SMALL_BATCH), 43)]
     batches = iter_batches(data[:-1])
     assert next(batches).base_offset == 40
@@ -137,22 +137,22 @@ def test_random_batches_round_trip(codec: Compression, seed: int) -> None:
 
 def _read_field_by_field(data: bytes, count: int) -> tuple[list[Record], int]:
     records = []
-    pos = 0
+    position = 0
     for index in range(count):
         name = f"records[{index}]"
-        FieldReader(data, pos, name).check_record()
-        fields = FieldReader(data, pos, name)
+        FieldReader(data, position, name).check_record()
+        fields = FieldReader(data, position, name)
         length = fields.varint("length")
         end = fields.pos + length
-        fields.pos += 1
+        fields.pos += 1  # the attributes byte
         timestamp = fields.varint("timestampDelta", LONG_VARINT)
         offset = fields.varint("offsetDelta")
         key = fields.sized("key")
         value = fields.sized("value")
         headers = fields.headers(end)
         records.append(Record(value, key=key, headers=headers, offset=offset, timestamp=timestamp))
-        pos = fields.pos
-    return records, pos
+        position = fields.pos
+    return records, position
 
 
 def _try_read(read, *arguments):
@@ -165,7 +165,7 @@ def _try_read(read, *arguments):
 
 def test_fast_and_field_by_field_readers_agree_on_mutated_records(seed: int) -> None:
     rng = random.Random(seed)
-    errors = 0
+    error_count = 0
     for _ in range(800):
         records = draw_records(rng)
         body = bytearray(encode_batch(records, base_offset=records[0].offset)[RECORDS_AT:])
@@ -176,13 +176,14 @@ def test_fast_and_field_by_field_readers_agree_on_mutated_records(seed: int) -> 
             del body[rng.randrange(len(body)) :]
         data = bytes(body)
         count = len(records)
-        result, error = _try_read(read_records, data, 0, 0, count, 0, 0)
+        first_index = base_offset = base_timestamp = start = 0
+        result, error = _try_read(read_records, data, start, first_index, count, base_offset, base_timestamp)
         expected_result, expected_error = _try_read(_read_field_by_field, data, count)
         assert result == expected_result
         assert error == expected_error
         if error is not None:
-            errors += 1
-    assert errors > 50
+            error_count += 1
+    assert error_count > 50
 
 
 def test_many_short_runs_are_read_in_linear_time() -> None:
@@ -202,15 +203,15 @@ def test_many_short_runs_are_read_in_linear_time() -> None:
         previous_tracer = sys.gettrace()
         sys.settrace(tracer)
         try:
-            read_records(data, RECORDS_AT, 0, count, 0, 0)
+            read_records(data, RECORDS_AT, index=0, count=count, base_offset=0, base_timestamp=0)
         finally:
             sys.settrace(previous_tracer)
         return executed
 
-    few = count_executed_lines(2_000)
-    many = count_executed_lines(20_000)
-    assert few > 2_000
-    assert many < 15 * few, (few, many)
+    small_batch_lines = count_executed_lines(2_000)
+    large_batch_lines = count_executed_lines(20_000)
+    assert small_batch_lines > 2_000
+    assert large_batch_lines < 15 * small_batch_lines, (small_batch_lines, large_batch_lines)
 
 
 def test_invalid_checksum_is_rejected_unless_verification_is_off() -> None:
@@ -233,7 +234,7 @@ def test_truncated_batch_is_rejected(size: int) -> None:
 def test_other_message_formats_are_rejected(magic: int, text: str) -> None:
     data = SMALL_BATCH[:MAGIC_AT] + struct.pack(">b", magic) + SMALL_BATCH[CRC_AT:]
     with pytest.raises(MagicError, match=f"at offset 21: message format {magic} is {text}"):
-        decode_batch(b"12345" + data, 5)
+        decode_batch(b"12345" + data, position=5)
 
 
 @pytest.mark.parametrize("length", [-(2**31), -1, 0, 48])
@@ -247,7 +248,7 @@ def test_length_below_the_header_size_is_rejected(length: int) -> None:
 def test_negative_count_is_rejected(count: int) -> None:
     data = replace_count(SMALL_BATCH, count)
     with pytest.raises(BatchError) as caught:
-        decode_batch(b"abc" + data, 3)
+        decode_batch(b"abc" + data, position=3)
     assert caught.value.path == "count"
     assert caught.value.offset == 3 + COUNT_AT
 
@@ -265,13 +266,13 @@ def test_huge_count_is_rejected_before_any_record_is_read(codec: Compression) ->
 
 
 def test_count_that_is_off_by_one_is_rejected() -> None:
-    overcounted = decode_batch(replace_count(SMALL_BATCH, 4))
+    overcounted = decode_batch(replace_count(SMALL_BATCH, count=4))
     records = iter(overcounted)
     with pytest.raises(BatchError) as caught:
         list(records)
     assert caught.value.path == "records[3].length"
     assert caught.value.offset == len(SMALL_BATCH)
-    undercounted = decode_batch(replace_count(SMALL_BATCH, 2))
+    undercounted = decode_batch(replace_count(SMALL_BATCH, count=2))
     with pytest.raises(BatchError, match="left over after 2 records"):
         undercounted.records()
 
@@ -319,15 +320,14 @@ def test_invalid_record_reports_path_offset_and_reason(record: bytes, path: str,
 def test_any_negative_length_is_null_and_an_overlong_header_count_is_read() -> None:
     record = build_record(key=b"\3", value=b"\5", headers=b"\x80\0")
     data = seal(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 3) + record * 3)
-    assert [(decoded.key, decoded.value, tuple(decoded.headers)) for decoded in decode_batch(data)] == [
-        (None, None, ())
-    ] * 3
+    fields = [(decoded.key, decoded.value, tuple(decoded.headers)) for decoded in decode_batch(data)]
+    assert fields == [(None, None, ())] * 3
 
 
 HEADER_KEYS = [
-    (b"\xed\xa0\x80b", "\ufffdb"),
-    (b"\xed\xa0\x80" * 21 + b"b", "\ufffd" * 21 + "b"),
-    (b"\xc3b\xf0\x9f", "\ufffdb\ufffd"),
+    (b"\xed\xa0\x80b", "\ufffdb"),  # an encoded surrogate
+    (b"\xed\xa0\x80" * 21 + b"b", "\ufffd" * 21 + "b"),  # a key whose length takes two bytes
+    (b"\xc3b\xf0\x9f", "\ufffdb\ufffd"),  # truncated sequences
 ]
 
 
@@ -347,6 +347,7 @@ def test_only_lone_surrogates_in_a_header_key_are_replaced() -> None:
 def test_iteration_yields_records_before_it_reaches_a_corrupt_chunk() -> None:
     records = [Record(b"value", offset=number, timestamp=number % 7) for number in range(5000)]
     data = encode_batch(records)
+    # The last record declares a header that is missing.
     batch = decode_batch(seal(data[:-1] + b"\2"))
     iterator = iter(batch)
     assert [next(iterator) for _ in range(3000)] == records[:3000]

@@ -18,6 +18,10 @@ from tests.unit.records.samples import ATTRIBUTES_AT, COUNT_AT, RECORDS_AT, seal
 
 CODECS = [codec for codec in Compression if codec is not Compression.NONE]
 MIB = 1024 * 1024
+XERIAL_HEADER = b"\x82SNAPPY\0\0\0\0\1\0\0\0\1"  # magic, version, minimum compatible version
+ZSTD_FRAME_HEADER = b"\x28\xb5\x2f\xfd\x00\x38"  # magic, no flags, a window of 128 KiB
+ZSTD_RLE_BLOCK = 0b010
+ZSTD_LAST_BLOCK = 0b001
 
 
 @pytest.mark.parametrize("codec", Compression)
@@ -44,7 +48,7 @@ def test_lz4_blocks_are_independent() -> None:
 def test_snappy_is_written_with_xerial_framing_and_also_read_without_it() -> None:
     data = b"abc" * 50_000
     framed = compress(Compression.SNAPPY, data)
-    assert framed.startswith(b"\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01")
+    assert framed.startswith(XERIAL_HEADER)
     assert decompress(Compression.SNAPPY, framed + framed) == data + data
     assert decompress(Compression.SNAPPY, bytes(cramjam.snappy.compress_raw(data))) == data
 
@@ -53,7 +57,7 @@ def test_concatenated_members_and_frames_are_read_under_one_limit() -> None:
     assert decompress(Compression.GZIP, gzip.compress(b"a") + gzip.compress(b"b")) == b"ab"
     assert decompress(Compression.ZSTD, compress(Compression.ZSTD, b"a") + compress(Compression.ZSTD, b"b")) == b"ab"
     with pytest.raises(TooLargeError):
-        decompress(Compression.GZIP, gzip.compress(b"a") + gzip.compress(b"b"), 1)
+        decompress(Compression.GZIP, gzip.compress(b"a") + gzip.compress(b"b"), limit=1)
 
 
 @pytest.mark.parametrize("codec", CODECS)
@@ -89,15 +93,16 @@ def _build_batch(codec: Compression, compressed: bytes, count: int = 1) -> bytes
 
 def build_zstd_bomb(size: int) -> bytes:
     """Build a frame of blocks that repeat one byte: 128 KiB from four bytes each."""
-    block = 128 * 1024
-    repeated = ((block << 3) | 0b010).to_bytes(3, "little") + b"a"
-    last = ((block << 3) | 0b011).to_bytes(3, "little") + b"a"
-    return b"\x28\xb5\x2f\xfd\x00\x38" + repeated * (size // block - 1) + last
+    block_size = 128 * 1024
+    block_header = (block_size << 3) | ZSTD_RLE_BLOCK
+    block = block_header.to_bytes(3, "little") + b"a"
+    last_block = (block_header | ZSTD_LAST_BLOCK).to_bytes(3, "little") + b"a"
+    return ZSTD_FRAME_HEADER + block * (size // block_size - 1) + last_block
 
 
 def build_snappy_bomb(blocks: int) -> bytes:
     block = bytes(cramjam.snappy.compress_raw(b"\0" * (4 * MIB)))
-    return b"\x82SNAPPY\0\0\0\0\1\0\0\0\1" + (struct.pack(">i", len(block)) + block) * blocks
+    return XERIAL_HEADER + (struct.pack(">i", len(block)) + block) * blocks
 
 
 BOMBS: dict[str, tuple[Compression, Callable[[], bytes]]] = {
@@ -135,11 +140,11 @@ def test_caller_can_set_the_limit() -> None:
     assert caught.value.offset == RECORDS_AT
 
 
-@pytest.mark.parametrize("number", [5, 6, 7])
-def test_unknown_codec_is_rejected(number: int) -> None:
+@pytest.mark.parametrize("codec_id", [5, 6, 7])
+def test_unknown_codec_is_rejected(codec_id: int) -> None:
     data = bytearray(encode_batch([Record(b"x")]))
-    data[ATTRIBUTES_AT + 1] = number
-    with pytest.raises(BatchError, match=f"unknown compression codec {number}") as caught:
+    data[ATTRIBUTES_AT + 1] = codec_id
+    with pytest.raises(BatchError, match=f"unknown compression codec {codec_id}") as caught:
         decode_batch(seal(data)).records()
     assert caught.value.path == "attributes"
     assert caught.value.offset == ATTRIBUTES_AT

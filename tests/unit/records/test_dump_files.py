@@ -141,10 +141,10 @@ def test_negative_limit_skips_the_file_with_its_released_exit_code(dump):
 @pytest.mark.parametrize("place", ["key", "value", "subscription"])
 def test_bytes_after_the_messages_of_a_coordinator_record_are_counted(place, dump):
     extra = {"key": b"", "value": b"", "subscription": b"", place: b"new"}
-    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(), 0) + extra["subscription"]
+    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(), version=0) + extra["subscription"]
     group = GroupMetadataValue(protocol_type="consumer", members=[MemberMetadata(subscription=subscription)])
     key = encode_coordinator_key(BUNDLED, GroupMetadataKey(group="g")) + extra["key"]
-    value = encode_versioned(BUNDLED, group, 3) + extra["value"]
+    value = encode_versioned(BUNDLED, group, version=3) + extra["value"]
     exit_code, _, err = dump({"0.log": encode_batch([Record(value, key=key)]) * 2}, "--offsets-decoder", "0.log")
     assert exit_code == 0
     assert err == "dump-log: 0.log: skipped 6 bytes after the messages in records\n"
@@ -166,7 +166,7 @@ def test_limit_beyond_the_end_does_not_hide_a_truncated_batch(dump):
 
 @pytest.mark.parametrize("zeros", [8, 8 * 10_000])
 def test_index_entry_after_zeros_is_an_error(dump, zeros):
-    entry = struct.pack(">ii", 5, 800)
+    entry = struct.pack(">ii", 5, 800)  # relative offset, position
     exit_code, _, err = dump({"0.index": entry + bytes(zeros) + entry})
     assert exit_code == 1
     assert f"at byte {8 + zeros}: an entry after" in err
@@ -181,10 +181,11 @@ def test_invalid_checksum_in_a_compressed_legacy_message_is_an_error(dump):
 
 
 def test_unknown_tagged_fields_are_counted(dump):
-    tags = [UnknownTag(50, b"new")]
+    tags = [UnknownTag(tag=50, data=b"new")]
     broker = RegisterBrokerRecord(end_points=[BrokerEndpoint(unknown_tagged_fields=tags)], unknown_tagged_fields=tags)
     values = [
-        encode_metadata_record(BUNDLED, message, 0) for message in (TopicRecord(unknown_tagged_fields=tags), broker)
+        encode_metadata_record(BUNDLED, message, version=0)
+        for message in (TopicRecord(unknown_tagged_fields=tags), broker)
     ]
     # Only the first batch takes the slow path.
     segment = encode_batch([Record(value, offset=offset) for offset, value in enumerate(values)]) * 3

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pytest
 
@@ -62,7 +62,7 @@ def write_log(directory: Path, *batches: bytes) -> Path:
     """Write a metadata log, and return the path of its segment."""
     with LogWriter(directory / "__cluster_metadata-0") as log:
         for batch in batches:
-            log.append(batch, 1)
+            log.append(batch, leader_epoch=1)
     return directory / "__cluster_metadata-0" / segment_name(0)
 
 
@@ -146,7 +146,7 @@ def test_json_has_a_line_for_each_file_batch_and_record(tmp_path: Path, dump: Du
 def test_directory_dumps_snapshots_before_segments(tmp_path: Path, dump: Dump) -> None:
     directory = write_log(tmp_path, build_batch(FEATURE)).parent
     with SnapshotWriter(directory, end_offset=1, epoch=1, timestamp=NOW) as snapshot:
-        snapshot.append(FEATURE, 0)
+        snapshot.append(FEATURE, version=0)
     code, lines, err = dump(directory)
     assert code == 0
     assert err.startswith(f"dump-log: {directory}: skipped 1 entry: leader-epoch-checkpoint")
@@ -182,7 +182,10 @@ def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> N
         ],
     )
     codec = kafkaproto.SchemaSet.bundled("static-configs")
-    static = metadata_batch([(broker, 5)], base_offset=0, leader_epoch=0, timestamp=NOW, codec=codec)
+    static_configs_version = 5
+    static = metadata_batch(
+        [(broker, static_configs_version)], base_offset=0, leader_epoch=0, timestamp=NOW, codec=codec
+    )
     path = write_log(tmp_path, build_batch(*records), static)
     for format_options in ([], ["--format", "json"]):
         code, lines, _ = dump(path, *format_options)
@@ -225,7 +228,8 @@ def test_data_logs_show_contents_only_when_asked(tmp_path: Path, dump: Dump) -> 
 
 def test_transaction_markers_and_unknown_control_types_are_shown(tmp_path: Path, dump: Dump) -> None:
     commit = encode_control_record(EndTxnMarker(coordinator_epoch=3), kind=ControlRecordType.COMMIT)
-    future_record = Record(b"?", key=struct.pack(">hh", 0, 99), offset=1)
+    unknown_key = struct.pack(">hh", 0, 99)  # version, control type
+    future_record = Record(b"?", key=unknown_key, offset=1)
     path = tmp_path / segment_name(0)
     path.write_bytes(encode_batch([commit, future_record], control=True))
     code, lines, _ = dump(path, "--deep-iteration")
@@ -280,7 +284,9 @@ def test_invalid_checksum_is_reported_and_later_batches_are_shown(tmp_path: Path
         (lambda data: data[:COUNT_AT] + b"\x7f" * 4 + data[RECORDS_AT:], "records, but there are"),
     ],
 )
-def test_corrupt_file_reports_position_and_reason(tmp_path: Path, dump: Dump, change: Any, reason: str) -> None:
+def test_corrupt_file_reports_position_and_reason(
+    tmp_path: Path, dump: Dump, change: Callable[[bytes], bytes], reason: str
+) -> None:
     path = write_log(tmp_path, build_batch(FEATURE))
     path.write_bytes(change(path.read_bytes()))
     code, _, err = dump(path)
@@ -312,7 +318,8 @@ def test_missing_argument_is_a_usage_error() -> None:
 
 def test_index_entries_are_printed_and_a_partial_entry_is_an_error(tmp_path: Path, dump: Dump) -> None:
     path = tmp_path / "00000000000000000100.index"
-    path.write_bytes(struct.pack(">ii", 5, 800) + bytes(64))
+    entry = struct.pack(">ii", 5, 800)  # relative offset, position
+    path.write_bytes(entry + bytes(64))
     assert dump(path) == (0, [f"Dumping {path}", "offset: 105 position: 800"], "")
     path.write_bytes(bytes(7))
     assert dump(path).code == 1

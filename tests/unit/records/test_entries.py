@@ -36,6 +36,20 @@ CONTROL_MESSAGES: list[tuple[Message, ControlRecordType]] = [
     (VotersRecord(), ControlRecordType.KRAFT_VOTERS),
     (SnapshotFooterRecord(), ControlRecordType.SNAPSHOT_FOOTER),
 ]
+KEY_VERSION = 0
+UNKNOWN_CONTROL_TYPE = 99
+RECORD_VERSION = 0
+
+# The value of a metadata record is the frame version, the record's type and version, and its fields.
+NO_OP_VALUE = bytes.fromhex("01 14 00 00")
+UNREGISTER_9990_VALUE = bytes.fromhex("01 1d 00 0000270600")
+
+
+def build_control_key(control_type: int) -> bytes:
+    return struct.pack(">hh", KEY_VERSION, control_type)
+
+
+LEADER_CHANGE_KEY = build_control_key(ControlRecordType.LEADER_CHANGE)
 
 
 def test_control_records_round_trip() -> None:
@@ -43,23 +57,24 @@ def test_control_records_round_trip() -> None:
     batch = decode_batch(data)
     assert batch.is_control
     assert list(read_entries(batch)) == [
-        Entry(offset, 9, message, message.version, kind) for offset, (message, kind) in enumerate(CONTROL_MESSAGES, 4)
+        Entry(offset, timestamp=9, message=message, version=message.version, control=kind)
+        for offset, (message, kind) in enumerate(CONTROL_MESSAGES, 4)
     ]
 
 
 @pytest.mark.parametrize("kind", [ControlRecordType.ABORT, ControlRecordType.COMMIT])
 def test_transaction_markers_round_trip(kind: ControlRecordType) -> None:
     record = encode_control_record(EndTxnMarker(coordinator_epoch=7), kind=kind)
-    assert record.key == struct.pack(">hh", 0, kind)
-    assert record.value == struct.pack(">hi", 0, 7)
+    assert record.key == build_control_key(kind)
+    assert record.value == bytes.fromhex("0000 00000007")  # version, coordinator epoch
     decoded = decode_control_record(record)
     assert decoded.kind == kind
     assert decoded.message == EndTxnMarker(coordinator_epoch=7)
 
 
 def test_unknown_control_type_is_preserved() -> None:
-    decoded = decode_control_record(Record(b"anything", key=struct.pack(">hh", 0, 99)))
-    assert decoded.type == 99
+    decoded = decode_control_record(Record(b"anything", key=build_control_key(UNKNOWN_CONTROL_TYPE)))
+    assert decoded.type == UNKNOWN_CONTROL_TYPE
     assert decoded.kind == ControlRecordType.UNKNOWN
     assert decoded.message is None
 
@@ -67,13 +82,13 @@ def test_unknown_control_type_is_preserved() -> None:
 @pytest.mark.parametrize(
     "record",
     [
-        Record(b"\0\0"),
-        Record(b"\0\0", key=b"\0\0\0"),
-        Record(None, key=struct.pack(">hh", 0, ControlRecordType.LEADER_CHANGE)),
-        Record(b"\0\2\0\0\0\0", key=struct.pack(">hh", 0, ControlRecordType.LEADER_CHANGE)),
-        Record(b"\xff\xff\0\0\0\0", key=struct.pack(">hh", 0, ControlRecordType.LEADER_CHANGE)),
-        Record(b"\0\0", key=struct.pack(">hh", 0, ControlRecordType.LEADER_CHANGE)),
-        Record(b"\0\0", key=struct.pack(">hh", 0, ControlRecordType.COMMIT)),
+        pytest.param(Record(b"\0\0"), id="null key"),
+        pytest.param(Record(b"\0\0", key=b"\0\0\0"), id="truncated key"),
+        pytest.param(Record(None, key=LEADER_CHANGE_KEY), id="null value"),
+        pytest.param(Record(b"\0\2\0\0\0\0", key=LEADER_CHANGE_KEY), id="unknown version"),
+        pytest.param(Record(b"\xff\xff\0\0\0\0", key=LEADER_CHANGE_KEY), id="negative version"),
+        pytest.param(Record(b"\0\0", key=LEADER_CHANGE_KEY), id="truncated leader change"),
+        pytest.param(Record(b"\0\0", key=build_control_key(ControlRecordType.COMMIT)), id="truncated commit marker"),
     ],
 )
 def test_invalid_control_record_is_rejected(record: Record) -> None:
@@ -96,20 +111,30 @@ def test_message_must_match_its_control_type() -> None:
 
 def test_metadata_records_round_trip() -> None:
     message = UnregisterControllerRecord(controller_id=9990)
-    data = metadata_batch([(message, 0), (NoOpRecord(), 0)], base_offset=11, leader_epoch=3, timestamp=8)
+    records = [(message, RECORD_VERSION), (NoOpRecord(), RECORD_VERSION)]
+    data = metadata_batch(records, base_offset=11, leader_epoch=3, timestamp=8)
     batch = decode_batch(data)
     assert batch.is_control is False
     assert batch.leader_epoch == 3
-    # Each value is the frame version, the record's type and version, and its fields.
-    assert [record.value for record in batch] == [bytes.fromhex("011d000000270600"), bytes.fromhex("01140000")]
-    assert list(read_entries(batch)) == [Entry(11, 8, message, 0), Entry(12, 8, NoOpRecord(), 0)]
+    assert [record.value for record in batch] == [UNREGISTER_9990_VALUE, NO_OP_VALUE]
+    assert list(read_entries(batch)) == [
+        Entry(offset=11, timestamp=8, message=message, version=0),
+        Entry(offset=12, timestamp=8, message=NoOpRecord(), version=0),
+    ]
 
 
 @pytest.mark.parametrize(
-    "value", [None, b"", bytes.fromhex("02140000"), bytes.fromhex("8180808008140000"), b"\1\x63\0"]
+    "value",
+    [
+        pytest.param(None, id="null"),
+        pytest.param(b"", id="empty"),
+        pytest.param(bytes.fromhex("02 14 00 00"), id="frame version 2"),
+        pytest.param(bytes.fromhex("8180808008 14 00 00"), id="frame version beyond int32"),
+        pytest.param(bytes.fromhex("01 63 00"), id="unknown type"),
+    ],
 )
 def test_invalid_metadata_record_reports_its_offset(value: bytes | None) -> None:
-    valid_record = Record(bytes.fromhex("01140000"), offset=20)
+    valid_record = Record(NO_OP_VALUE, offset=20)
     batch = decode_batch(encode_batch([valid_record, Record(value, offset=21)]))
     with pytest.raises(BatchError, match="the record with offset 21") as caught:
         list(read_entries(batch))

@@ -28,10 +28,10 @@ from tests.unit.records.samples import CRC_AT, LEADER_EPOCH_AT, LENGTH_AT, MAGIC
 TWO_RECORDS = encode_batch([Record(b"one"), Record(b"two", offset=1)])
 
 
-def write_log(directory: Path, batches: int = 3, *, segment_bytes: int = 2**30) -> Path:
+def write_log(directory: Path, batch_count: int = 3, *, segment_bytes: int = 2**30) -> Path:
     with LogWriter(directory, segment_bytes=segment_bytes) as log:
-        for number in range(batches):
-            assert log.append(TWO_RECORDS, 1) == 2 * number
+        for index in range(batch_count):
+            assert log.append(TWO_RECORDS, leader_epoch=1) == 2 * index
     return directory
 
 
@@ -51,22 +51,25 @@ def test_append_assigns_offsets_and_records_epochs(tmp_path: Path) -> None:
         assert log.recovery is None
         assert [log.append(TWO_RECORDS, epoch) for epoch in (3, 3, 5)] == [10, 12, 14]
         with pytest.raises(ValueError, match="epoch 4"):
-            log.append(TWO_RECORDS, 4)
+            log.append(TWO_RECORDS, leader_epoch=4)
         with pytest.raises(BatchError):
-            log.append(TWO_RECORDS[:-1], 5)
+            log.append(TWO_RECORDS[:-1], leader_epoch=5)
     assert [path.name for path in log_segments(tmp_path)] == [segment_name(10)]
     assert [(batch.base_offset, batch.leader_epoch) for batch in read_log(tmp_path)] == [(10, 3), (12, 3), (14, 5)]
-    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [EpochStart(3, 10), EpochStart(5, 14)]
+    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [
+        EpochStart(epoch=3, offset=10),
+        EpochStart(epoch=5, offset=14),
+    ]
 
 
 def test_segments_roll_and_are_read_from_any_offset(tmp_path: Path) -> None:
-    write_log(tmp_path, 6, segment_bytes=2 * len(TWO_RECORDS))
+    write_log(tmp_path, batch_count=6, segment_bytes=2 * len(TWO_RECORDS))
     assert [path.name for path in log_segments(tmp_path)] == [segment_name(offset) for offset in (0, 4, 8)]
     assert read_base_offsets(tmp_path) == [0, 2, 4, 6, 8, 10]
     # The batch that holds the offset comes whole.
-    assert read_base_offsets(tmp_path, 5) == [4, 6, 8, 10]
-    assert read_base_offsets(tmp_path, 6) == [6, 8, 10]
-    assert read_base_offsets(tmp_path, 12) == []
+    assert read_base_offsets(tmp_path, start=5) == [4, 6, 8, 10]
+    assert read_base_offsets(tmp_path, start=6) == [6, 8, 10]
+    assert read_base_offsets(tmp_path, start=12) == []
 
 
 @pytest.mark.parametrize("tail_size", [1, MAGIC_AT, CRC_AT, RECORDS_AT - 1, RECORDS_AT, len(TWO_RECORDS) - 1])
@@ -98,20 +101,20 @@ def test_truncated_tail_is_dropped_and_reported(tmp_path: Path, tail_size: int) 
             log.recovery
         )
         assert not index.exists()
-        assert log.append(TWO_RECORDS, 1) == 6
+        assert log.append(TWO_RECORDS, leader_epoch=1) == 6
     assert read_base_offsets(tmp_path) == [0, 2, 4, 6]
 
 
-def draw_segment(rng: random.Random, base_offset: int, batches: int) -> tuple[bytes, list[int]]:
+def draw_segment(rng: random.Random, base_offset: int, batch_count: int) -> tuple[bytes, list[int]]:
     """Return the bytes of a segment and the positions of its batches, some of which are longer than a page."""
     data = bytearray()
     starts = []
     offset = base_offset
-    for _ in range(batches):
+    for _ in range(batch_count):
         starts.append(len(data))
         values = [rng.randbytes(rng.choice([0, 20, 300])), bytes(rng.choice([0, 20, 300]))]
         values.append(rng.randbytes(rng.choice([5, 5, 5000])))
-        data += encode_batch([Record(value, offset=offset + number) for number, value in enumerate(values)])
+        data += encode_batch([Record(value, offset=offset + index) for index, value in enumerate(values)])
         offset += len(values)
     return bytes(data), starts
 
@@ -149,7 +152,7 @@ def test_flipped_bit_before_the_last_batch_is_an_error_and_truncates_nothing(tmp
 def test_recovery_after_a_power_failure_keeps_all_synced_batches(tmp_path: Path, seed: int) -> None:
     """After the synced part, any page may be zeroed, and the end of the file may be missing."""
     rng = random.Random(seed)
-    dropped = 0
+    truncated_count = 0
     for _ in range(150):
         base_offset = rng.choice(BASE_OFFSETS)
         data, starts = draw_segment(rng, base_offset, rng.randrange(2, 40))
@@ -166,9 +169,9 @@ def test_recovery_after_a_power_failure_keeps_all_synced_batches(tmp_path: Path,
         assert recovery.valid_bytes >= synced
         assert path.read_bytes() == data[: recovery.valid_bytes]
         if recovery.dropped_bytes > 0:
-            dropped += 1
+            truncated_count += 1
         path.unlink()
-    assert dropped > 50
+    assert truncated_count > 50
 
 
 def test_broken_last_batch_is_dropped(tmp_path: Path) -> None:
@@ -191,17 +194,17 @@ def test_broken_last_batch_is_dropped(tmp_path: Path) -> None:
 class CountingFile(io.BytesIO):
     """Counts the bytes that are read."""
 
-    count = 0
+    bytes_read = 0
 
     def read(self, size: int | None = -1, /) -> bytes:
         data = super().read(size)
-        self.count += len(data)
+        self.bytes_read += len(data)
         return data
 
 
 def test_search_for_valid_batches_after_a_corrupt_one_is_linear() -> None:
     """K5: the file consists of headers that each declare a batch up to its end."""
-    counts = []
+    bytes_read = []
     for size in (100_000, 400_000):
         header = bytearray(encode_batch([Record(b"")])[:RECORDS_AT])
         headers = bytearray()
@@ -211,8 +214,8 @@ def test_search_for_valid_batches_after_a_corrupt_one_is_linear() -> None:
         file = CountingFile(b"?" + headers)
         with pytest.raises(LogError):
             BatchFile(file).broken_end("broken")
-        counts.append(file.count)
-    assert counts[1] < 5 * counts[0]
+        bytes_read.append(file.bytes_read)
+    assert bytes_read[1] < 5 * bytes_read[0]
 
 
 def test_trailing_zeros_are_dropped(tmp_path: Path) -> None:
@@ -233,7 +236,7 @@ def test_valid_batch_with_an_unexpected_offset_is_an_error(tmp_path: Path) -> No
 
 
 def test_truncated_segment_before_the_last_is_an_error(tmp_path: Path) -> None:
-    write_log(tmp_path, 4, segment_bytes=2 * len(TWO_RECORDS))
+    write_log(tmp_path, batch_count=4, segment_bytes=2 * len(TWO_RECORDS))
     first = tmp_path / segment_name(0)
     first.write_bytes(first.read_bytes()[:-1])
     with pytest.raises(LogError, match="at byte"):
@@ -242,16 +245,19 @@ def test_truncated_segment_before_the_last_is_an_error(tmp_path: Path) -> None:
 
 def test_truncation_drops_batches_segments_and_epochs(tmp_path: Path) -> None:
     with LogWriter(tmp_path, segment_bytes=2 * len(TWO_RECORDS)) as log:
-        for number in range(6):
-            log.append(TWO_RECORDS, 1 + number // 3)
+        for index in range(6):
+            log.append(TWO_RECORDS, 1 + index // 3)
         (tmp_path / segment_name(4)).with_suffix(".index").write_bytes(b"")
         log.truncate(5)
         # The batch of 4 and 5 can't be divided.
         assert log.next_offset == 4
         assert [path.name for path in tmp_path.iterdir() if path.suffix == ".index"] == []
-        assert log.append(TWO_RECORDS, 9) == 4
+        assert log.append(TWO_RECORDS, leader_epoch=9) == 4
     assert read_base_offsets(tmp_path) == [0, 2, 4]
-    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [EpochStart(1, 0), EpochStart(9, 4)]
+    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [
+        EpochStart(epoch=1, offset=0),
+        EpochStart(epoch=9, offset=4),
+    ]
 
 
 def test_k5_declared_batch_size_is_not_allocated(tmp_path: Path) -> None:
@@ -267,15 +273,15 @@ def test_k5_declared_batch_size_is_not_allocated(tmp_path: Path) -> None:
 
 def test_reading_takes_the_memory_of_a_batch(tmp_path: Path) -> None:
     value = random.Random(1).randbytes(10_000)
-    batch = encode_batch([Record(value, offset=number) for number in range(10)])
+    batch = encode_batch([Record(value, offset=index) for index in range(10)])
     with LogWriter(tmp_path) as log:
         for _ in range(200):
-            log.append(batch, 1)
+            log.append(batch, leader_epoch=1)
     tracemalloc.start()
-    records = sum(1 for batch in read_log(tmp_path) for _ in batch)
+    record_count = sum(1 for batch in read_log(tmp_path) for _ in batch)
     _, peak = tracemalloc.get_traced_memory()
     tracemalloc.stop()
-    assert records == 2000
+    assert record_count == 2000
     assert peak < 1_500_000
 
 
@@ -291,15 +297,16 @@ def test_open_file_is_read_from_a_given_position(tmp_path: Path) -> None:
 
 def test_offset_index_is_read_up_to_its_padding(tmp_path: Path) -> None:
     index = tmp_path / "00000000000000000100.index"
-    # While a node runs, the file is longer than its entries.
+    # Each entry is a relative offset and a position. While a node runs, zeros follow the entries.
     index.write_bytes(struct.pack(">iiii", 5, 800, 9, 1600) + bytes(80_000))
-    assert list(read_index(index)) == [IndexEntry(105, 800), IndexEntry(109, 1600)]
+    assert list(read_index(index)) == [IndexEntry(offset=105, position=800), IndexEntry(offset=109, position=1600)]
 
 
 def test_time_index_is_read_and_a_partial_entry_is_rejected(tmp_path: Path) -> None:
     time_index = tmp_path / "00000000000000000100.timeindex"
+    # A timestamp and a relative offset.
     time_index.write_bytes(struct.pack(">qi", 1_700_000_000_000, 5))
-    assert list(read_time_index(time_index)) == [TimeIndexEntry(1_700_000_000_000, 105)]
+    assert list(read_time_index(time_index)) == [TimeIndexEntry(timestamp=1_700_000_000_000, offset=105)]
     time_index.write_bytes(bytes(13))
     with pytest.raises(FileError):
         list(read_time_index(time_index))

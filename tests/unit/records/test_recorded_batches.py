@@ -33,7 +33,7 @@ def _iter_recorded_batches() -> Iterator[bytes]:
 
 
 def test_recorded_batches_are_rebuilt_from_their_records_and_messages() -> None:
-    count = 0
+    batch_count = 0
     for data in _iter_recorded_batches():
         for batch in iter_batches(data):
             records = batch.records()
@@ -58,5 +58,5 @@ def test_recorded_batches_are_rebuilt_from_their_records_and_messages() -> None:
                     pairs, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=timestamp
                 )
             assert from_messages == batch.raw
-            count += 1
-    assert count == 682
+            batch_count += 1
+    assert batch_count == 682

@@ -39,8 +39,8 @@ def read_messages(path: Path) -> list[object]:
 
 
 def test_snapshot_is_named_by_its_end_offset_and_epoch() -> None:
-    assert SnapshotId(42, 7).file_name == SNAPSHOT_NAME
-    assert snapshot_id(Path("x") / SNAPSHOT_NAME) == SnapshotId(42, 7)
+    assert SnapshotId(end_offset=42, epoch=7).file_name == SNAPSHOT_NAME
+    assert snapshot_id(Path("x") / SNAPSHOT_NAME) == SnapshotId(end_offset=42, epoch=7)
     assert snapshot_id(Path(f"{SNAPSHOT_NAME}.part")) is None
 
 
@@ -52,8 +52,8 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
     with SnapshotWriter(
         tmp_path, end_offset=42, epoch=7, timestamp=9, last_contained_timestamp=5, kraft_version=version, voters=voters
     ) as snapshot:
-        snapshot.append(marked, 0)
-        snapshot.append(NoOpRecord(), 0)
+        snapshot.append(marked, version=0)
+        snapshot.append(NoOpRecord(), version=0)
         # Only the finished file has the name of a snapshot.
         assert snapshots(tmp_path) == []
     assert [path.name for path in tmp_path.iterdir()] == [SNAPSHOT_NAME]
@@ -67,6 +67,7 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
     ]
     with BatchFile(snapshot.path) as file:
         batches = [(batch.base_offset, batch.count, batch.is_control, batch.leader_epoch) for _, batch in file]
+    # The control records at the start, the metadata records, and the footer.
     assert batches == [(0, 3, True, 7), (3, 2, False, 7), (5, 1, True, 7)]
 
 
@@ -74,7 +75,7 @@ def test_large_snapshots_are_several_batches(tmp_path: Path) -> None:
     count = 2 * BATCH_RECORDS + 1
     with SnapshotWriter(tmp_path, end_offset=1, epoch=1, timestamp=9) as snapshot:
         for number in range(count):
-            snapshot.append(TopicRecord(name=f"topic-{number}"), 0)
+            snapshot.append(TopicRecord(name=f"topic-{number}"), version=0)
     with SnapshotReader(snapshot.path) as reader:
         assert sum(entry.control is None for entry in reader) == count
     with BatchFile(snapshot.path) as file:
@@ -86,7 +87,7 @@ def test_nothing_is_left_after_an_error(tmp_path: Path) -> None:
         pytest.raises(EncodeError),
         SnapshotWriter(tmp_path, end_offset=42, epoch=7, timestamp=9) as snapshot,
     ):
-        snapshot.append(SnapshotHeaderRecord(), 0)
+        snapshot.append(SnapshotHeaderRecord(), version=0)
     assert list(tmp_path.iterdir()) == []
 
 
@@ -99,7 +100,8 @@ def build_footer(offset: int) -> bytes:
 
 
 def build_no_op(offset: int) -> bytes:
-    return metadata_batch([(NoOpRecord(), 0)], base_offset=offset, leader_epoch=7, timestamp=9)
+    record_version = 0
+    return metadata_batch([(NoOpRecord(), record_version)], base_offset=offset, leader_epoch=7, timestamp=9)
 
 
 @pytest.mark.parametrize(

@@ -46,11 +46,11 @@ def test_meta_properties_round_trip(tmp_path: Path) -> None:
     path = tmp_path / "meta.properties"
     path.write_text(REAL_META)
     properties = read_meta_properties(path)
-    assert properties == MetaProperties("zbYBjy6jQsecZuWVTQWD4g", 3000, DIRECTORY_ID)
+    assert properties == MetaProperties("zbYBjy6jQsecZuWVTQWD4g", node_id=3000, directory_id=DIRECTORY_ID)
     write_meta_properties(path, properties)
     assert path.read_text() == "\n".join(REAL_META.splitlines()[2:]) + "\n"
     assert read_meta_properties(path) == properties
-    without_directory_id = MetaProperties("an id: with = signs", 0)
+    without_directory_id = MetaProperties("an id: with = signs", node_id=0)
     write_meta_properties(path, without_directory_id)
     assert read_meta_properties(path) == without_directory_id
     assert [path.name for path in tmp_path.iterdir()] == ["meta.properties"]
@@ -60,10 +60,10 @@ def test_quorum_state_round_trips_in_both_versions(tmp_path: Path) -> None:
     path = tmp_path / "quorum-state"
     path.write_text(REAL_STATE)
     assert read_quorum_state(path) == (QuorumStateData(leader_id=3000, leader_epoch=1), 1)
-    write_quorum_state(path, QuorumStateData(leader_id=3000, leader_epoch=1), 1)
+    write_quorum_state(path, QuorumStateData(leader_id=3000, leader_epoch=1), version=1)
     assert path.read_text() == REAL_STATE
     static = QuorumStateData(leader_id=1, leader_epoch=2, current_voters=[Voter(voter_id=1)])
-    write_quorum_state(path, static, 0)
+    write_quorum_state(path, static, version=0)
     assert path.read_text() == REAL_STATIC_STATE
     assert read_quorum_state(path) == (static, 0)
 
@@ -77,9 +77,9 @@ def test_partition_metadata_round_trips(tmp_path: Path) -> None:
 
 def test_leader_epochs_round_trip(tmp_path: Path) -> None:
     path = tmp_path / "leader-epoch-checkpoint"
-    write_leader_epochs(path, [EpochStart(1, 0), EpochStart(4, 90)])
+    write_leader_epochs(path, [EpochStart(epoch=1, offset=0), EpochStart(epoch=4, offset=90)])
     assert path.read_bytes() == b"0\n2\n1 0\n4 90\n"
-    assert read_leader_epochs(path) == [EpochStart(1, 0), EpochStart(4, 90)]
+    assert read_leader_epochs(path) == [EpochStart(epoch=1, offset=0), EpochStart(epoch=4, offset=90)]
     write_leader_epochs(path, [])
     assert read_leader_epochs(path) == []
 

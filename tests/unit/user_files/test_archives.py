@@ -28,6 +28,7 @@ def data_directory(tmp_path, monkeypatch):
 
 
 def load_cluster_id(source, **options):
+    """Load the source, check that it has the sample's registrations, and return its cluster id."""
     store = Plan.of({"from_": source, **options}).store
     store.close()
     assert sorted(store.raft.image.registrations) == [1, 2, 3, 9990, 9991]

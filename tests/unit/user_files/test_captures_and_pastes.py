@@ -54,7 +54,8 @@ def test_gzipped_capture_is_read_even_without_its_trailer(name, tmp_path, capsys
 
 def test_unsupported_or_oversized_compressed_input_reports_the_cause(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(command_input, "MAX_INPUT_BYTES", 2**20)
-    for data, cause in ((b"\x28\xb5\x2f\xfd\0", "zstd"), (gzip.compress(bytes(2**21)), "larger than 1 MiB")):
+    zstd_start = b"\x28\xb5\x2f\xfd\0"
+    for data, cause in ((zstd_start, "zstd"), (gzip.compress(bytes(2**21)), "larger than 1 MiB")):
         assert cause in run_failing(capsys, 1, "explain", "--file", str(save(tmp_path / "x", data)))
 
 
@@ -63,18 +64,23 @@ def test_request_with_trailing_bytes_is_recognized_without_a_handshake():
     assert connection.client.port == 22900
     assert exchange.api_key == ApiKey.API_VERSIONS
     assert exchange.answer is not None
-    anonymous = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102"), bytes.fromhex("0000000a 00000009 0000 00000000")
-    assert list_frame_pairs(read_capture(BUNDLED, build_packets(anonymous)[FIRST_REQUEST:])) == [anonymous]
+
+    # ApiVersions v0 with a null client id and two trailing bytes, and its empty response.
+    request = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102")
+    response = bytes.fromhex("0000000a 00000009 0000 00000000")
+    packets = build_packets([request, response])[FIRST_REQUEST:]
+    assert list_frame_pairs(read_capture(BUNDLED, packets)) == [(request, response)]
 
 
 def test_declared_header_version_is_used():
     schemas = SchemaSet.bundled().overlaid(DATA / "header-versions")
+    # A Ping request whose header has the client instance id as a tagged field of 16 bytes.
     frame = bytes.fromhex("00000024 03e9 0000 00000007 00026d65 010010 0102030405060708090a0b0c0d0e0f10 0000000700")
     request = schemas.decode_request(frame)
     assert request.header_version == 3
     assert request.header.client_instance_id.bytes == bytes(range(1, 17))
     assert "client_instance_id" in str(schemas.explain_request(frame))
-    assert schemas.decode_request(schemas.encode_request(request.body, 0)).body == request.body
+    assert schemas.decode_request(schemas.encode_request(request.body, version=0)).body == request.body
     assert list_frame_pairs(read_input(schemas, [frame])) == [(frame, None)]
 
 

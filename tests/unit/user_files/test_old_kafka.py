@@ -26,6 +26,7 @@ SEGMENT_NAME = f"{0:020}.log"
 
 def test_every_message_format_and_codec_is_decoded():
     records = [record for batch in iter_batches(SEGMENT, legacy=True) for record in batch]
+    # Each format and codec has two groups of three records, each with an offset gap. Format 0 has no timestamps.
     assert [record.offset for record in records] == [offset for offset in range(96) if offset % 4 != 2]
     assert [record.timestamp for record in records] == [-1] * 24 + [1000, 3000, 2000, 77, 77, 77] * 8
     assert [record.value for record in records[::6]] == [b"none", b"gzip", b"snappy", b"lz4"] * 3
@@ -46,6 +47,7 @@ def test_explanation_covers_every_message_format():
 @pytest.mark.parametrize(
     ("data", "verdict"),
     [(SEGMENT[:40], "drops the 7 bytes from byte 33"), (SEGMENT[:65].replace(b"none", b"nine"), "valid batches")],
+    ids=["truncated second message", "invalid checksum of the first message"],
 )
 def test_real_damage_is_still_reported(data, verdict, tmp_path, capsys):
     assert main(["dump-log", str(save(tmp_path / SEGMENT_NAME, data))]) == 1
@@ -54,7 +56,10 @@ def test_real_damage_is_still_reported(data, verdict, tmp_path, capsys):
 
 def test_offsets_decoder_shows_commits_and_tombstones(tmp_path, capsys):
     key = encode_coordinator_key(BUNDLED, OffsetCommitKey(group="g", topic="t", partition=2))
-    records = [Record(encode_versioned(BUNDLED, OffsetCommitValue(offset=5), 0), key=key), Record(key=key, offset=1)]
+    records = [
+        Record(encode_versioned(BUNDLED, OffsetCommitValue(offset=5), version=0), key=key),
+        Record(key=key, offset=1),
+    ]
     segment = save(tmp_path / SEGMENT_NAME, encode_batch(records))
     line_prefix = '| key: {"type":"1","data":{"group":"g","topic":"t","partition":2}} payload: '
     assert run(capsys, "dump-log", "--offsets-decoder", "--skip-record-metadata", segment).splitlines()[-2:] == [
@@ -85,10 +90,11 @@ def test_each_removed_version_is_explained_but_not_served():
             assert LABEL in explanation.subject
             with pytest.raises(DecodeError):
                 BUNDLED.decode_request(frame)
-    assert not is_removed(ApiKey.PRODUCE, 3)
+    assert not is_removed(ApiKey.PRODUCE, version=3)
 
 
 def test_request_whose_header_has_no_client_id_is_decoded(capsys):
+    # The length, API key, version, correlation id and broker id.
     assert main(["decode", "--request-frame", "0000000c 0007 0000 00000009 00000005"]) == 0
     printed = capsys.readouterr()
     assert json.loads(printed.out)["body"] == {"brokerId": 5}

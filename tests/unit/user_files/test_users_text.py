@@ -10,6 +10,7 @@ from mockcontroller.command import every_fault
 from mockcontroller.failure_points.redaction import Redactor
 from tests.unit.user_files.samples import DATA
 
+# Prints a password and its arguments, sends ApiVersions v0, and fails if no response arrives.
 CLIENT_SCRIPT = """
 import socket, sys
 print("wonderland", *sys.argv[2:])

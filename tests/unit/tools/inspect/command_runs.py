@@ -10,6 +10,7 @@ Capture = pytest.CaptureFixture[str]
 
 NAME = "UnregisterControllerRequest"
 FRAME = "00000012005e00000000000700026d65000000270600"
+"""Version 0 of that request for node 9990, with correlation id 7 and client id "me"."""
 
 
 def run_failing(capsys: Capture, expected_code: int, *arguments: str) -> str:

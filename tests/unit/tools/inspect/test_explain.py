@@ -35,7 +35,7 @@ def test_request_is_recognized_from_arguments_or_a_file(capsys: Capture) -> None
 @pytest.mark.parametrize("name", ["tcpdump-x.txt", "wireshark-follow.txt"])
 def test_single_exchange_is_shown_in_full(capsys: Capture, name: str) -> None:
     request = kafkaproto.explain_request(REQUEST)
-    response = kafkaproto.explain_response(RESPONSE, ApiKey.UNREGISTER_CONTROLLER, 0)
+    response = kafkaproto.explain_response(RESPONSE, ApiKey.UNREGISTER_CONTROLLER, version=0)
     assert run(capsys, "explain", "--file", DUMPS / name) == f"{request}\n\n{response}\n"
     output = json.loads(run(capsys, "explain", "--file", DUMPS / name, "--format", "json"))
     assert output == {"request": request.to_json(), "answer": response.to_json()}
@@ -53,9 +53,11 @@ def test_lone_response_lists_a_command_for_each_matching_api(capsys: Capture) ->
 
 
 def test_suggested_commands_omit_long_or_secret_data(capsys: Capture) -> None:
-    long_frame = kafkaproto.encode_response(MetadataResponse(cluster_id="c" * 60), 12, correlation_id=7).hex()
+    long_frame = kafkaproto.encode_response(MetadataResponse(cluster_id="c" * 60), version=12, correlation_id=7).hex()
     assert "explain --response-frame Metadata 12 DATA\n" in run(capsys, "explain", long_frame)
-    secret_frame = kafkaproto.encode_response(SaslAuthenticateResponse(auth_bytes=b"v=x"), 1, correlation_id=7).hex()
+    secret_frame = kafkaproto.encode_response(
+        SaslAuthenticateResponse(auth_bytes=b"v=x"), version=1, correlation_id=7
+    ).hex()
     assert "explain --response-frame SaslAuthenticate 1 DATA\n" in run(capsys, "explain", secret_frame)
 
 

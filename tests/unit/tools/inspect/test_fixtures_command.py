@@ -255,7 +255,7 @@ def test_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
 @pytest.mark.parametrize("length", [126, 127])
 def test_records_have_vectors_on_both_sides_of_a_two_byte_length(generated, length):
     body = find_valid_vector(generated["requests/ProduceRequest.json"], f"length-{length}", version=9)["body"]
-    request = BUNDLED.decode("ProduceRequest", 9, bytes.fromhex(body))
+    request = BUNDLED.decode("ProduceRequest", version=9, data=bytes.fromhex(body))
     assert len(request.topic_data[0].partition_data[0].records) == length
 
 

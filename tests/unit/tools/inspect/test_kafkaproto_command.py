@@ -22,6 +22,8 @@ from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_fail
 
 BODY = "0000270600"
 COMMAND = [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command"]
+FAILURE = 1
+USAGE_ERROR = 2
 SIGPIPE_EXIT_CODE = 141
 
 
@@ -111,7 +113,7 @@ def test_request_frame_round_trips(capsys: Capture) -> None:
 @pytest.mark.parametrize("key", ["94", "UnregisterController", "UnregisterControllerResponse"])
 def test_response_frame_is_selected_by_key_or_name(capsys: Capture, key: str) -> None:
     frame = kafkaproto.encode_response(
-        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), 0, correlation_id=7
+        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), version=0, correlation_id=7
     )
     assert main(["decode", "--response-frame", key, "0", frame.hex()]) == 0
     assert json.loads(capsys.readouterr().out)["body"]["errorCode"] == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
@@ -120,11 +122,11 @@ def test_response_frame_is_selected_by_key_or_name(capsys: Capture, key: str) ->
 
 
 def test_response_is_encoded_as_a_frame(capsys: Capture) -> None:
-    value = json.dumps(kafkaproto.to_json(UnregisterControllerResponse(), 0))
+    value = json.dumps(kafkaproto.to_json(UnregisterControllerResponse(), version=0))
     arguments = ["--frame", "--correlation-id", "7", "--base64"]
     assert main(["encode", "UnregisterControllerResponse", "0", value, *arguments]) == 0
     frame = base64.b64decode(capsys.readouterr().out)
-    assert kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, 0).correlation_id == 7
+    assert kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0).correlation_id == 7
 
 
 def test_raw_output_is_the_bytes() -> None:
@@ -156,7 +158,7 @@ def test_explain_exits_with_1_only_for_invalid_bytes(capsys: Capture) -> None:
 
 
 def test_explain_prints_the_same_as_the_library(capsys: Capture) -> None:
-    view = kafkaproto.explain(NAME, 0, bytes.fromhex(BODY))
+    view = kafkaproto.explain(NAME, version=0, data=bytes.fromhex(BODY))
     assert main(["explain", NAME, "0", BODY]) == 0
     assert capsys.readouterr().out == f"{view}\n"
     assert main(["explain", NAME, "0", BODY, "--format", "json"]) == 0
@@ -188,7 +190,7 @@ def test_full_option_shows_long_values_completely(capsys: Capture) -> None:
     ],
 )
 def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, arguments: list[str], text: str) -> None:
-    assert text in run_failing(capsys, 1, *arguments)
+    assert text in run_failing(capsys, FAILURE, *arguments)
 
 
 @pytest.mark.parametrize(
@@ -221,18 +223,18 @@ def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, argumen
     ],
 )
 def test_usage_error_prints_one_line_and_exits_with_2(capsys: Capture, arguments: list[str], text: str) -> None:
-    assert text in run_failing(capsys, 2, *arguments)
+    assert text in run_failing(capsys, USAGE_ERROR, *arguments)
 
 
 def test_missing_data_on_a_terminal_is_a_usage_error(capsys: Capture, monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = Stdin(b"")
     monkeypatch.setattr(terminal, "isatty", lambda: True, raising=False)
     monkeypatch.setattr(sys, "stdin", terminal)
-    assert "no DATA is given" in run_failing(capsys, 2, "decode", NAME, "0")
+    assert "no DATA is given" in run_failing(capsys, USAGE_ERROR, "decode", NAME, "0")
 
 
 def test_error_escapes_control_characters_of_the_input(capsys: Capture) -> None:
-    assert "\x1b" not in run_failing(capsys, 1, "explain", "a\nb\x1b[2J", "0", "00")
+    assert "\x1b" not in run_failing(capsys, FAILURE, "explain", "a\nb\x1b[2J", "0", "00")
 
 
 @pytest.mark.parametrize(

@@ -17,6 +17,8 @@ from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_fail
 
 DEFINITION_COUNT = 286
 HEADER_LINES = 1
+FAILURE = 1
+USAGE_ERROR = 2
 
 
 @pytest.fixture
@@ -107,21 +109,19 @@ def test_diff_lists_the_additions_of_an_overlay(capsys: Capture) -> None:
 def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture, tmp_path: Path) -> None:
     before = tmp_path / "a"
     after = tmp_path / "b"
-    for directory, fields in (
-        (
-            before,
-            (build_field("First"), build_field("Second"), build_field("Gone", "string"), build_field("Kind", "int8")),
-        ),
-        (
-            after,
-            (
-                build_field("Second"),
-                build_field("First"),
-                build_field("Kind", "int16"),
-                build_field("New", "bool", "1+", default="true"),
-            ),
-        ),
-    ):
+    old_fields = [
+        build_field("First"),
+        build_field("Second"),
+        build_field("Gone", "string"),
+        build_field("Kind", "int8"),
+    ]
+    new_fields = [
+        build_field("Second"),
+        build_field("First"),
+        build_field("Kind", "int16"),
+        build_field("New", "bool", "1+", default="true"),
+    ]
+    for directory, fields in ((before, old_fields), (after, new_fields)):
         directory.mkdir()
         (directory / "Sample.json").write_text(dump_definition(build_definition(*fields)))
     (after / "More.json").write_text(dump_definition({**build_definition(), "name": "More"}))
@@ -143,8 +143,10 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
 
 
 def test_diff_of_an_unknown_source_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
-    assert 'a path, or "bundled"' in run_failing(capsys, 2, "schemas", "diff", "bundled", str(tmp_path / "none"))
-    assert "no overlay 'none'" in run_failing(capsys, 2, "schemas", "diff", "bundled", "bundled+none")
+    assert 'a path, or "bundled"' in run_failing(
+        capsys, USAGE_ERROR, "schemas", "diff", "bundled", str(tmp_path / "none")
+    )
+    assert "no overlay 'none'" in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", "bundled+none")
 
 
 @pytest.mark.parametrize("option_first", [True, False])
@@ -187,14 +189,14 @@ def test_overlay_option_applies_a_bundled_overlay(capsys: Capture) -> None:
 
 def test_invalid_definition_reports_file_line_field_and_rule(capsys: Capture, definitions: Path) -> None:
     (definitions / "Sample.json").write_text(dump_definition(build_definition(build_field("Number", "int33"))))
-    assert run_failing(capsys, 1, "--schemas", str(definitions), "schemas", "list") == (
+    assert run_failing(capsys, FAILURE, "--schemas", str(definitions), "schemas", "list") == (
         "definitions/Sample.json:8: Sample.Number: unknown type 'int33', int32 is meant?"
     )
 
 
 def test_trailing_comma_is_reported(capsys: Capture, definitions: Path) -> None:
     (definitions / "Sample.json").write_text('{\n "name": "Sample",\n}\n')
-    error = run_failing(capsys, 1, "--schemas", str(definitions), "decode", "Sample", "0", "00")
+    error = run_failing(capsys, FAILURE, "--schemas", str(definitions), "decode", "Sample", "0", "00")
     assert error == "definitions/Sample.json:2: not JSON: a comma with nothing after it"
 
 
@@ -202,7 +204,7 @@ def test_conflicting_sources_are_both_reported(capsys: Capture, tmp_path: Path) 
     for name in ("a", "b"):
         shutil.copytree(bundled_directory() / "raft", tmp_path / name)
     error = run_failing(
-        capsys, 1, "--schemas", str(tmp_path / "a"), "--schemas", str(tmp_path / "b"), "schemas", "list"
+        capsys, FAILURE, "--schemas", str(tmp_path / "a"), "--schemas", str(tmp_path / "b"), "schemas", "list"
     )
     assert "b/" in error
     assert "is defined in a/" in error

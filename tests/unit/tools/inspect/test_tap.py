@@ -50,7 +50,7 @@ async def receive_exactly(stream: trio.SocketStream, size: int) -> bytes:
 
 
 async def receive_frame(stream: trio.SocketStream) -> bytes:
-    head = await receive_exactly(stream, 4)
+    head = await receive_exactly(stream, size=4)
     return head + await receive_exactly(stream, int.from_bytes(head, "big"))
 
 
@@ -77,7 +77,7 @@ class RecordingTap:
 
 async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nursery) -> None:
     """The node given by ``--to`` gets the tap's own address, and any other node gets a new port."""
-    empty_response = kafkaproto.encode_response(MetadataResponse(), 12, correlation_id=7)
+    empty_response = kafkaproto.encode_response(MetadataResponse(), version=12, correlation_id=7)
 
     async def serve_second(stream: trio.SocketStream) -> None:
         async with stream:
@@ -88,19 +88,19 @@ async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nurse
         await receive_frame(stream)
         addresses = [Address("localhost", stream.socket.getsockname()[1]), second_address]
         brokers = [
-            MetadataResponseBroker(node_id=number, host=address.host, port=address.port)
-            for number, address in enumerate(addresses)
+            MetadataResponseBroker(node_id=node_id, host=address.host, port=address.port)
+            for node_id, address in enumerate(addresses)
         ]
-        response = kafkaproto.encode_response(MetadataResponse(brokers=brokers), 12, correlation_id=7)
+        response = kafkaproto.encode_response(MetadataResponse(brokers=brokers), version=12, correlation_id=7)
         for position in range(len(response)):
             await stream.send_all(response[position : position + 1])
 
     second_address = await start_node(nursery, serve_second)
     tapped = RecordingTap(nursery)
-    request_frame = encode_request(MetadataRequest(), 12, correlation_id=7)
+    request_frame = encode_request(MetadataRequest(), version=12, correlation_id=7)
     async with tapped.connect(await start_node(nursery, serve_first)) as client:
         await client.send_all(request_frame)
-        body = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, 12).body
+        body = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, version=12).body
         assert isinstance(body, MetadataResponse)
         first_proxy, second_proxy = (Address(broker.host, broker.port) for broker in body.brokers)
         assert first_proxy == Address(*client.socket.getpeername())
@@ -116,7 +116,7 @@ async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nurse
     (saved_request, response), second_exchange = list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
     assert saved_request == request_frame
     assert response is not None
-    assert str(second_address.port) in str(kafkaproto.decode_response(response, ApiKey.METADATA, 12).body)
+    assert str(second_address.port) in str(kafkaproto.decode_response(response, ApiKey.METADATA, version=12).body)
     assert second_exchange == (request_frame, empty_response)
 
 
@@ -126,19 +126,19 @@ async def test_requests_without_a_response_are_reported(nursery: trio.Nursery) -
     async def serve(stream: trio.SocketStream) -> None:
         for _ in range(2):
             await receive_frame(stream)
-        await stream.send_all(kafkaproto.encode_response(MetadataResponse(), 12, correlation_id=2))
+        await stream.send_all(kafkaproto.encode_response(MetadataResponse(), version=12, correlation_id=2))
         await receive_frame(stream)
         await stream.aclose()
 
     tapped = RecordingTap(nursery)
     async with tapped.connect(await start_node(nursery, serve)) as client:
         await client.send_all(
-            encode_request(ProduceRequest(acks=0), 9, correlation_id=1)
-            + encode_request(MetadataRequest(), 12, correlation_id=2)
+            encode_request(ProduceRequest(acks=0), version=9, correlation_id=1)
+            + encode_request(MetadataRequest(), version=12, correlation_id=2)
         )
         await receive_frame(client)
         assert tapped.exchanges == ["1 PRODUCE without response", "2 METADATA with response"]
-        await client.send_all(encode_request(MetadataRequest(), 12, correlation_id=3))
+        await client.send_all(encode_request(MetadataRequest(), version=12, correlation_id=3))
         assert await client.receive_some() == b""
     assert tapped.exchanges[2:] == ["3 METADATA without response"]
 
@@ -155,7 +155,7 @@ async def test_pending_request_is_reported_when_the_tap_stops(nursery: trio.Nurs
     async with trio.open_nursery() as tap_nursery:
         tapped = RecordingTap(tap_nursery)
         async with tapped.connect(server) as client:
-            await client.send_all(encode_request(MetadataRequest(), 12, correlation_id=2))
+            await client.send_all(encode_request(MetadataRequest(), version=12, correlation_id=2))
             await request_received.wait()
             tap_nursery.cancel_scope.cancel()
     assert tapped.exchanges == ["1 METADATA without response"]
@@ -207,17 +207,19 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
     async def respond(stream):
         for _ in range(50):
             await receive_frame(stream)
-            number = kafkaproto.decode_request(await receive_frame(stream)).correlation_id
-            await stream.send_all(kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=number))
+            correlation_id = kafkaproto.decode_request(await receive_frame(stream)).correlation_id
+            await stream.send_all(
+                kafkaproto.encode_response(HeartbeatResponse(), version=4, correlation_id=correlation_id)
+            )
         await trio.sleep_forever()
 
     tapped = RecordingTap(nursery)
     earlier = [tracked for tracked in gc.get_objects() if type(tracked) is Conversation]
     async with tapped.connect(await start_node(nursery, respond)) as client:
-        for number in range(0, 100, 2):
+        for correlation_id in range(0, 100, 2):
             await client.send_all(
-                encode_request(ProduceRequest(acks=0), 9, correlation_id=number)
-                + encode_request(HeartbeatRequest(), 4, number + 1)
+                encode_request(ProduceRequest(acks=0), version=9, correlation_id=correlation_id)
+                + encode_request(HeartbeatRequest(), version=4, correlation_id=correlation_id + 1)
             )
             await receive_frame(client)
         await trio.testing.wait_all_tasks_blocked()
@@ -231,8 +233,8 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
 @pytest.mark.parametrize("name", PROXY_HEADERS)
 async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: trio.Nursery, name: str) -> None:
     header, original_client = PROXY_HEADERS[name]
-    sent = header + encode_request(HeartbeatRequest(), 4, correlation_id=7)
-    response = kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=7)
+    sent = header + encode_request(HeartbeatRequest(), version=4, correlation_id=7)
+    response = kafkaproto.encode_response(HeartbeatResponse(), version=4, correlation_id=7)
 
     async def serve(stream: trio.SocketStream) -> None:
         async with stream:
@@ -251,25 +253,29 @@ async def test_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: 
     assert list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
 
 
-@pytest.mark.parametrize("size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])
-@pytest.mark.parametrize("probes", [1, 3])
-async def test_addresses_are_rewritten_after_an_unrecognized_request(nursery, probes, size):
-    sent = PROBE * probes + encode_request(MetadataRequest(topics=[]), 1, correlation_id=2)
+@pytest.mark.parametrize("chunk_size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])
+@pytest.mark.parametrize("probe_count", [1, 3])
+async def test_addresses_are_rewritten_after_an_unrecognized_request(nursery, probe_count, chunk_size):
+    sent = PROBE * probe_count + encode_request(MetadataRequest(topics=[]), version=1, correlation_id=2)
 
     async def respond(stream):
         async with stream:
             assert await receive_exactly(stream, len(sent)) == sent
             broker = MetadataResponseBroker(host=HOST, port=stream.socket.getsockname()[1])
-            await stream.send_all(kafkaproto.encode_response(MetadataResponse(brokers=[broker]), 1, correlation_id=2))
+            await stream.send_all(
+                kafkaproto.encode_response(MetadataResponse(brokers=[broker]), version=1, correlation_id=2)
+            )
 
     tapped = RecordingTap(nursery)
     async with tapped.connect(await start_node(nursery, respond)) as client:
-        for start in range(0, len(sent), size):
-            await client.send_all(sent[start : start + size])
+        for start in range(0, len(sent), chunk_size):
+            await client.send_all(sent[start : start + chunk_size])
             await trio.testing.wait_all_tasks_blocked()
-        (broker,) = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, 1).body.brokers
+        (broker,) = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, version=1).body.brokers
         assert broker.port == client.socket.getpeername()[1]
         assert await client.receive_some() == b""
     await trio.testing.wait_all_tasks_blocked()
     assert tapped.exchanges == ["1 METADATA with response"]
-    assert tapped.notes == [f"connection 1: {len(PROBE) * probes} bytes belong to no recognizable request or response"]
+    assert tapped.notes == [
+        f"connection 1: {len(PROBE) * probe_count} bytes belong to no recognizable request or response"
+    ]

@@ -33,7 +33,13 @@ from tests.unit.client.scripted import (
     serve_over_tcp,
 )
 
+# The lowest and highest version of each API.
 CONFIG_APIS = {ApiKey.DESCRIBE_CONFIGS: (1, 4), ApiKey.INCREMENTAL_ALTER_CONFIGS: (0, 1)}
+_LISTING_APIS = {ApiKey.LIST_GROUPS: (0, 5), ApiKey.LIST_CONFIG_RESOURCES: (0, 1)}
+
+_CONTROLLER_ID = 3000
+_FIRST_BROKER_ID = 1
+_SECOND_BROKER_ID = 2
 
 
 def make_describe_handler(
@@ -77,13 +83,24 @@ class Cluster:
     def __init__(self, controller: ScriptedNode, brokers: list[ScriptedNode], addresses: list[Address]) -> None:
         self.controller = controller
         self.first_broker, self.second_broker = brokers
-        controller_address, first_address, second_address = addresses
+        controller_address, first_address, _ = addresses
         self.at_controller = ("--bootstrap-controller", str(controller_address))
         self.at_broker = ("--bootstrap-server", str(first_address))
-        controller.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(3000, (3000, controller_address))
+        self._install_default_handlers(*addresses)
+
+    def _install_default_handlers(
+        self, controller_address: Address, first_address: Address, second_address: Address
+    ) -> None:
+        """Make the nodes list the cluster and two topics, report no configs, and accept every change."""
+        controller = self.controller
+        brokers = (self.first_broker, self.second_broker)
+        controller.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
+            _CONTROLLER_ID, (_CONTROLLER_ID, controller_address)
+        )
+        broker_endpoints = [(_FIRST_BROKER_ID, first_address), (_SECOND_BROKER_ID, second_address)]
         for broker in brokers:
             broker.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
-                1, (1, first_address), (2, second_address), endpoint_type=BROKER_ENDPOINTS
+                _FIRST_BROKER_ID, *broker_endpoints, endpoint_type=BROKER_ENDPOINTS
             )
             broker.handlers[ApiKey.METADATA] = MetadataResponse(
                 topics=[MetadataResponseTopic(name=name) for name in ("b", "a")]
@@ -96,11 +113,6 @@ class Cluster:
 @pytest.fixture
 def nodes() -> Iterator[Cluster]:
     controller = ScriptedNode(apis={**CONTROLLER_APIS, **CONFIG_APIS})
-    brokers = [
-        ScriptedNode(
-            apis={**BROKER_APIS, **CONFIG_APIS, ApiKey.LIST_GROUPS: (0, 5), ApiKey.LIST_CONFIG_RESOURCES: (0, 1)}
-        )
-        for _ in range(2)
-    ]
+    brokers = [ScriptedNode(apis={**BROKER_APIS, **CONFIG_APIS, **_LISTING_APIS}) for _ in range(2)]
     with serve_over_tcp(controller, *brokers) as addresses:
         yield Cluster(controller, brokers, addresses)

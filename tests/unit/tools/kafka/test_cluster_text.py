@@ -10,7 +10,7 @@ from kafkaproto.tools.kafka.cluster_text import api_versions_lines, endpoints_ta
 
 
 def test_controller_table_has_no_state_column() -> None:
-    nodes = [Node(3000, "127.0.0.1", 45503), Node(-1, "a", 1)]
+    nodes = [Node(id=3000, host="127.0.0.1", port=45503), Node(id=-1, host="a", port=1)]
     assert list(endpoints_table(nodes, controllers=True)) == [
         "ID         HOST      PORT       RACK       ENDPOINT_TYPE  ",
         "3000       127.0.0.1 45503      null       controller     ",
@@ -20,7 +20,10 @@ def test_controller_table_has_no_state_column() -> None:
 
 def test_broker_table_shows_rack_and_state() -> None:
     """Columns of hosts and racks follow the longest value, even below the width of their header."""
-    nodes = [Node(1, "abc", 9092, rack="r", is_fenced=False), Node(2, "b", 9092, rack=None, is_fenced=True)]
+    nodes = [
+        Node(id=1, host="abc", port=9092, rack="r", is_fenced=False),
+        Node(id=2, host="b", port=9092, rack=None, is_fenced=True),
+    ]
     assert list(endpoints_table(nodes, controllers=False)) == [
         "ID         HOST PORT       RACK STATE      ENDPOINT_TYPE  ",
         "1          abc 9092       r unfenced   broker         ",
@@ -34,8 +37,10 @@ def test_empty_table_has_a_wide_host_column() -> None:
 
 
 def format_api_versions(apis: Mapping[int, tuple[int, int]]) -> list[str]:
-    versions = NodeApiVersions({key: ApiRange(*version_range) for key, version_range in apis.items()}, {}, {}, -1)
-    return list(api_versions_lines(Node(1, "h", 9, rack="r", is_fenced=True), versions))
+    versions = NodeApiVersions(
+        {key: ApiRange(*version_range) for key, version_range in apis.items()}, {}, {}, finalized_features_epoch=-1
+    )
+    return list(api_versions_lines(Node(id=1, host="h", port=9, rack="r", is_fenced=True), versions))
 
 
 def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
@@ -85,5 +90,5 @@ def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
 
 def test_unreachable_node_takes_one_line() -> None:
     error = NodeUnreachableError(Address("h", 9), "line\nbreak\x1b[31m")
-    (line,) = api_versions_lines(Node(1, "h", 9), error)
+    (line,) = api_versions_lines(Node(id=1, host="h", port=9), error)
     assert line == "h:9 (id: 1 rack: null isFenced: false) -> ERROR: can't reach h:9: line break [31m"

@@ -186,7 +186,7 @@ def test_unregistering_prints_a_confirmation(
         (
             "unregister-controller",
             ApiKey.UNREGISTER_CONTROLLER,
-            build_unregister_controller_response(999, None),
+            build_unregister_controller_response(code=999, message=None),
             "ERROR_999 (999)",
         ),
     ],

@@ -132,7 +132,7 @@ def test_describe_fails_for_an_unknown_node(mock: MockController, tmp_path: Path
 
 
 def test_unknown_levels_are_shown_by_number() -> None:
-    (line,) = description_lines(NodeApiVersions({}, {"metadata.version": (7, 99)}, {}, -1))
+    (line,) = description_lines(NodeApiVersions({}, {"metadata.version": (7, 99)}, {}, finalized_features_epoch=-1))
     assert "SupportedMinVersion: 3.3-IV3 " in line
     assert "SupportedMaxVersion: UNKNOWN 99 " in line
     assert line.endswith("FinalizedVersionLevel: UNKNOWN 0        Epoch: -")
@@ -151,12 +151,8 @@ def test_d2_blocked_upgrade_succeeds_after_decommissioning(mock: MockController)
         assert "controller 9990 supports only level 7 to 25" in reason
         assert "kafka-cluster decommission-controller --controller-id 9990" in reason
 
-    assert (
-        kafka_cluster.main(
-            ["decommission-controller", "--bootstrap-controller", mock.bootstrap, "--controller-id", "9990"]
-        )
-        == 0
-    )
+    decommission = ["decommission-controller", "--bootstrap-controller", mock.bootstrap, "--controller-id", "9990"]
+    assert kafka_cluster.main(decommission) == 0
 
     # A dry run now succeeds, and writes nothing.
     before = mock.records

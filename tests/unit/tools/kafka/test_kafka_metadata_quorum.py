@@ -24,9 +24,15 @@ DIRECTORY_A = uuid.UUID(int=1)
 DIRECTORY_B = uuid.UUID(int=2**127)
 UNREGISTER_HINT = "kafka-cluster unregister-controller --id"
 
-LEADER = Replica(1, DIRECTORY_A, log_end_offset=100, last_fetch_timestamp=5000, last_caught_up_timestamp=5000)
-SLOW_FOLLOWER = Replica(2, NO_DIRECTORY, log_end_offset=90, last_fetch_timestamp=4900, last_caught_up_timestamp=4800)
-UNSEEN_FOLLOWER = Replica(3, DIRECTORY_B, log_end_offset=-1, last_fetch_timestamp=-1, last_caught_up_timestamp=-1)
+LEADER = Replica(
+    replica_id=1, directory_id=DIRECTORY_A, log_end_offset=100, last_fetch_timestamp=5000, last_caught_up_timestamp=5000
+)
+SLOW_FOLLOWER = Replica(
+    replica_id=2, directory_id=NO_DIRECTORY, log_end_offset=90, last_fetch_timestamp=4900, last_caught_up_timestamp=4800
+)
+UNSEEN_FOLLOWER = Replica(
+    replica_id=3, directory_id=DIRECTORY_B, log_end_offset=-1, last_fetch_timestamp=-1, last_caught_up_timestamp=-1
+)
 
 
 def run_at(mock: MockController | MockCluster, *arguments: str) -> in_process.RunResult:
@@ -128,7 +134,7 @@ def test_help_succeeds_and_explains_both_steps_of_a_removal() -> None:
 
 def test_removed_voter_stays_registered_and_cannot_be_removed_twice(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES)
-    directory = _find_directory_id(cluster, 3001)
+    directory = _find_directory_id(cluster, voter_id=3001)
     code, out, _ = run_at(cluster, "remove-controller", "-i", "3001", "-d", directory)
     assert code == 0
     assert out == f"Removed KRaft controller 3001 with directory id {directory}\n"
@@ -142,7 +148,7 @@ def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
     make_mock_cluster: MakeMockCluster,
 ) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES, register=["3003=4.4"], voters="3000,3001,3003")
-    directory = _find_directory_id(cluster, 3003)
+    directory = _find_directory_id(cluster, voter_id=3003)
     code, out, err = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
     assert code == 0
     assert err == ""
@@ -183,7 +189,7 @@ def test_failed_removal_skips_the_unregistration_and_gives_a_hint(make_mock_clus
 
 def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003")
-    directory = _find_directory_id(cluster, 3003)
+    directory = _find_directory_id(cluster, voter_id=3003)
     result = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
     text = _get_error_line(result)
     assert result.out == f"Removed KRaft controller 3003 with directory id {directory}\n"
@@ -203,7 +209,13 @@ def test_voter_stays_removed_if_unregistration_is_unsupported(make_mock_cluster:
     ):
         old_cluster = make_mock_cluster(nodes=nodes, **options)  # type: ignore[arg-type]
         result = run_at(
-            old_cluster, "remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, 3001), "--unregister"
+            old_cluster,
+            "remove-controller",
+            "-i",
+            "3001",
+            "-d",
+            _find_directory_id(old_cluster, voter_id=3001),
+            "--unregister",
         )
         assert phrase in _get_error_line(result)
         assert result.out.startswith("Removed KRaft controller 3001")
@@ -216,7 +228,7 @@ def _find_last_voters(mock: MockCluster) -> VotersRecord:
 
 def test_active_controller_is_removed_but_stays_registered(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES)
-    directory = _find_directory_id(cluster, 3000)
+    directory = _find_directory_id(cluster, voter_id=3000)
     result = run_at(cluster, "remove-controller", "-i", "3000", "-d", directory, "--unregister")
     assert "INVALID_REQUEST (42)" in _get_error_line(result)
     assert result.out.startswith("Removed KRaft controller 3000")
@@ -238,7 +250,7 @@ def test_add_controller_adds_a_reachable_observer_once(make_mock_cluster: MakeMo
     """The tool reads the new controller's own files, and the leader connects to the address in them."""
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3002")
     address = cluster.nodes[3001].bootstrap
-    _write_controller_files(tmp_path, 3001, f"CONTROLLER://{address}", DIRECTORY_A)
+    _write_controller_files(tmp_path, node_id=3001, listener=f"CONTROLLER://{address}", directory_id=DIRECTORY_A)
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
     description = (
         f"controller 3001 with directory id {uuid_to_text(DIRECTORY_A)} and endpoints: CONTROLLER://{address}\n"
@@ -250,7 +262,7 @@ def test_add_controller_adds_a_reachable_observer_once(make_mock_cluster: MakeMo
     assert "DUPLICATE_VOTER (126)" in _get_error_line(run_at(cluster, *add))
 
     # An unreachable controller cannot be added.
-    _write_controller_files(tmp_path, 3005, "CONTROLLER://127.0.0.1:1", DIRECTORY_B)
+    _write_controller_files(tmp_path, node_id=3005, listener="CONTROLLER://127.0.0.1:1", directory_id=DIRECTORY_B)
     code, _, err = run_at(cluster, *add)
     assert code == 1
     assert err.count("REQUEST_TIMED_OUT (7)") == 2
@@ -260,7 +272,7 @@ def test_add_controller_adds_a_reachable_observer_once(make_mock_cluster: MakeMo
 
 def test_add_controller_fails_in_a_static_quorum(make_mock_controller: MakeMockController, tmp_path: Path) -> None:
     mock = make_mock_controller(quorum="static")
-    _write_controller_files(tmp_path, 3001, "CONTROLLER://127.0.0.1:1", DIRECTORY_A)
+    _write_controller_files(tmp_path, node_id=3001, listener="CONTROLLER://127.0.0.1:1", directory_id=DIRECTORY_A)
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
     assert "UNSUPPORTED_VERSION (35)" in _get_error_line(run_at(mock, *add))
 
@@ -296,7 +308,7 @@ def _write_controller_files(directory: Path, node_id: int, listener: str, direct
 def test_add_controller_rejects_invalid_files(
     file: str, line: str, replacement: str, reason: str, mock_controller: MockController, tmp_path: Path
 ) -> None:
-    _write_controller_files(tmp_path, 7, "CONTROLLER://a:1", DIRECTORY_A)
+    _write_controller_files(tmp_path, node_id=7, listener="CONTROLLER://a:1", directory_id=DIRECTORY_A)
     path = tmp_path / file
     text = path.read_text()
     assert line in text
@@ -307,7 +319,7 @@ def test_add_controller_rejects_invalid_files(
 
 
 def test_advertised_listeners_override_listeners(make_mock_controller: MakeMockController, tmp_path: Path) -> None:
-    _write_controller_files(tmp_path, 7, "CONTROLLER://:1,X://a:2", DIRECTORY_A)
+    _write_controller_files(tmp_path, node_id=7, listener="CONTROLLER://:1,X://a:2", directory_id=DIRECTORY_A)
     path = tmp_path / "server.properties"
     path.write_text(path.read_text() + "advertised.listeners=CONTROLLER://[::1]:9093\n")
     code, out, _ = run_at(make_mock_controller(), "--command-config", str(path), "add-controller", "--dry-run")
@@ -316,7 +328,7 @@ def test_advertised_listeners_override_listeners(make_mock_controller: MakeMockC
 
 
 def _build_quorum(*voters: Replica, leader_id: int = 1, observers: tuple[Replica, ...] = ()) -> QuorumInfo:
-    endpoints = {1: (RaftEndpoint("C", "::1", 9093),)}
+    endpoints = {1: (RaftEndpoint("C", "::1", port=9093),)}
     return QuorumInfo(
         leader_id, leader_epoch=4, high_watermark=90, voters=voters, observers=observers, endpoints=endpoints
     )
@@ -345,7 +357,7 @@ def test_status_shows_the_lag_behind_a_removed_leader_that_still_leads() -> None
 
 def test_control_characters_in_a_host_are_escaped_as_json() -> None:
     host = "a\x9b31m\x1b[2Jé"
-    quorum = replace(_build_quorum(LEADER), endpoints={1: (RaftEndpoint("C", host, 1),)})
+    quorum = replace(_build_quorum(LEADER), endpoints={1: (RaftEndpoint("C", host, port=1),)})
     (line,) = (line for line in status_lines("x", quorum) if line.startswith("CurrentVoters"))
     assert line.isprintable()
     (voter,) = json.loads(line.removeprefix("CurrentVoters:"))
@@ -353,7 +365,13 @@ def test_control_characters_in_a_host_are_escaped_as_json() -> None:
 
 
 def test_replication_table_is_aligned_and_lists_the_leader_first() -> None:
-    follower = Replica(22, DIRECTORY_B, log_end_offset=90, last_fetch_timestamp=4900, last_caught_up_timestamp=-1)
+    follower = Replica(
+        replica_id=22,
+        directory_id=DIRECTORY_B,
+        log_end_offset=90,
+        last_fetch_timestamp=4900,
+        last_caught_up_timestamp=-1,
+    )
     now_ms = 5003
     rows = list(replication_lines(_build_quorum(follower, LEADER), now_ms))
     assert [[part.strip() for part in row.split("\t")] for row in rows] == [
