@@ -69,7 +69,7 @@ def main() -> int:
     if options.json:
         document = {
             "python": platform.python_version(),
-            "peers": peers.find(),
+            "peers": peers.import_installed(),
             "rows": [row.as_json() for row in rows],
             "targets": verdicts,
         }

@@ -46,16 +46,42 @@ class Case:
         return len(self.data).to_bytes(4, "big") + self.data
 
 
-_METADATA = Case("c", "MetadataResponse v12, 1,000 partitions", "metadata_v12.bin", "MetadataResponse", 12)
+_METADATA = Case(
+    letter="c",
+    title="MetadataResponse v12, 1,000 partitions",
+    file="metadata_v12.bin",
+    name="MetadataResponse",
+    version=12,
+)
 MESSAGES = (
-    Case("a", "request header v2 and key 94", "unregctl_v0.bin", "UnregisterControllerRequest", 0),
-    Case("b", "ApiVersionsResponse v4", "apiversions_v4.bin", "ApiVersionsResponse", 4),
+    Case(
+        letter="a",
+        title="request header v2 and key 94",
+        file="unregctl_v0.bin",
+        name="UnregisterControllerRequest",
+        version=0,
+    ),
+    Case(letter="b", title="ApiVersionsResponse v4", file="apiversions_v4.bin", name="ApiVersionsResponse", version=4),
     _METADATA,
-    Case("d", "BrokerRegistrationRequest v4", "brokerreg_v4.bin", "BrokerRegistrationRequest", 4),
-    Case("d2", "RegisterControllerRecord v0", "regctlrec_v0.bin", "RegisterControllerRecord", 0),
+    Case(
+        letter="d",
+        title="BrokerRegistrationRequest v4",
+        file="brokerreg_v4.bin",
+        name="BrokerRegistrationRequest",
+        version=4,
+    ),
+    Case(
+        letter="d2",
+        title="RegisterControllerRecord v0",
+        file="regctlrec_v0.bin",
+        name="RegisterControllerRecord",
+        version=0,
+    ),
 )
 
-SHRUNKEN = Case("c2", "the same, one partition in ten shrunken", "", "MetadataResponse", 12)
+SHRUNKEN = Case(
+    letter="c2", title="the same, one partition in ten shrunken", file="", name="MetadataResponse", version=12
+)
 """Case ``c`` with some shorter ISRs, which break up the runs of equally shaped items that the codec reads at once."""
 
 BATCH = (_SAMPLES / "batch1000.bin").read_bytes()

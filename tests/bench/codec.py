@@ -18,11 +18,12 @@ from tests.bench.timing import Call, time_calls
 OWN = "kafkaproto"
 REFERENCE = "own reference path"
 JAVA = "Java, warm"
+_REQUEST_HEADER_VERSION = 2
 
 
 def measure_rows(rounds: int) -> Iterator[Row]:
     """Yield a decode row and an encode row for each case and baseline."""
-    installed = peers.find()
+    installed = peers.import_installed()
     missing = [peer for peer in peers.PEERS if peer not in installed]
     if missing:
         print(f"skipping codecs that are not installed: {', '.join(missing)} (see docs/performance.md)")
@@ -54,7 +55,7 @@ def _build_reference_calls(case: Case) -> peers.Pair:
     body = Codec(resolve(message_class.schema(), case.version), message_class).reference
     if not case.has_header:
         return partial(body.decode, case.data), partial(body.encode, case.message)
-    header = Codec(resolve(RequestHeader.schema(), 2), RequestHeader).reference
+    header = Codec(resolve(RequestHeader.schema(), _REQUEST_HEADER_VERSION), RequestHeader).reference
     decoded_header, _ = header.decode(case.data)
 
     def decode() -> object:

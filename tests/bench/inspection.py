@@ -51,9 +51,12 @@ TARGETS = tuple(
 )
 
 _KAFKAPROTO = str(Path(sys.executable).with_name("kafkaproto"))
+_METADATA_API_VERSION = 12
+_BATCHES_TO_FILL_A_FETCH = 4000
 
 
 def measure_rows():
+    """Yield the rows of every tool whose baseline is installed."""
     with tempfile.TemporaryDirectory() as directory:
         yield from measure_json()
         for measure in (measure_dump_log, measure_explain, measure_tap):
@@ -73,16 +76,17 @@ def _time_command(*command, environment=None):
 
 
 def measure_json():
+    """Time the conversion of a large Metadata response to and from its JSON form."""
     nodes = {"replica_nodes": [1, 2, 3], "isr_nodes": [1, 2, 3]}
     partitions = [MetadataResponsePartition(partition_index=index, **nodes) for index in range(10)]
     topics = [MetadataResponseTopic(name=f"t{n}", topic_id=uuid.uuid4(), partitions=partitions) for n in range(1000)]
     message = MetadataResponse(topics=topics)
-    text = json.dumps(kafkaproto.to_json(message, 12))
-    form = json.loads(text)
+    text = json.dumps(kafkaproto.to_json(message, _METADATA_API_VERSION))
+    json_value = json.loads(text)
     calls = {
-        "to_json": lambda: kafkaproto.to_json(message, 12),
-        "dumps": lambda: json.dumps(form),
-        "from_json": lambda: kafkaproto.from_json(MetadataResponse, 12, form),
+        "to_json": lambda: kafkaproto.to_json(message, _METADATA_API_VERSION),
+        "dumps": lambda: json.dumps(json_value),
+        "from_json": lambda: kafkaproto.from_json(MetadataResponse, _METADATA_API_VERSION, json_value),
         "loads": lambda: json.loads(text),
     }
     times = time_calls(calls, rounds=10)
@@ -91,13 +95,13 @@ def measure_json():
 
 
 def measure_dump_log(directory):
-    """A metadata log with ten records per batch. The JVM has the options of Kafka's own script."""
+    """Time both tools on a metadata log. The JVM has the options of Kafka's own script."""
     try:
         tools = KafkaTools("4.4.0")
     except KafkaUnavailable as error:
         print(f"skipping the rows that need Kafka: {error}")
         return
-    loading.write(directory, count=20_000, batch_records=10)
+    loading.write_directory(directory, record_count=20_000, records_per_batch=10)
     (segment,) = directory.glob("*/*.log")
     batches = list(iter_batches(segment.read_bytes()))
     java = [tools.java, "-Xmx256M", "-XX:+UseG1GC", "-cp", tools.distribution.classpath]
@@ -106,7 +110,7 @@ def measure_dump_log(directory):
             offset = 0
             while file.tell() < megabytes * 10**6:
                 for record_batch in batches:
-                    file.write(restamp(record_batch.raw, offset, 1))
+                    file.write(restamp(record_batch.raw, base_offset=offset, leader_epoch=1))
                     offset += record_batch.count
         options = ["--cluster-metadata-decoder", "--files", segment]
         java_s = _time_command(*java, main_class("kafka-dump-log", tools.version), *options)
@@ -115,7 +119,7 @@ def measure_dump_log(directory):
 
 
 def measure_explain(directory):
-    """tshark prints its line per packet, with its built-in Kafka dissector."""
+    """Time ``explain`` on a capture, against tshark's line per packet from its built-in Kafka dissector."""
     if shutil.which("tshark") is None:
         print("skipping the row that needs tshark")
         return
@@ -135,7 +139,7 @@ def measure_explain(directory):
 
 
 def measure_tap(directory):
-    """Consecutive fetches of single-record batches from kfake, by a client that only decodes the response."""
+    """Time fetches of single-record batches from kfake, with and without the tap."""
     kfake = programs.build_kfake(directory)
     if kfake is None:
         return
@@ -147,7 +151,7 @@ def measure_tap(directory):
             created = direct(CreateTopicsRequest(topics=[topic]), version=7)
             fetch = traffic.build_fetch_request(created.topics[0].topic_id)
             request, _, version = build_produce_exchange(build_batch(1))
-            for _ in range(4000):
+            for _ in range(_BATCHES_TO_FILL_A_FETCH):
                 direct(request, version)
 
             tapped_ms = []
@@ -164,7 +168,8 @@ def _time_fetch(send, request, count=20):
     """Return the mean milliseconds of a fetch."""
     start = time.perf_counter()
     for _ in range(count):
-        assert len(send(request, version=17).responses[0].partitions[0].records) > 10**6
+        response = send(request, version=17)
+        assert len(response.responses[0].partitions[0].records) > 10**6
     return (time.perf_counter() - start) / count * 1000
 
 
@@ -182,6 +187,7 @@ def _start_process(*command):
 
 @contextmanager
 def _connect(address):
+    """Yield a function that sends a request to this address and returns the response."""
     with socket.create_connection(address.split(":"), timeout=30) as connection, connection.makefile("rb") as file:
 
         def send(request, version):

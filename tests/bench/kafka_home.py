@@ -6,12 +6,13 @@ import sys
 import tempfile
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 from mockcontroller.real_kafka.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
 
-SIZES = (20_000, 200_000)
-BROKERS = 100
+PARTITION_COUNTS = (20_000, 200_000)
+BROKER_COUNT = 100
 ROUNDS = 3
 _COMMAND = """\
 import json, resource, sys
@@ -22,31 +23,42 @@ print(json.dumps([usage.ru_maxrss / 1024 for usage in usages]))
 """
 
 
-def measure(directory, *options):
-    """The seconds of wall time, and the peak MB of Python and of Java."""
+class Usage(NamedTuple):
+    """The wall time and the peak memory of one plan."""
+
+    seconds: float
+    python_mb: float
+    java_mb: float
+
+
+def measure_plan(directory, *options):
+    """Plan an upgrade in a new process, and return its resource usage."""
     arguments = ["plan", "--from", directory, "--release-version", "4.4", "--format", "json", *options]
     start = time.perf_counter()
     result = subprocess.run([sys.executable, "-c", _COMMAND, *arguments], capture_output=True, text=True, check=True)
     seconds = time.perf_counter() - start
     report, memory = map(json.loads, result.stdout.splitlines())
     assert not any(" rejects " in blocker for blocker in report["blockers"]), "a replay that ends early would be fast"
-    return seconds, *memory
+    return Usage(seconds, *memory)
 
 
 def main():
+    """Print the fastest run of each kind for each cluster size."""
     home = KafkaDistribution.fetch("4.4.0").folder
-    for partitions in SIZES:
+    for partition_count in PARTITION_COUNTS:
         with tempfile.TemporaryDirectory() as directory:
-            outdated_cluster.write(Path(directory), partitions, BROKERS, gone=frozenset())
+            outdated_cluster.write_directory(
+                Path(directory), partition_count=partition_count, broker_count=BROKER_COUNT, gone_ids=frozenset()
+            )
             plain_runs = []
             java_runs = []
             for _ in range(ROUNDS):
-                plain_runs.append(measure(directory))
-                java_runs.append(measure(directory, "--kafka-home", home))
+                plain_runs.append(measure_plan(directory))
+                java_runs.append(measure_plan(directory, "--kafka-home", home))
         plain_s, plain_mb, _ = min(plain_runs)
         seconds, python_mb, java_mb = min(java_runs)
         print(
-            f"{partitions:>7,} partitions: {seconds:.1f} s against {plain_s:.1f} s ({seconds / plain_s:.1f}×); "
+            f"{partition_count:>7,} partitions: {seconds:.1f} s against {plain_s:.1f} s ({seconds / plain_s:.1f}×); "
             f"{python_mb:.0f} MB and Java's {java_mb:.0f} MB against {plain_mb:.0f} MB "
             f"({(python_mb + java_mb) / plain_mb:.1f}×)"
         )

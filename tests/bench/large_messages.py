@@ -4,7 +4,9 @@ import os
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
+from typing import NamedTuple
 
 import kafkaproto
 from kafkaproto import UnknownTag
@@ -32,19 +34,19 @@ def _encode_topics(count):
 
 def _encode_request_frame(count):
     header = RequestHeader(request_api_key=ApiKey.METADATA, request_api_version=1, client_id="bench")
-    return with_length(kafkaproto.encode(header, 1) + _encode_topics(count))
+    return with_length(kafkaproto.encode(header, version=1) + _encode_topics(count))
 
 
 def _encode_unknown_tags(count):
     tags = [UnknownTag(number, b"a") for number in range(_TAGS_PER_TOPIC)]
     topic = MetadataRequestTopic(name="a", unknown_tagged_fields=tags)
-    return kafkaproto.encode(MetadataRequest(topics=[topic] * (count // _TAGS_PER_TOPIC)), 9)
+    return kafkaproto.encode(MetadataRequest(topics=[topic] * (count // _TAGS_PER_TOPIC)), version=9)
 
 
 def _encode_tagged_array(count):
     """A PartitionChangeRecord whose only tagged field is the ISR."""
     message = kafkaproto.SchemaSet.bundled().message("PartitionChangeRecord")(isr=list(range(count)))
-    return kafkaproto.encode(message, 0)
+    return kafkaproto.encode(message, version=0)
 
 
 def build_produce_frame(count, compression=Compression.NONE):
@@ -53,16 +55,25 @@ def build_produce_frame(count, compression=Compression.NONE):
     return kafkaproto.encode_request(request, version)
 
 
+class Shape(NamedTuple):
+    """An input that is built from a number of elements, with the arguments and the exit code of ``explain``."""
+
+    build: Callable[[int], bytes]
+    arguments: list[str]
+    exit_code: int = 0
+
+
 SHAPES = {
-    "topics": (_encode_topics, ["MetadataRequest", "1"], 0),
-    "topics in a request frame": (_encode_request_frame, [], 0),
-    "topics, damaged at the end": (lambda count: _encode_topics(count)[:-1], ["MetadataRequest", "1"], 1),
-    "unknown tags": (_encode_unknown_tags, ["MetadataRequest", "9"], 0),
-    "int32s in a tagged field": (_encode_tagged_array, ["PartitionChangeRecord", "0"], 0),
-    "records": (build_produce_frame, ["--request-frame"], 0),
-    "compressed records": (lambda count: build_produce_frame(count, Compression.ZSTD), ["--request-frame"], 0),
+    "topics": Shape(_encode_topics, ["MetadataRequest", "1"]),
+    "topics in a request frame": Shape(_encode_request_frame, []),
+    "topics, damaged at the end": Shape(
+        lambda count: _encode_topics(count)[:-1], ["MetadataRequest", "1"], exit_code=1
+    ),
+    "unknown tags": Shape(_encode_unknown_tags, ["MetadataRequest", "9"]),
+    "int32s in a tagged field": Shape(_encode_tagged_array, ["PartitionChangeRecord", "0"]),
+    "records": Shape(build_produce_frame, ["--request-frame"]),
+    "compressed records": Shape(lambda count: build_produce_frame(count, Compression.ZSTD), ["--request-frame"]),
 }
-"""The function that builds the input from a number of elements, the arguments that explain it, and the exit code."""
 
 _MEASURED = (("topics", "text"), ("topics", "json"), ("records", "text"))
 TARGETS = (
@@ -102,6 +113,7 @@ sys.exit(code)
 
 
 def measure_rows():
+    """Yield a memory row and a time row for each measured shape and output format."""
     if sys.platform != "linux":
         print("skipping the rows of large messages: their memory is read from Linux's /proc")
         return
@@ -124,6 +136,7 @@ def measure(shape, output_format, count):
         result = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False)
         after = os.times()
     assert result.returncode == exit_code, result.stderr
+    # The last line has the form "VmHWM: 1234 kB".
     peak_kib = int(result.stderr.split()[-2])
     seconds = after.children_user + after.children_system - before.children_user - before.children_system
     return peak_kib * 1024 / 10**6, seconds

@@ -17,6 +17,7 @@ import tempfile
 import time
 import uuid
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
@@ -39,93 +40,101 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 
 NODE_ID = 3000
-LEVEL = 25
+METADATA_VERSION = 25
 NOW_MS = 1_790_000_000_000
 PARTITIONS_PER_TOPIC = 10
 DIRECTORY_ID = uuid.UUID(int=9 << 64 | 9, version=4)
+LEADER_EPOCH = 1
+BROKER_IDS = (0, 1, 2)
+LOG_DIRS = tuple(uuid.UUID(int=50 + broker_id) for broker_id in BROKER_IDS)
+RECORD_VERSIONS = {RegisterBrokerRecord.NAME: 3, PartitionRecord.NAME: 2, PartitionChangeRecord.NAME: 2}
+"""All other records have version 0."""
 
 
 def generate_history(count: int, rng: random.Random) -> Iterator[tuple[Message, int]]:
-    """Yield records with their versions. The first 5% create topics, and the rest are changes and no-ops."""
-    yield FeatureLevelRecord(name="metadata.version", feature_level=LEVEL), 0
-    log_dirs = [uuid.UUID(int=50 + broker_id) for broker_id in range(3)]
-    for broker_id, log_dir in enumerate(log_dirs):
-        broker = RegisterBrokerRecord(
+    """Yield about ``count`` records, each with its version."""
+    for record in _generate_records(count, rng):
+        yield record, RECORD_VERSIONS.get(record.NAME, 0)
+
+
+def _generate_records(record_count: int, rng: random.Random) -> Iterator[Message]:
+    """Yield the records. The first 5% create topics, and the rest are changes and no-ops."""
+    yield FeatureLevelRecord(name="metadata.version", feature_level=METADATA_VERSION)
+    for broker_id, log_dir in zip(BROKER_IDS, LOG_DIRS, strict=True):
+        yield RegisterBrokerRecord(
             broker_id=broker_id,
             incarnation_id=uuid.UUID(int=broker_id + 1),
             broker_epoch=1,
             fenced=False,
             log_dirs=[log_dir],
         )
-        yield broker, 3
-    topics: list[uuid.UUID] = []
-    generated = 1 + len(log_dirs)
-    while generated < count:
-        if generated < count // 20 or not topics:
+    topic_ids: list[uuid.UUID] = []
+    record_index = 1 + len(BROKER_IDS)
+    while record_index < record_count:
+        if record_index < record_count // 20 or not topic_ids:
             topic_id = uuid.UUID(int=rng.getrandbits(128), version=4)
-            topics.append(topic_id)
-            yield TopicRecord(name=f"topic-{len(topics)}", topic_id=topic_id), 0
-            for number in range(PARTITIONS_PER_TOPIC):
-                partition = PartitionRecord(
-                    topic_id=topic_id,
-                    partition_id=number,
-                    replicas=[0, 1, 2],
-                    isr=[0, 1, 2],
-                    leader=number % 3,
-                    directories=list(log_dirs),
-                )
-                yield partition, 2
-            generated += 1 + PARTITIONS_PER_TOPIC
-            continue
-        topic_id = rng.choice(topics)
-        kind = rng.random()
-        if kind < 0.7:
-            change = PartitionChangeRecord(
-                topic_id=topic_id, partition_id=rng.randrange(PARTITIONS_PER_TOPIC), isr=[0, 1], leader=rng.randrange(2)
-            )
-            yield change, 2
-        elif kind < 0.75:
-            name = f"topic-{rng.randrange(len(topics)) + 1}"
-            config = ConfigRecord(
-                resource_type=ConfigResourceType.TOPIC.value,
-                resource_name=name,
-                name="retention.ms",
-                value=str(generated),
-            )
-            yield config, 0
+            topic_ids.append(topic_id)
+            yield from _generate_topic(f"topic-{len(topic_ids)}", topic_id)
+            record_index += 1 + PARTITIONS_PER_TOPIC
         else:
-            yield NoOpRecord(), 0
-        generated += 1
+            yield _draw_change(rng, topic_ids, retention_ms=record_index)
+            record_index += 1
 
 
-def write(root: Path, count: int, batch_records: int) -> None:
+def _generate_topic(name: str, topic_id: uuid.UUID) -> Iterator[Message]:
+    yield TopicRecord(name=name, topic_id=topic_id)
+    for partition_id in range(PARTITIONS_PER_TOPIC):
+        yield PartitionRecord(
+            topic_id=topic_id,
+            partition_id=partition_id,
+            replicas=list(BROKER_IDS),
+            isr=list(BROKER_IDS),
+            leader=partition_id % len(BROKER_IDS),
+            directories=list(LOG_DIRS),
+        )
+
+
+def _draw_change(rng: random.Random, topic_ids: list[uuid.UUID], *, retention_ms: int) -> Message:
+    """Draw a partition change (70%), a config change (5%) or a no-op."""
+    topic_id = rng.choice(topic_ids)
+    chance = rng.random()
+    if chance < 0.7:
+        return PartitionChangeRecord(
+            topic_id=topic_id, partition_id=rng.randrange(PARTITIONS_PER_TOPIC), isr=[0, 1], leader=rng.randrange(2)
+        )
+    if chance < 0.75:
+        return ConfigRecord(
+            resource_type=ConfigResourceType.TOPIC.value,
+            resource_name=f"topic-{rng.randrange(len(topic_ids)) + 1}",
+            name="retention.ms",
+            value=str(retention_ms),
+        )
+    return NoOpRecord()
+
+
+def write_directory(root: Path, record_count: int, records_per_batch: int) -> None:
     """Write the directory of a static quorum, from which a real controller can also start."""
     write_meta_properties(root / "meta.properties", MetaProperties("zbYBjy6jQsecZuWVTQWD4g", NODE_ID, DIRECTORY_ID))
     voters = [Voter(voter_id=NODE_ID)]
     leader = LeaderChangeMessage(leader_id=NODE_ID, voters=voters, granting_voters=voters)
     with LogWriter(root / METADATA_PARTITION) as log:
-        log.append(control_batch([leader], base_offset=0, leader_epoch=1, timestamp=NOW_MS), 1)
-        batch: list[tuple[Message, int]] = []
-        for entry in generate_history(count, random.Random(1)):
-            batch.append(entry)
-            if len(batch) == batch_records:
-                log.append(metadata_batch(batch, base_offset=0, leader_epoch=1, timestamp=NOW_MS), 1)
-                batch = []
-        if batch:
-            log.append(metadata_batch(batch, base_offset=0, leader_epoch=1, timestamp=NOW_MS), 1)
+        log.append(control_batch([leader], base_offset=0, leader_epoch=LEADER_EPOCH, timestamp=NOW_MS), LEADER_EPOCH)
+        history = generate_history(record_count, random.Random(1))
+        while batch := list(islice(history, records_per_batch)):
+            log.append(metadata_batch(batch, base_offset=0, leader_epoch=LEADER_EPOCH, timestamp=NOW_MS), LEADER_EPOCH)
 
 
 def _measure(mode: str, root: Path) -> None:
     # Loading is single-threaded, and CPU time is steadier than wall time on a shared machine.
     start = time.process_time()
     if mode == "load":
-        loaded = load(MetadataDirectory.find(root))
-        count = loaded.progress.records
+        record_count = load(MetadataDirectory.find(root)).progress.records
     else:
-        count = sum(1 for batch in read_log(root / METADATA_PARTITION) for _ in read_entries(batch))
+        record_count = sum(1 for batch in read_log(root / METADATA_PARTITION) for _ in read_entries(batch))
     seconds = time.process_time() - start
-    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    print(f"{mode:<8} {count:>12,} records {seconds:>8.1f} s {count / seconds:>10,.0f} a second, peak {peak:,.0f} MiB")
+    peak_mib = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    rate = record_count / seconds
+    print(f"{mode:<8} {record_count:>12,} records {seconds:>8.1f} s {rate:>10,.0f} a second, peak {peak_mib:,.0f} MiB")
 
 
 def main() -> int:
@@ -143,7 +152,7 @@ def main() -> int:
     root.mkdir(parents=True, exist_ok=True)
     if not (root / METADATA_PARTITION).exists():
         start = time.perf_counter()
-        write(root, options.records, options.batch)
+        write_directory(root, options.records, options.batch)
         size = sum(path.stat().st_size for path in (root / METADATA_PARTITION).glob("*.log"))
         print(f"written  {size / 2**20:,.0f} MiB in {time.perf_counter() - start:.1f} s", flush=True)
     for mode in ("read", "load"):

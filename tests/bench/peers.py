@@ -30,7 +30,7 @@ PEERS = ("kio", "kafka-python", "aiokafka")
 Pair = tuple[Call | None, Call | None]
 """Decode and encode; ``None`` for what the peer does not do."""
 
-_KIO = {
+_KIO_CLASSES = {
     "b": ("kio.schema.api_versions.v4.response", "ApiVersionsResponse"),
     "c": ("kio.schema.metadata.v12.response", "MetadataResponse"),
     "c2": ("kio.schema.metadata.v12.response", "MetadataResponse"),
@@ -38,8 +38,8 @@ _KIO = {
 }
 
 
-def find() -> dict[str, str]:
-    """Return the version of each installed peer."""
+def import_installed() -> dict[str, str]:
+    """Add the peers' directory to ``sys.path``, import the installed peers, and return their versions."""
     if PEERS_DIRECTORY.is_dir() and str(PEERS_DIRECTORY) not in sys.path:
         sys.path.append(str(PEERS_DIRECTORY))
     versions = {}
@@ -57,7 +57,7 @@ def build_message_calls(peer: str, case: Case) -> Pair:
     match peer:
         case "kio" if case.has_header:
             return _prepare_kio_request(case)
-        case "kio" if case.letter in _KIO:
+        case "kio" if case.letter in _KIO_CLASSES:
             return _prepare_kio(case)
         case "kafka-python" if case.letter != "d2":
             return _prepare_kafka_python(case)
@@ -87,7 +87,7 @@ def _bind_kio_writers(*parts: tuple[Any, Any]) -> Call:
 
 def _prepare_kio(case: Case) -> Pair:
     serial = importlib.import_module("kio.serial")
-    module, name = _KIO[case.letter]
+    module, name = _KIO_CLASSES[case.letter]
     message_class = getattr(importlib.import_module(module), name)
     read = serial.entity_reader(message_class)
     message, _ = read(case.data, 0)
@@ -102,6 +102,7 @@ def _prepare_kio_request(case: Case) -> Pair:
     body = importlib.import_module("kio.schema.unregister_broker.v0.request").UnregisterBrokerRequest
     read_header = serial.entity_reader(header)
     read_body = serial.entity_reader(body)
+    # Replace the API key, which is the first int16 of the header.
     data = ApiKey.UNREGISTER_BROKER.to_bytes(2) + case.data[2:]
 
     def read() -> object:
@@ -159,15 +160,19 @@ def _load_kafka_python_class(case: Case) -> Any:
 
 def _prepare_kafka_python_batch() -> Pair:
     default_records = importlib.import_module("kafka.record.default_records")
-    return _read_batch(default_records.DefaultRecordBatch), _build_batch(default_records.DefaultRecordBatchBuilder)
+    return _bind_batch_reader(default_records.DefaultRecordBatch), _bind_batch_writer(
+        default_records.DefaultRecordBatchBuilder
+    )
 
 
 def _prepare_aiokafka_batch() -> Pair:
     default_records = importlib.import_module("aiokafka.record.default_records")
-    return _read_batch(default_records.DefaultRecordBatch), _build_batch(default_records.DefaultRecordBatchBuilder)
+    return _bind_batch_reader(default_records.DefaultRecordBatch), _bind_batch_writer(
+        default_records.DefaultRecordBatchBuilder
+    )
 
 
-def _read_batch(batch_class: Any) -> Call:
+def _bind_batch_reader(batch_class: Any) -> Call:
     def read() -> object:
         batch = batch_class(BATCH)
         assert batch.validate_crc()
@@ -176,7 +181,7 @@ def _read_batch(batch_class: Any) -> Call:
     return read
 
 
-def _build_batch(builder_class: Any) -> Call:
+def _bind_batch_writer(builder_class: Any) -> Call:
     # As for the other codecs, the input is prepared outside the measured call.
     records = list(decode_batch(BATCH))
     rows = [

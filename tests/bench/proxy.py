@@ -36,9 +36,11 @@ _TOPIC = "records"
 _WARM_UP_ROUNDS = 4
 _ROUNDS = 9
 _TIMEOUT_S = 120
+_RECORDS_PER_POLL = 1000
 
 
 def measure_rows():
+    """Yield a row for a mock in its own process, and one for an embedded mock."""
     try:
         KafkaTools(VERSION)
     except KafkaUnavailable as error:
@@ -48,8 +50,8 @@ def measure_rows():
         proxied_s = []
         direct_s = []
         with start(proxied=True) as proxied_server, start(proxied=False) as direct_server:
-            for number in range(_WARM_UP_ROUNDS + _ROUNDS):
-                first_offset = number * RECORD_COUNT
+            for round_index in range(_WARM_UP_ROUNDS + _ROUNDS):
+                first_offset = round_index * RECORD_COUNT
                 proxied_s.append(_produce_and_consume(proxied_server, first_offset))
                 direct_s.append(_produce_and_consume(direct_server, first_offset))
         proxied_ms = statistics.median(proxied_s[_WARM_UP_ROUNDS:]) * 1000
@@ -87,10 +89,10 @@ def _produce_and_consume(server, first_offset):
     for _ in range(RECORD_COUNT):
         producer.produce(_TOPIC, value, partition=0)
     assert producer.flush(_TIMEOUT_S) == 0
-    consumer.assign([TopicPartition(_TOPIC, 0, first_offset)])
+    consumer.assign([TopicPartition(_TOPIC, partition=0, offset=first_offset)])
     consumed_bytes = 0
-    for _ in range(RECORD_COUNT // 1000):
-        consumed_bytes += sum(map(len, consumer.consume(1000, _TIMEOUT_S)))
+    for _ in range(RECORD_COUNT // _RECORDS_PER_POLL):
+        consumed_bytes += sum(map(len, consumer.consume(_RECORDS_PER_POLL, _TIMEOUT_S)))
     seconds = time.perf_counter() - start
     assert consumed_bytes == RECORD_COUNT * RECORD_BYTES
     consumer.close()

@@ -42,6 +42,7 @@ _PAIRS = 9
 
 
 def measure_rows():
+    """Write the class archive, and yield the median times of alternating starts."""
     try:
         tools = KafkaTools(VERSION)
     except KafkaUnavailable as error:

@@ -11,8 +11,9 @@ import urllib.request
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
-from kafkaproto import messages
+from kafkaproto import Message, messages
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
 from kafkaproto.messages.create_topics_request import CreatableTopic
@@ -26,10 +27,16 @@ from tests.large_cluster import build_registration, write_cluster
 from tests.unit.handlers.acl_requests import ANY_CODES
 from tests.unit.storage.client import Client
 
-MOCK = [sys.executable, "-m", "mockcontroller"]
-LISTENING = [*MOCK, "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"]
-ALL_TOPICS = messages.MetadataRequest(topics=None), 12
-NAMES = (f"new-{number}" for number in itertools.count())
+
+class Request(NamedTuple):
+    body: Message
+    version: int
+
+
+MOCK_COMMAND = [sys.executable, "-m", "mockcontroller"]
+SERVER_COMMAND = [*MOCK_COMMAND, "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"]
+ALL_TOPICS = Request(messages.MetadataRequest(topics=None), version=12)
+NEW_TOPIC_NAMES = (f"new-{number}" for number in itertools.count())
 ROUNDS = 7
 REQUESTS_PER_ROUND = 20
 
@@ -52,7 +59,7 @@ class Server:
         client._socket.settimeout(300)
         return client
 
-    def call(self, path, body=None):
+    def call_control_api(self, path, body=None):
         """Send a request to the control API, and discard the response."""
         url = f"{self.ready['control']}/clusters/1/{path}"
         request = urllib.request.Request(url, body, {"Content-Type": "application/json"})
@@ -60,7 +67,7 @@ class Server:
             while response.read(1 << 20):
                 pass
 
-    def measure(self, job):
+    def measure_cpu_ms(self, job):
         before = self.read_cpu_ms()
         job()
         return self.read_cpu_ms() - before
@@ -73,7 +80,7 @@ class Server:
         def probe():
             with self.connect("bootstrap_controller") as client:
                 while not waits or not finished.wait(0.001):
-                    waits.append(self.measure(lambda: client.frame(messages.ApiVersionsRequest(), 0)))
+                    waits.append(self.measure_cpu_ms(lambda: client.frame(messages.ApiVersionsRequest(), version=0)))
 
         thread = threading.Thread(target=probe)
         thread.start()
@@ -94,17 +101,19 @@ def serve(*command):
             process.kill()
 
 
-def create_topics(*names):
-    topics = [CreatableTopic(name=name, num_partitions=3, replication_factor=1) for name in names or [next(NAMES)]]
-    return messages.CreateTopicsRequest(topics=topics), 7
+def build_create_topics(*names):
+    """Build a request for these topics, or for one with an unused name."""
+    names = names or (next(NEW_TOPIC_NAMES),)
+    topics = [CreatableTopic(name=name, num_partitions=3, replication_factor=1) for name in names]
+    return Request(messages.CreateTopicsRequest(topics=topics), version=7)
 
 
-def describe_topics(*names):
+def build_describe_configs(*names):
     resources = [
         DescribeConfigsResource(resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=None)
         for name in names
     ]
-    return messages.DescribeConfigsRequest(resources=resources), 4
+    return Request(messages.DescribeConfigsRequest(resources=resources), version=4)
 
 
 def compare(case, servers, against, *build_requests):
@@ -121,36 +130,35 @@ def compare(case, servers, against, *build_requests):
         for client, build_request in itertools.product((server_client, baseline_client), build_requests):
             assert not errors_of(client.ask(*build_request()))
         for _ in range(ROUNDS):
-            server_ms.append(server.measure(partial(send, server_client)) / REQUESTS_PER_ROUND)
-            baseline_ms.append(baseline.measure(partial(send, baseline_client)) / REQUESTS_PER_ROUND)
+            server_ms.append(server.measure_cpu_ms(partial(send, server_client)) / REQUESTS_PER_ROUND)
+            baseline_ms.append(baseline.measure_cpu_ms(partial(send, baseline_client)) / REQUESTS_PER_ROUND)
     return Row(case, "ms", min(server_ms), min(baseline_ms), against=against, case=case, operation="scale")
 
 
 def compare_with_kfake(kfake):
+    """Yield a row for each everyday admin request, on clusters of 1,000 topics."""
     names = [f"topic-{number}" for number in range(1000)]
     unchanged = iter(names)
 
     def change_topic():
         topic = CreatePartitionsTopic(name=next(unchanged), count=4, assignments=None)
-        return messages.CreatePartitionsRequest(topics=[topic], timeout_ms=1000), 3
+        return Request(messages.CreatePartitionsRequest(topics=[topic], timeout_ms=1000), version=3)
 
-    with serve(*LISTENING) as mock, serve(kfake) as peer:
+    with serve(*SERVER_COMMAND) as mock, serve(kfake) as peer:
         servers = mock, peer
         for server in servers:
             with server.connect() as client:
-                client.ask(*create_topics(*names))
+                client.ask(*build_create_topics(*names))
         yield compare("Metadata, 1,000 topics", servers, "kfake", lambda: ALL_TOPICS)
         yield compare("a topic change and Metadata", servers, "kfake", change_topic, lambda: ALL_TOPICS)
-        yield compare("DescribeConfigs", servers, "kfake", lambda: describe_topics(next(unchanged)))
-        yield compare("CreateTopics", servers, "kfake", create_topics)
+        yield compare("DescribeConfigs", servers, "kfake", lambda: build_describe_configs(next(unchanged)))
+        yield compare("CreateTopics", servers, "kfake", build_create_topics)
 
 
 def compare_sizes(small, large):
-    all_acls = messages.DescribeAclsRequest(
-        **ANY_CODES, resource_name_filter=None, principal_filter=None, host_filter=None
-    )
+    """Yield the rows that compare a large cluster with a small one, and with its own loading time."""
     command = [
-        *LISTENING,
+        *SERVER_COMMAND,
         "--authorizer",
         "standard",
         "--super-users",
@@ -159,54 +167,59 @@ def compare_sizes(small, large):
         "127.0.0.1:0",
         "--from",
     ]
-    with serve(*command, large) as mock, serve(*command, small) as smaller, serve(*LISTENING, "--from", large) as plain:
+    with (
+        serve(*command, large) as mock,
+        serve(*command, small) as smaller,
+        serve(*SERVER_COMMAND, "--from", large) as without_authorizer,
+    ):
         builders = {
-            "CreateTopics": create_topics,
-            "DescribeTopicPartitions": lambda: (messages.DescribeTopicPartitionsRequest(), 0),
-            "ListPartitionReassignments": lambda: (messages.ListPartitionReassignmentsRequest(), 0),
+            "CreateTopics": build_create_topics,
+            "DescribeTopicPartitions": lambda: Request(messages.DescribeTopicPartitionsRequest(), version=0),
+            "ListPartitionReassignments": lambda: Request(messages.ListPartitionReassignmentsRequest(), version=0),
         }
         for case, build_request in builders.items():
             yield compare(case, (mock, smaller), "20,000 partitions", build_request)
         yield Row(
             "GET /state",
             "ms",
-            mock.measure(lambda: mock.call("state")),
-            plain.start_ms,
+            mock.measure_cpu_ms(lambda: mock.call_control_api("state")),
+            without_authorizer.start_ms,
             against="loading",
             case="state",
             operation="scale",
         )
+        yield from measure_waits(mock, loading_ms=without_authorizer.start_ms)
 
-        with mock.connect() as client, mock.connect("bootstrap_controller") as broker:
 
-            def join():
-                epoch = broker.ask(build_registration(1), 4).broker_epoch
-                heartbeat = messages.BrokerHeartbeatRequest(
-                    broker_id=1, broker_epoch=epoch, current_metadata_offset=1 << 40
-                )
-                assert not broker.ask(heartbeat, 1).is_fenced
+def join_as_broker(client):
+    """Register broker 1, and unfence it by reporting an offset beyond the end of the log."""
+    epoch = client.ask(build_registration(1), version=4).broker_epoch
+    heartbeat = messages.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=1 << 40)
+    assert not client.ask(heartbeat, version=1).is_fenced
 
-            jobs = {
-                "Metadata of all topics": lambda: client.frame(*ALL_TOPICS),
-                "DescribeAcls of all": lambda: client.frame(all_acls, 3),
-                "ElectLeaders of all": lambda: client.frame(messages.ElectLeadersRequest(topic_partitions=None), 2),
-                "GET /state": lambda: mock.call("state"),
-                "GET /upgrade": lambda: mock.call("upgrade"),
-                "a fork": lambda: mock.call("fork", b"{}"),
-                "one broker leaving": lambda: client.frame(messages.UnregisterBrokerRequest(broker_id=30), 0),
-                "a broker joining, which fences the others": join,
-                "GET /records": lambda: mock.call("records?type=RegisterBrokerRecord"),
-            }
-            for name, job in jobs.items():
-                yield Row(
-                    f"longest wait during {name}",
-                    "ms",
-                    mock.measure_wait(job),
-                    plain.start_ms,
-                    against="loading",
-                    case="wait",
-                    operation="scale",
-                )
+
+def measure_waits(mock, *, loading_ms):
+    """Yield how long each expensive operation blocks another client."""
+    all_acls = messages.DescribeAclsRequest(
+        **ANY_CODES, resource_name_filter=None, principal_filter=None, host_filter=None
+    )
+    with mock.connect() as client, mock.connect("bootstrap_controller") as broker:
+        jobs = {
+            "Metadata of all topics": lambda: client.frame(*ALL_TOPICS),
+            "DescribeAcls of all": lambda: client.frame(all_acls, version=3),
+            "ElectLeaders of all": lambda: client.frame(messages.ElectLeadersRequest(topic_partitions=None), version=2),
+            "GET /state": lambda: mock.call_control_api("state"),
+            "GET /upgrade": lambda: mock.call_control_api("upgrade"),
+            "a fork": lambda: mock.call_control_api("fork", b"{}"),
+            "one broker leaving": lambda: client.frame(messages.UnregisterBrokerRequest(broker_id=30), version=0),
+            "a broker joining, which fences the others": lambda: join_as_broker(broker),
+            "GET /records": lambda: mock.call_control_api("records?type=RegisterBrokerRecord"),
+        }
+        for name, job in jobs.items():
+            title = f"longest wait during {name}"
+            yield Row(
+                title, "ms", mock.measure_wait(job), loading_ms, against="loading", case="wait", operation="scale"
+            )
 
 
 def measure_every_fault(directory):
@@ -220,12 +233,19 @@ def measure_every_fault(directory):
         "{bootstrap_controller}",
     ]
     before = read_child_cpu_seconds()
-    command = [*MOCK, "every-fault", "--from", directory, "--", *client]
+    command = [*MOCK_COMMAND, "every-fault", "--from", directory, "--", *client]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
     return (read_child_cpu_seconds() - before) * 1000
 
 
+def read_peak_memory_kb(pid):
+    status = Path(f"/proc/{pid}/status").read_text()
+    _, _, after_label = status.partition("VmHWM:")
+    return int(after_label.split()[0])
+
+
 def measure_rows():
+    """Generate clusters of four sizes, and yield all rows of this part."""
     with tempfile.TemporaryDirectory() as root:
         if kfake := programs.build_kfake(Path(root)):
             yield from compare_with_kfake(kfake)
@@ -242,13 +262,13 @@ def measure_rows():
             case="every-fault",
             operation="scale",
         )
-        with serve(*LISTENING, "--from", huge) as mock:
-            peak_kb = int(Path(f"/proc/{mock.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+        with serve(*SERVER_COMMAND, "--from", huge) as mock:
+            peak_kb = read_peak_memory_kb(mock.pid)
         yield Row(
             "peak memory for 1,000,000 partitions",
             "MB",
             peak_kb * 1024 / 1e6,
-            1000,
+            yardstick=1000,
             against="1 GB",
             case="memory",
             operation="scale",

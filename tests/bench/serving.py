@@ -20,8 +20,19 @@ from typing import IO, NamedTuple
 from tests.bench import programs
 from tests.bench.rows import Row
 
-_SHAPES = ((1, 1, 1_000), (1, 64, 300), (100, 1, 60), (100, 16, 12))
-"""Connections, requests in a burst, and bursts on each connection."""
+
+class _LoadShape(NamedTuple):
+    connection_count: int
+    burst_size: int
+    bursts_per_connection: int
+
+
+_SHAPES = (
+    _LoadShape(connection_count=1, burst_size=1, bursts_per_connection=1_000),
+    _LoadShape(connection_count=1, burst_size=64, bursts_per_connection=300),
+    _LoadShape(connection_count=100, burst_size=1, bursts_per_connection=60),
+    _LoadShape(connection_count=100, burst_size=16, bursts_per_connection=12),
+)
 
 _UNREGISTER = "00000015 005e 0000 00000000 0005 62656e6368 00 0000270f 00"
 """UnregisterController for an unknown controller. It passes through the whole handler, but writes nothing."""
@@ -29,11 +40,11 @@ _UNREGISTER = "00000015 005e 0000 00000000 0005 62656e6368 00 0000270f 00"
 _HEARTBEAT = "0000001a 000c 0004 00000000 0005 62656e6368 00 0267 00000001 026d 00 00"
 """Heartbeat v4 for an unknown group. It is kfake's closest equivalent: a lookup followed by a rejection."""
 
-_MOCK = [
+_MOCK_COMMAND = [
     *(sys.executable, "-m", "mockcontroller", "--listen", "127.0.0.1:0"),
     *("--release", "4.4", "--behaviour", "vanilla", "--log-level"),
 ]
-_BARE = [sys.executable, "-m", "tests.bench.bare"]
+_BARE_COMMAND = [sys.executable, "-m", "tests.bench.bare"]
 _ROUNDS = 30
 """Many short rounds, so that each server has some in which nothing else keeps the machine busy."""
 
@@ -62,21 +73,21 @@ def measure_rows() -> Iterator[Row]:
     """Rows for each shape of load: the best of rounds in which the servers take turns."""
     with ExitStack() as stack, tempfile.TemporaryFile() as log:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        load = programs.build_load_generator(directory)
-        if load is None:
+        load_generator = programs.build_load_generator(directory)
+        if load_generator is None:
             return
         servers = {name: stack.enter_context(context) for name, context in _list_servers(log, directory)}
         for shape in _SHAPES:
-            measured: dict[str, list[_Figures]] = {name: [] for name in servers}
+            runs_by_server: dict[str, list[_Figures]] = {name: [] for name in servers}
             for _ in range(_ROUNDS):
                 for name, server in servers.items():
-                    measured[name].append(_run_load(load, server, shape))
+                    runs_by_server[name].append(_run_load(load_generator, server, shape))
                 log.truncate(0)
-            yield from _build_rows("{} × {}".format(*shape), measured)
+            yield from _build_rows(f"{shape.connection_count} × {shape.burst_size}", runs_by_server)
 
 
-def _build_rows(case: str, measured: dict[str, list[_Figures]]) -> Iterator[Row]:
-    rates = {name: max(run.rate for run in runs) for name, runs in measured.items()}
+def _build_rows(case: str, runs_by_server: dict[str, list[_Figures]]) -> Iterator[Row]:
+    rates = {name: max(run.rate for run in runs) for name, runs in runs_by_server.items()}
     for operation in _LOG_LEVELS:
         for against in _YARDSTICKS:
             if against in rates:
@@ -90,8 +101,8 @@ def _build_rows(case: str, measured: dict[str, list[_Figures]]) -> Iterator[Row]
                     operation=operation,
                 )
     # The load generator must need far less time than the server, or it would be the bottleneck.
-    times = {name: min(run.server_time for run in runs) for name, runs in measured.items()}
-    times["the load"] = min(run.load_time for runs in measured.values() for run in runs)
+    times = {name: min(run.server_time for run in runs) for name, runs in runs_by_server.items()}
+    times["the load"] = min(run.load_time for runs in runs_by_server.values() for run in runs)
     for against in (*_YARDSTICKS, "the load"):
         if against in times:
             yield Row(
@@ -107,8 +118,8 @@ def _build_rows(case: str, measured: dict[str, list[_Figures]]) -> Iterator[Row]
 
 def _list_servers(log: IO[bytes], directory: Path) -> Iterator[tuple[str, AbstractContextManager[_Server]]]:
     for operation, level in _LOG_LEVELS.items():
-        yield operation, _run_server([*_MOCK, level], log, _UNREGISTER)
-    yield _BARE_NAME, _run_server(_BARE, log, _UNREGISTER)
+        yield operation, _run_server([*_MOCK_COMMAND, level], log, _UNREGISTER)
+    yield _BARE_NAME, _run_server(_BARE_COMMAND, log, _UNREGISTER)
     program = programs.build_kfake(directory)
     if program is not None:
         yield _KFAKE_NAME, _run_server([str(program)], log, _HEARTBEAT)
@@ -126,7 +137,7 @@ def _run_server(arguments: list[str], log: IO[bytes], request: str) -> Iterator[
             process.send_signal(signal.SIGTERM)
 
 
-def _run_load(load: Path, server: _Server, shape: tuple[int, int, int]) -> _Figures:
-    command = [str(argument) for argument in (load, *server, *shape)]
+def _run_load(load_generator: Path, server: _Server, shape: _LoadShape) -> _Figures:
+    command = [str(argument) for argument in (load_generator, *server, *shape)]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=300)
     return _Figures(*map(float, result.stdout.split()))

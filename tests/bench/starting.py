@@ -35,9 +35,9 @@ _SERVERS = {
     "own": ["-m", "mockcontroller", "--listen", "127.0.0.1:0"],
     "bare": ["-m", "tests.bench.bare"],
 }
-_TRIES = 10
-_STARTS = 15
-_PASSES = 3
+_SCRIPT_RUNS = 10
+_SERVER_STARTS = 15
+_COMPILE_PASSES = 3
 
 
 def measure_rows() -> Iterator[Row]:
@@ -46,31 +46,33 @@ def measure_rows() -> Iterator[Row]:
     with tempfile.TemporaryDirectory() as directory:
         environment = {**os.environ, "PYTHONPYCACHEPREFIX": directory}
         environment.pop("PYTHONDONTWRITEBYTECODE", None)
-        bare = _time_script("pass", environment)
+        interpreter_ms = _time_script("pass", environment)
         for title, code in _SCRIPTS.items():
-            own = _time_script(code, environment) - bare
-            yield Row(f"{title}, over a bare interpreter", "ms", own, bare, against="a bare interpreter")
-        started = _time_server_starts(environment)
+            script_ms = _time_script(code, environment) - interpreter_ms
+            yield Row(
+                f"{title}, over a bare interpreter", "ms", script_ms, interpreter_ms, against="a bare interpreter"
+            )
+        start_ms = _time_server_starts(environment)
         yield Row(
             "start of the mock to its ready line, by the clock",
             "ms",
-            started["own"],
-            started["bare"],
+            start_ms["own"],
+            start_ms["bare"],
             against="a bare trio listener",
             case="start",
             operation="start",
         )
     result = subprocess.run([sys.executable, "-m", "tests.bench.starting"], capture_output=True, text=True, check=True)
-    median, largest, total, count, memory = (float(figure) for figure in result.stdout.split())
-    yield Row("compile one version both ways: median", "ms", median, 1, against="1 ms")
-    yield Row("compile one version both ways: the largest message", "ms", largest, 1, against="1 ms")
-    yield Row(f"compile all {count:.0f} versions both ways", "ms", total, 1, against="1 ms")
-    yield Row(f"memory of all {count:.0f} versions compiled", "MB", memory, 1, against="1 MB")
+    median, largest, total, version_count, memory = (float(figure) for figure in result.stdout.split())
+    yield Row("compile one version both ways: median", "ms", median, yardstick=1, against="1 ms")
+    yield Row("compile one version both ways: the largest message", "ms", largest, yardstick=1, against="1 ms")
+    yield Row(f"compile all {version_count:.0f} versions both ways", "ms", total, yardstick=1, against="1 ms")
+    yield Row(f"memory of all {version_count:.0f} versions compiled", "MB", memory, yardstick=1, against="1 MB")
 
 
 def _time_script(code: str, environment: dict[str, str]) -> float:
     best = float("inf")
-    for _ in range(_TRIES):
+    for _ in range(_SCRIPT_RUNS):
         before = read_child_cpu_seconds()
         subprocess.run([sys.executable, "-c", code], check=True, env=environment)
         best = min(best, read_child_cpu_seconds() - before)
@@ -80,7 +82,7 @@ def _time_script(code: str, environment: dict[str, str]) -> float:
 def _time_server_starts(environment: dict[str, str]) -> dict[str, float]:
     """Milliseconds from the start of each process to its first line; they take turns, and the best counts."""
     best = dict.fromkeys(_SERVERS, float("inf"))
-    for _ in range(1 + _STARTS):  # the first writes bytecode
+    for _ in range(1 + _SERVER_STARTS):  # the first writes bytecode
         for name, arguments in _SERVERS.items():
             before = perf_counter()
             with subprocess.Popen(
@@ -96,7 +98,7 @@ def _time_server_starts(environment: dict[str, str]) -> dict[str, float]:
 def _measure_compilation() -> tuple[list[float], float]:
     """Return the best compile time of each version in ms, and their total memory in MB. It needs a fresh process."""
     times, _ = _compile_all()
-    for _pass in range(_PASSES - 1):
+    for _pass in range(_COMPILE_PASSES - 1):
         new_times, _ = _compile_all()
         times = list(map(min, times, new_times))
     tracemalloc.start()

@@ -15,15 +15,16 @@ from pathlib import Path
 
 from mockcontroller import running
 from tests.clients.clients import CLIENTS, OPERATIONS, RELEASES, Client, Target, install
-from tests.clients.page import Row, write
+from tests.clients.page import Row, update_page
 from tests.interop.real_kafka import RealBroker, RealController
 
-SECURITY: Mapping[str, Mapping[str, str]] = {
+SECURITY_OPTIONS: Mapping[str, Mapping[str, str]] = {
     "PLAINTEXT": {},
     "SSL": {"tls": "auto"},
     "SASL_SSL": {"tls": "auto", "sasl_user": "alice=wonderland"},
 }
 TIMEOUT_S = 120
+MAX_ERROR_LENGTH = 400
 
 
 def run_operations(client: Client, target: Target, environment: Mapping[str, str]) -> dict[str, str]:
@@ -40,16 +41,18 @@ def run_operations(client: Client, target: Target, environment: Mapping[str, str
         )
         if len(operations) == 1:
             output = " ".join((result.stdout + result.stderr).split())
-            outcomes[operations[0]] = "failed " + output[-400:] if result.returncode else "done"
+            outcomes[operations[0]] = f"failed {output[-MAX_ERROR_LENGTH:]}" if result.returncode else "done"
         else:
             lines = result.stdout.splitlines()
-            missing = [f"failed without output: {result.stderr[-400:]}"] * (len(operations) - len(lines))
+            failure = f"failed without output: {result.stderr[-MAX_ERROR_LENGTH:]}"
+            missing = [failure] * (len(operations) - len(lines))
             outcomes |= dict(zip(operations, [*lines, *missing], strict=True))
     return outcomes
 
 
 def run_against_mock(client: Client, security: str, directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
-    options = SECURITY[security]
+    """Run a client's operations against a new mock with this security protocol."""
+    options = SECURITY_OPTIONS[security]
     with running(broker_listen="127.0.0.1:0", register=["9990=4.4"], **options) as mock:  # type: ignore[arg-type]
         bootstrap = mock.bootstrap_server if client.listener == "brokers" else mock.bootstrap
         client_environment = dict(environment)
@@ -77,6 +80,7 @@ def run_against_kafka(
 
 
 def main() -> None:
+    """Install and run the selected clients, and write their outcomes. Only a full run updates the page."""
     parser = argparse.ArgumentParser(prog="python -m tests.clients", description=__doc__)
     parser.add_argument("--folder", type=Path, default=Path("build/clients"), help="where the clients are installed")
     parser.add_argument("--only", metavar="REGEX", default="", help="run only the clients whose names match")
@@ -84,24 +88,26 @@ def main() -> None:
     options = parser.parse_args()
     directory = options.folder.resolve()
     environment = install(directory)
-    chosen = [client for client in CLIENTS if re.search(options.only, client.name)]
+    clients = [client for client in CLIENTS if re.search(options.only, client.name)]
 
     def run_client(client: Client) -> dict[str, dict[str, str]]:
-        by_security = {security: run_against_mock(client, security, directory, environment) for security in SECURITY}
+        by_security = {
+            security: run_against_mock(client, security, directory, environment) for security in SECURITY_OPTIONS
+        }
         print(client.name, client.listener, by_security, file=sys.stderr, flush=True)
         return by_security
 
     with ThreadPoolExecutor(os.cpu_count()) as threads:
-        results = dict(zip(chosen, threads.map(run_client, chosen), strict=True))
+        results = dict(zip(clients, threads.map(run_client, clients), strict=True))
 
     # A failure only counts against the mock if the client succeeds with real Kafka.
-    failed = [client for client in chosen if "failed" in str(results[client])]
-    real = run_against_kafka(failed, directory, environment) if failed else {}
-    rows = [Row(client.name, client.listener, results[client], real.get(client, {})) for client in chosen]
+    failed = [client for client in clients if "failed" in str(results[client])]
+    kafka_results = run_against_kafka(failed, directory, environment) if failed else {}
+    rows = [Row(client.name, client.listener, results[client], kafka_results.get(client, {})) for client in clients]
     options.json.parent.mkdir(exist_ok=True)
     options.json.write_text(json.dumps([row._asdict() for row in rows], indent=1) + "\n")
     if not options.only:
-        write(rows)
+        update_page(rows)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from typing import Literal, NamedTuple
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 
-PROGRAMS = Path(__file__).with_name("programs")
+DRIVERS_DIRECTORY = Path(__file__).with_name("programs")
 
 OPERATIONS = ("topics", "create", "cluster", "configs", "alter", "features", "quorum", "unregister")
 
@@ -63,7 +63,8 @@ def _wrap_program(*arguments: str) -> Commands:
 
 def _read_version(manifest: str, package: str) -> str:
     """Read a package's pinned version from a manifest in ``programs``, or from PACKAGES for "pip"."""
-    text = "\n".join(PACKAGES) if manifest == "pip" else (PROGRAMS / manifest).read_text("utf-8")
+    text = "\n".join(PACKAGES) if manifest == "pip" else (DRIVERS_DIRECTORY / manifest).read_text("utf-8")
+    # Matches pip's `name==1.2`, Go's `name v1.2`, npm's `"name": "1.2"` and Cargo's `name = { version = "1.2"`.
     match = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", text)
     assert match is not None, package
     return match[1]
@@ -76,20 +77,20 @@ def _get_tools(version: str) -> KafkaTools:
 
 def _build_java_commands(target: Target, operations: Sequence[str]) -> Mapping[tuple[str, ...], Sequence[str]]:
     program = _get_tools("4.4.0").command(
-        str(PROGRAMS / "Operations.java"), target.bootstrap, *operations, log_level="off"
+        str(DRIVERS_DIRECTORY / "Operations.java"), target.bootstrap, *operations, log_level="off"
     )
     return {tuple(operations): program}
 
 
 def _wrap_kafka_tools(version: str, listener: Listener) -> Commands:
+    """Run each operation that this release supports at this listener with one of Kafka's tools."""
+
     def build_command(target: Target, operation: str) -> Sequence[str] | None:
         at_brokers = listener == "brokers"
         connection = ["--bootstrap-server" if at_brokers else "--bootstrap-controller", target.bootstrap]
         if target.properties is not None:
-            connection += [
-                "--config" if operation in ("cluster", "unregister") else "--command-config",
-                target.properties,
-            ]
+            config_option = "--config" if operation in ("cluster", "unregister") else "--command-config"
+            connection += [config_option, target.properties]
         entity = ["--topic", "orders"] if at_brokers else ["--entity-type", "brokers", "--entity-name", "3000"]
         change = "retention.ms=60000" if at_brokers else "log.cleaner.threads=2"
         tool, *arguments = {
@@ -128,9 +129,9 @@ CLIENTS: Sequence[Client] = (
     ),
     Client("Java Admin 4.4.0", "brokers", _build_java_commands),
     Client("Java Admin 4.4.0", "controllers", _build_java_commands, environment=(("TO", "bootstrap.controllers"),)),
-    _define_library("confluent-kafka", "Python", sys.executable, str(PROGRAMS / "confluent.py")),
-    _define_library("kafka-python", "Python", sys.executable, str(PROGRAMS / "kafka_python.py")),
-    _define_library("aiokafka", "Python", sys.executable, str(PROGRAMS / "aio.py")),
+    _define_library("confluent-kafka", "Python", sys.executable, str(DRIVERS_DIRECTORY / "confluent.py")),
+    _define_library("kafka-python", "Python", sys.executable, str(DRIVERS_DIRECTORY / "kafka_python.py")),
+    _define_library("aiokafka", "Python", sys.executable, str(DRIVERS_DIRECTORY / "aio.py")),
     _define_library("franz-go", "Go", "{directory}/go-clients", "franz-go", package="twmb/franz-go"),
     _define_library("sarama", "Go", "{directory}/go-clients", "sarama", package="IBM/sarama"),
     _define_library("kafka-go", "Go", "{directory}/go-clients", "kafka-go", package="segmentio/kafka-go"),
@@ -143,19 +144,23 @@ CLIENTS: Sequence[Client] = (
 def install(directory: Path) -> Mapping[str, str]:
     """Install and build the clients in a directory, and return the environment variables that they need."""
     directory.mkdir(parents=True, exist_ok=True)
-    python = directory / "python"
-    node = directory / "node"
+    python_directory = directory / "python"
+    node_directory = directory / "node"
     pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-    if not python.exists():
-        subprocess.run([*pip, "--target", str(python), *PACKAGES], check=True)
+    if not python_directory.exists():
+        subprocess.run([*pip, "--target", str(python_directory), *PACKAGES], check=True)
     # Node resolves packages next to the program, so copy the drivers to keep node_modules out of the source tree.
-    node.mkdir(exist_ok=True)
-    for file in (PROGRAMS / "node").iterdir():
-        (node / file.name).write_bytes(file.read_bytes())
+    node_directory.mkdir(exist_ok=True)
+    for file in (DRIVERS_DIRECTORY / "node").iterdir():
+        (node_directory / file.name).write_bytes(file.read_bytes())
     subprocess.run(
-        ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"], cwd=node, check=True
+        ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"],
+        cwd=node_directory,
+        check=True,
     )
-    subprocess.run(["go", "build", "-o", str(directory / "go-clients"), "."], cwd=PROGRAMS / "go", check=True)
-    rust = {**os.environ, "CARGO_TARGET_DIR": str(directory / "rust")}
-    subprocess.run(["cargo", "build", "--quiet", "--locked"], cwd=PROGRAMS / "rust", env=rust, check=True)
-    return {"PYTHONPATH": str(python)}
+    subprocess.run(["go", "build", "-o", str(directory / "go-clients"), "."], cwd=DRIVERS_DIRECTORY / "go", check=True)
+    cargo_environment = {**os.environ, "CARGO_TARGET_DIR": str(directory / "rust")}
+    subprocess.run(
+        ["cargo", "build", "--quiet", "--locked"], cwd=DRIVERS_DIRECTORY / "rust", env=cargo_environment, check=True
+    )
+    return {"PYTHONPATH": str(python_directory)}

@@ -14,36 +14,58 @@ import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple, TypedDict
 
 from tests.clients.clients import CLIENTS, RELEASES, Target, install
 
-PAGE = Path(__file__).parents[2] / "docs/client-fault-results.md"
-PROGRAMS = Path(sys.executable).parent
-CONTROLLERS = "--bootstrap-controller {bootstrap_controller}"
-BROKERS = "--bootstrap-server {bootstrap_server}"
-FOUR_NODES = "3000={0}/{1},3001={0}/{1},3002={0}/{1},3003={0}/{1}"
-FIVE_NODES = FOUR_NODES + ",3004={0}/{1}"
-"""Five nodes keep their majority when one is already down and a fault kills another."""
-SETUP_ERROR = 2
+PAGE_PATH = Path(__file__).parents[2] / "docs/client-fault-results.md"
+SCRIPTS_DIRECTORY = Path(sys.executable).parent
+BOOTSTRAP_CONTROLLER = "--bootstrap-controller {bootstrap_controller}"
+BOOTSTRAP_SERVER = "--bootstrap-server {bootstrap_server}"
+FIRST_NODE_ID = 3000
+SETUP_ERROR_EXIT_CODE = 2
 
 ALTER_CONFIG = (
-    f"kafka-configs {CONTROLLERS} --alter --entity-type brokers --entity-default --add-config log.cleaner.threads=2"
+    f"kafka-configs {BOOTSTRAP_CONTROLLER} --alter --entity-type brokers --entity-default "
+    "--add-config log.cleaner.threads=2"
 )
 REMOVE_CONTROLLER = (
-    f"kafka-metadata-quorum {CONTROLLERS} remove-controller --controller-id 3002 "
+    f"kafka-metadata-quorum {BOOTSTRAP_CONTROLLER} remove-controller --controller-id 3002 "
     "--controller-directory-id {directory:3002}"
 )
 
 _SUMMARY_HEADER = "| client | command | cases | wrong |\n"
 _FAILURES_HEADER = "| client | command | what happens | where |\n"
-_MEANINGS = {
-    "clean-failure": "fails and changes nothing, though the fault passes",
+_TABLE_RULE = "| --- | --- | --- | --- |"
+_OUTCOME_DESCRIPTIONS = {
+    "clean-failure": "fails and changes nothing, though the fault is transient",
     "false-failure": "fails, though the change was made",
-    "false-success": "says that all is well, though it isn't",
-    "half-done": "fails half way",
-    "hung": "doesn't end",
+    "false-success": "wrongly reports success",
+    "half-done": "fails after a partial change",
+    "hung": "hangs",
 }
+_OPTION_WITH_VALUE = re.compile(r" --(?!create|alter|unregister)\S+ (?!--)\S+")
+"""Matches `` --name value``, except for the flags that name a command's action."""
+
+
+class FaultCase(TypedDict):
+    """The result of injecting a fault at the ``nth`` request of an API, in the JSON of ``every-fault``."""
+
+    fault: str
+    api: str
+    nth: int
+    outcome: str
+    rerun: str | None
+    right: bool
+    wrong: int
+    tries: int
+
+
+class Report(TypedDict):
+    """The JSON of ``every-fault``. ``wrong`` counts the cases that the client mishandled."""
+
+    cases: list[FaultCase]
+    wrong: int
 
 
 class Trial(NamedTuple):
@@ -55,14 +77,19 @@ class Trial(NamedTuple):
     options: str = ""
 
 
+def _format_nodes_option(*, node_count: int, release: str, behaviour: str) -> str:
+    nodes = [f"{FIRST_NODE_ID + index}={release}/{behaviour}" for index in range(node_count)]
+    return f"--nodes {','.join(nodes)}"
+
+
 def _list_kafka_trials() -> Iterator[Trial]:
     for version in RELEASES:
-        release = version[:3]
-        mock = f"--release {release} --behaviour vanilla"
+        release, _, _patch = version.rpartition(".")
+        mock_options = f"--release {release} --behaviour vanilla"
         commands = {
-            f"kafka-topics {BROKERS} --create --topic orders": mock,
-            ALTER_CONFIG: mock,
-            REMOVE_CONTROLLER: f"--nodes {FOUR_NODES.format(release, 'vanilla')}",
+            f"kafka-topics {BOOTSTRAP_SERVER} --create --topic orders": mock_options,
+            ALTER_CONFIG: mock_options,
+            REMOVE_CONTROLLER: _format_nodes_option(node_count=4, release=release, behaviour="vanilla"),
         }
         if version == RELEASES[-1]:
             commands |= _list_4_4_commands("vanilla")
@@ -72,12 +99,17 @@ def _list_kafka_trials() -> Iterator[Trial]:
 
 def _list_4_4_commands(behaviour: str) -> Mapping[str, str]:
     """Return the mock's options for each command that is only run with 4.4."""
-    mock = f"--behaviour {behaviour}"
-    with_dead_node = f"--nodes {FIVE_NODES.format('4.4', behaviour)} --killed 3002"
+    mock_options = f"--behaviour {behaviour}"
+    # Five nodes keep their majority when one is already down and a fault kills another.
+    five_nodes = _format_nodes_option(node_count=5, release="4.4", behaviour=behaviour)
+    with_dead_node = f"{five_nodes} --killed 3002"
+    upgrade = f"kafka-features {BOOTSTRAP_CONTROLLER} upgrade --feature metadata.version=32"
+    unregister_controller = f"kafka-cluster unregister-controller {BOOTSTRAP_CONTROLLER} --id 9990"
+    unregister_broker = f"kafka-cluster unregister {BOOTSTRAP_CONTROLLER} --id 3002"
     return {
-        f"kafka-features {CONTROLLERS} upgrade --feature metadata.version=32": f"{mock} --metadata-version 31",
-        f"kafka-cluster unregister-controller {CONTROLLERS} --id 9990": f"{mock} --register 9990=4.4",
-        f"kafka-cluster unregister {CONTROLLERS} --id 3002": f"{with_dead_node} --broker-listen 127.0.0.1:0",
+        upgrade: f"{mock_options} --metadata-version 31",
+        unregister_controller: f"{mock_options} --register 9990=4.4",
+        unregister_broker: f"{with_dead_node} --broker-listen 127.0.0.1:0",
         f"{REMOVE_CONTROLLER} --unregister": with_dead_node,
     }
 
@@ -95,9 +127,9 @@ def _list_library_trials(directory: Path) -> Iterator[Trial]:
             yield Trial(client.name, "creates a topic", command)
 
 
-def run_trial(trial: Trial, environment: Mapping[str, str]) -> dict[str, Any]:
+def run_trial(trial: Trial, environment: Mapping[str, str]) -> Report:
     """Return the JSON report of ``every-fault`` for one command."""
-    path = f"{PROGRAMS}{os.pathsep}{os.environ['PATH']}"
+    path = f"{SCRIPTS_DIRECTORY}{os.pathsep}{os.environ['PATH']}"
     result = subprocess.run(
         ["mock-controller", "every-fault", "--format", "json", *shlex.split(trial.options), "--", *trial.command],
         env={**os.environ, **environment, "PATH": path},
@@ -105,15 +137,15 @@ def run_trial(trial: Trial, environment: Mapping[str, str]) -> dict[str, Any]:
         text=True,
         check=False,
     )
-    if result.returncode == SETUP_ERROR:
+    if result.returncode == SETUP_ERROR_EXIT_CODE:
         raise SystemExit(f"{trial.client}: {trial.label}: every-fault could not run the command")
-    report: dict[str, Any] = json.loads(result.stdout)
+    report: Report = json.loads(result.stdout)
     return report
 
 
-def write(results: Sequence[tuple[Trial, Mapping[str, Any]]]) -> None:
+def update_page(results: Sequence[tuple[Trial, Report]]) -> None:
     """Replace the rows of the page's tables."""
-    page = PAGE.read_text("utf-8")
+    page = PAGE_PATH.read_text("utf-8")
     all_rows = [
         f"| {trial.client} | {_format_command(trial)} | {len(report['cases'])} | {report['wrong']} |"
         for trial, report in results
@@ -122,30 +154,46 @@ def write(results: Sequence[tuple[Trial, Mapping[str, Any]]]) -> None:
     for header, rows in ((_SUMMARY_HEADER, all_rows), (_FAILURES_HEADER, failure_rows)):
         begin = page.index(header)
         end = page.index("\n\n", begin)
-        rule = "| --- | --- | --- | --- |"
-        page = page[:begin] + header + "\n".join([rule, *rows]) + page[end:]
-    PAGE.write_text(page, "utf-8")
+        table = header + "\n".join([_TABLE_RULE, *rows])
+        page = page[:begin] + table + page[end:]
+    PAGE_PATH.write_text(page, "utf-8")
 
 
 def _format_command(trial: Trial, *, short: bool = False) -> str:
     """Format a command for a table cell. ``short`` omits the options that have a value."""
-    label = re.sub(r" --(?!create|alter|unregister)\S+ (?!--)\S+", "", trial.label) if short else trial.label
+    label = _OPTION_WITH_VALUE.sub("", trial.label) if short else trial.label
     return f"`{label}`" if label.startswith("kafka-") else label
 
 
-def _format_failure_rows(trial: Trial, report: Mapping[str, Any]) -> Iterator[str]:
-    by_outcome: dict[str, list[str]] = {}
+def _describe_outcome(case: FaultCase) -> str:
+    description = _OUTCOME_DESCRIPTIONS[case["outcome"]]
+    if case["rerun"] == "done":
+        return description
+    return f"{description}, and running it again doesn't help"
+
+
+def _format_failure_point(case: FaultCase) -> str:
+    """Format where the fault was injected, with the frequency if only some tries failed."""
+    point = f"`{case['fault']}@{case['api']}#{case['nth']}`"
+    if case["wrong"] == case["tries"]:
+        return point
+    return f"{point} ({case['wrong']} of {case['tries']})"
+
+
+def _format_failure_rows(trial: Trial, report: Report) -> Iterator[str]:
+    """Yield a row for each wrong outcome, with the failure points that cause it."""
+    cases_by_outcome: dict[str, list[FaultCase]] = {}
     for case in report["cases"]:
         if not case["right"]:
-            rerun_note = "" if case["rerun"] == "done" else ", and running it again doesn't help"
-            point = f"`{case['fault']}@{case['api']}#{case['nth']}`"
-            frequency = "" if case["wrong"] == case["tries"] else f" ({case['wrong']} of {case['tries']})"
-            by_outcome.setdefault(f"{_MEANINGS[case['outcome']]}{rerun_note}", []).append(point + frequency)
-    for outcome, points in by_outcome.items():
+            outcome = _describe_outcome(case)
+            cases_by_outcome.setdefault(outcome, []).append(case)
+    for outcome, cases in cases_by_outcome.items():
+        points = map(_format_failure_point, cases)
         yield f"| {trial.client} | {_format_command(trial, short=True)} | {outcome} | {', '.join(points)} |"
 
 
 def main() -> None:
+    """Install the clients and run the selected trials. Only a full run updates the page."""
     parser = argparse.ArgumentParser(prog="python -m tests.clients.failure_points", description=__doc__)
     parser.add_argument("--folder", type=Path, default=Path("build/clients"), help="where the clients are installed")
     parser.add_argument("--only", metavar="REGEX", default="", help="run only the clients and commands that match")
@@ -159,7 +207,7 @@ def main() -> None:
             results.append((trial, report))
             print(trial.client, trial.label, report, file=sys.stderr, flush=True)
     if not options.only:
-        write(results)
+        update_page(results)
 
 
 if __name__ == "__main__":

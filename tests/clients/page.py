@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from tests.clients.clients import OPERATIONS
 
-PAGE = Path(__file__).parents[2] / "docs/clients.md"
+PAGE_PATH = Path(__file__).parents[2] / "docs/clients.md"
 
 COLUMN_TITLES: Mapping[str, str] = {
     "topics": "list topics",
@@ -32,14 +32,15 @@ class Row(NamedTuple):
     at_real: Mapping[str, str]
 
 
-def write(rows: Sequence[Row]) -> None:
+def update_page(rows: Sequence[Row]) -> None:
     """Replace the rows of the page's table."""
-    page = PAGE.read_text("utf-8")
+    page = PAGE_PATH.read_text("utf-8")
     begin = page.index(_HEADER)
     end = page.index("\n\n", begin)
-    rule = "| --- " * (len(OPERATIONS) + 2) + "|"
+    column_count = len(("client", "bootstrap", *OPERATIONS))
+    rule = "| --- " * column_count + "|"
     table = [_HEADER + rule, *map(_format_row, rows)]
-    PAGE.write_text(page[:begin] + "\n".join(table) + page[end:], "utf-8")
+    PAGE_PATH.write_text(page[:begin] + "\n".join(table) + page[end:], "utf-8")
 
 
 def _format_row(row: Row) -> str:

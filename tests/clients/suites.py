@@ -20,14 +20,18 @@ from mockcontroller.real_kafka.process import free_port
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
 from tests.interop.real_kafka import RealBroker, RealController
 
-BUILD = Path(__file__).parents[2] / "build" / "suites"
+BUILD_DIR = Path(__file__).parents[2] / "build" / "suites"
 TIMEOUT_S = 1800
+MAX_ATTEMPTS = 3
 # kafka-python's tests assume these.
 BROKER_PROPERTIES = {"node.id": "0", "group.min.session.timeout.ms": "1000"}
 
 
 def run_logged(command, log, directory, **variables):
-    """The command's output. Inherited settings of the suites are dropped, since they could name other servers."""
+    """Run a command, and return its output.
+
+    Inherited settings of the suites are dropped, since they could name other servers.
+    """
     inherited = {name: value for name, value in os.environ.items() if not re.match("KGO|KAFKA|ZOOKEEPER|PYTEST", name)}
     with log.open("w") as output:
         subprocess.run(
@@ -51,22 +55,26 @@ class KafkaPython:
     TESTS = tuple(f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer"))
 
     def __init__(self):
-        self.source = BUILD / f"kafka_python-{self.VERSION}"
-        self.python = BUILD / "venv/bin/python"
+        self.source = BUILD_DIR / f"kafka_python-{self.VERSION}"
+        self.python = BUILD_DIR / "venv/bin/python"
+
+    def install(self):
+        """Download the suite and its requirements, unless an earlier run did."""
         stub = self.source / "test/service.py"
         if stub.exists():
             return
-        subprocess.run([sys.executable, "-m", "venv", BUILD / "venv"], check=True)
+        subprocess.run([sys.executable, "-m", "venv", BUILD_DIR / "venv"], check=True)
         pip = [self.python, "-m", "pip", "--quiet", "--disable-pip-version-check"]
         subprocess.run([*pip, "install", *self.REQUIREMENTS], check=True)
         sdist = "--no-deps", "--no-binary=kafka-python", f"kafka-python=={self.VERSION}"
-        subprocess.run([*pip, "download", "--dest", BUILD, *sdist], check=True)
-        subprocess.run(["tar", "xzf", f"{self.source}.tar.gz"], cwd=BUILD, check=True)
+        subprocess.run([*pip, "download", "--dest", BUILD_DIR, *sdist], check=True)
+        subprocess.run(["tar", "xzf", f"{self.source}.tar.gz"], cwd=BUILD_DIR, check=True)
         # The source distribution lacks these two files.
         (self.source / "test/__init__.py").touch()
         stub.write_text("ExternalService = SpawnedService = lambda *_: None\n")
 
     def run(self, server, tests, log):
+        """Return "pass", "fail" or "skip" for each test."""
         report = log.with_suffix(".xml")
         report.unlink(missing_ok=True)
         command = [self.python, "-m", "pytest", "--timeout-method=signal", f"--junit-xml={report}", *tests]
@@ -102,15 +110,19 @@ class FranzGo:
     )  # fmt: skip
 
     def __init__(self):
-        self.program = BUILD / "kgo.test"
-        module = json.loads(subprocess.check_output(["go", "mod", "download", "-json", self.MODULE], cwd=BUILD))
+        self.program = BUILD_DIR / "kgo.test"
+
+    def install(self):
+        """Download the module, and compile its tests."""
+        module = json.loads(subprocess.check_output(["go", "mod", "download", "-json", self.MODULE], cwd=BUILD_DIR))
         subprocess.run(["go", "test", "-c", "-o", self.program, "./pkg/kgo"], cwd=module["Dir"], check=True)
 
     def run(self, server, tests, log):
+        """Return "pass", "fail" or "skip" for each test. A test without a result has failed."""
         output = run_logged(
             [self.program, "-test.v", "-test.timeout=10m", f"-test.run=^({'|'.join(tests)})$"],
             log,
-            BUILD,
+            BUILD_DIR,
             KGO_SEEDS=server,
             KGO_TEST_RF="1",
             KGO_TEST_RECORDS="2000",
@@ -156,20 +168,20 @@ MOCK_SETUPS = {"mock": start_mock, "proxy": start_proxy}
 
 @contextmanager
 def start_kafka():
-    shared = {
+    shared_properties = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS",
         "num.partitions": "4",
     }
-    with RealController("4.4.0", properties=shared) as controller:
+    with RealController("4.4.0", properties=shared_properties) as controller:
         port = free_port()
         properties = {
             **OF_ONE_BROKER,
-            **shared,
+            **shared_properties,
             **BROKER_PROPERTIES,
             "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}",
         }
-        with RealBroker(controller, 0, properties=properties, port=port) as broker:
+        with RealBroker(controller, node_id=0, properties=properties, port=port) as broker:
             yield broker.bootstrap
 
 
@@ -177,9 +189,9 @@ def find_passing(suite, start, label):
     """The tests that pass. Some depend on timing and leave state behind, so failures are retried on a new cluster."""
     results = {}
     tests = suite.TESTS
-    for attempt in range(1, 4):
+    for attempt in range(1, MAX_ATTEMPTS + 1):
         with start() as server:
-            results |= suite.run(server, tests, BUILD / f"{label}-{attempt}.log")
+            results |= suite.run(server, tests, BUILD_DIR / f"{label}-{attempt}.log")
         tests = [name for name, result in results.items() if result == "fail"]
         counts = ", ".join(f"{count} {result}" for result, count in Counter(results.values()).items())
         print(f"{label}, attempt {attempt}: {counts}", *tests, sep="\n  ")
@@ -189,20 +201,22 @@ def find_passing(suite, start, label):
 
 
 def main():
+    """Run the suites in each setup. Returns the problems as text for ``sys.exit``, or None."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=SUITES)
     only = parser.parse_args().only
-    BUILD.mkdir(parents=True, exist_ok=True)
+    BUILD_DIR.mkdir(parents=True, exist_ok=True)
     problems = []
     names = [only] if only else list(SUITES)
     for name in names:
         suite = SUITES[name]()
-        at_kafka = find_passing(suite, start_kafka, f"{name}-kafka")
+        suite.install()
+        passing_on_kafka = find_passing(suite, start_kafka, f"{name}-kafka")
         for setup, start in MOCK_SETUPS.items():
-            missing = at_kafka - find_passing(suite, start, f"{name}-{setup}")
+            missing = passing_on_kafka - find_passing(suite, start, f"{name}-{setup}")
             problems += [f"{name}: passes on real Kafka, but not with the {setup}: {test}" for test in sorted(missing)]
-        if not at_kafka:
-            problems.append(f"{name}: nothing passes on real Kafka; see {BUILD}")
+        if not passing_on_kafka:
+            problems.append(f"{name}: nothing passes on real Kafka; see {BUILD_DIR}")
     return "\n".join(problems) or None
 
 

@@ -22,12 +22,13 @@ from tests.unit.records.samples import COUNT_AT, RECORDS_AT, seal
 
 NOW_MS = 1_790_000_000_000
 CODECS = list(Compression)
+# Byte positions in a batch.
 _CHECKSUMMED_AT = 21
 _LAST_DELTA_AT = 23
 _LENGTH_AT = 8
 _LEADER_EPOCH_AT = 12
 _MAGIC_AT = 16
-_FIRST_OFFSET_DELTA_AT = RECORDS_AT + 3
+_FIRST_OFFSET_DELTA_AT = RECORDS_AT + 3  # after the record's length, attributes and timestamp delta
 
 
 def format_records(records: Iterable[Record]) -> str:
@@ -48,7 +49,7 @@ def draw_records(rng: random.Random) -> list[Record]:
     for _ in range(rng.randrange(1, 5)):
         key_size = rng.choice([None, 0, 8, 70])
         value_size = rng.choice([None, 0, 30, 63, 64, 500])
-        spread = rng.choice([1, 60, 9000, 2**41])
+        timestamp_spread_ms = rng.choice([1, 60, 9000, 2**41])
         for _ in range(rng.choice([1, 2, 30, 200])):
             headers = [Header(rng.choice(["", "é", "trace"]), rng.choice([None, b"", b"x" * 70]))]
             records.append(
@@ -57,7 +58,7 @@ def draw_records(rng: random.Random) -> list[Record]:
                     key=None if key_size is None else rng.randbytes(key_size),
                     headers=headers if rng.random() < 0.1 else (),
                     offset=offset,
-                    timestamp=NOW_MS + rng.randrange(spread),
+                    timestamp=NOW_MS + rng.randrange(timestamp_spread_ms),
                 )
             )
             offset += rng.choice([1] * 20 + [2, 70])
@@ -68,7 +69,7 @@ def draw_cases(rng: random.Random) -> Iterator[Case]:
     """Draw a valid and several damaged batches per codec. Some have a valid checksum, so that parsing goes deeper."""
     key = b"".join(rng.choices(_UTF8_FRAGMENTS, k=rng.choice((1, 3, 40))))
     placeholder = "k" * len(key)
-    data = encode_batch([Record(b"", headers=[Header(placeholder, None)])])
+    data = encode_batch([Record(b"", headers=[Header(placeholder, value=None)])])
     yield build_read_case("header key of any bytes", seal(data.replace(placeholder.encode(), key)))
     for codec in CODECS:
         records = draw_records(rng)
@@ -90,6 +91,7 @@ def draw_cases(rng: random.Random) -> Iterator[Case]:
             )
 
 
+# Valid characters, then truncated, surrogate, overlong and out-of-range sequences.
 _UTF8_FRAGMENTS = (
     "é".encode(), "日".encode(), "😀".encode(), b"a", b"\xc3", b"\xe6\x97", b"\xf0\x9f\x98", b"\x80", b"\xff",
     b"\xed\xa0\x80", b"\xed\xb0", b"\xed", b"\xc0\x80", b"\xe0\x80\x80", b"\xf4\x90\x80\x80", b"\xf8\x88\x80\x80\x80",
@@ -97,6 +99,7 @@ _UTF8_FRAGMENTS = (
 
 
 def build_read_case(subject: str, data: bytes) -> Case:
+    """Build the case in which both sides read these bytes as batches."""
     try:
         result = "|".join(f"{_format_header(batch)}:{format_records(batch)}" for batch in _iter_complete_batches(data))
     except BatchError as error:
@@ -157,7 +160,7 @@ def _differs_by_negative_delta(case: Case, kafka_result: str) -> bool:
 
 def _without_last_sequence(batch: str) -> list[str]:
     fields = batch.split(",")
-    return fields[:_LAST_SEQUENCE] + fields[_LAST_SEQUENCE + 1 :]
+    return fields[:_LAST_SEQUENCE_INDEX] + fields[_LAST_SEQUENCE_INDEX + 1 :]
 
 
 def _ends_before_begin(batch: str) -> bool:
@@ -165,9 +168,12 @@ def _ends_before_begin(batch: str) -> bool:
     return int(last) < int(base)
 
 
-_LAST_SEQUENCE = 6
+_LAST_SEQUENCE_INDEX = 6
 _SAMPLE = encode_batch([Record(b"v", offset=7)], base_offset=7, base_sequence=5)
 _GZIPPED = encode_batch([Record(b"v")], compression=Compression.GZIP)
+_VARINT_MINUS_ONE = b"\x01"
+_OVERFLOWING_RECORD_LENGTH = b"\x8e\x80\x80\x80\x10"
+"""The length of the sample's record, as a varint with bit 32 set."""
 
 
 def _patch_sample(position: int, data: bytes) -> bytes:
@@ -183,39 +189,43 @@ def _build_truncated_legacy_batch() -> bytes:
 
 KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
-        "invalid compressed data after the last record",
-        "Kafka stops reading after the last record, while we validate the whole batch",
-        _match_our_rejection(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
-        [build_read_case("", seal(_GZIPPED + b"\x8b\x08\x00"))],
+        name="invalid compressed data after the last record",
+        reason="Kafka stops reading after the last record, while we validate the whole batch",
+        allowed=_match_our_rejection(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
+        examples=[build_read_case(subject="", data=seal(_GZIPPED + b"\x8b\x08\x00"))],
     ),
     KnownDifference(
-        "bytes where a batch has no records",
-        "Kafka does not look at them",
-        _match_our_rejection("left over after 0 records"),
-        [build_read_case("", _patch_sample(COUNT_AT, bytes(4)))],
+        name="bytes where a batch has no records",
+        reason="Kafka does not look at them",
+        allowed=_match_our_rejection("left over after 0 records"),
+        examples=[build_read_case(subject="", data=_patch_sample(COUNT_AT, bytes(4)))],
     ),
     KnownDifference(
-        "an offset below the base offset",
-        "Kafka never writes such a record, and it has no valid position in a log",
-        _match_our_rejection("an offset below the base offset"),
-        [build_read_case("", _patch_sample(_FIRST_OFFSET_DELTA_AT, b"\x01"))],
+        name="an offset below the base offset",
+        reason="Kafka never writes such a record, and it has no valid position in a log",
+        allowed=_match_our_rejection("an offset below the base offset"),
+        examples=[build_read_case(subject="", data=_patch_sample(_FIRST_OFFSET_DELTA_AT, _VARINT_MINUS_ONE))],
     ),
     KnownDifference(
-        "a varint with bits beyond its 32 or 64",
-        "Kafka drops them and reads another number",
-        _match_our_rejection("a varint of more than 32 bits", "a varint of more than 64 bits"),
-        [build_read_case("", seal(_SAMPLE[:RECORDS_AT] + b"\x8e\x80\x80\x80\x10" + _SAMPLE[RECORDS_AT + 1 :]))],
+        name="a varint with bits beyond its 32 or 64",
+        reason="Kafka drops them and reads another number",
+        allowed=_match_our_rejection("a varint of more than 32 bits", "a varint of more than 64 bits"),
+        examples=[
+            build_read_case(
+                subject="", data=seal(_SAMPLE[:RECORDS_AT] + _OVERFLOWING_RECORD_LENGTH + _SAMPLE[RECORDS_AT + 1 :])
+            )
+        ],
     ),
     KnownDifference(
-        "a batch of an older format",
-        "Kafka still supports the formats before 0.11, and skips such a batch if it is truncated",
-        _match_our_rejection("is older than Kafka 0.11"),
-        [build_read_case("", _build_truncated_legacy_batch())],
+        name="a batch of an older format",
+        reason="Kafka still supports the formats before 0.11, and skips such a batch if it is truncated",
+        allowed=_match_our_rejection("is older than Kafka 0.11"),
+        examples=[build_read_case(subject="", data=_build_truncated_legacy_batch())],
     ),
     KnownDifference(
-        "the last sequence of a batch that ends before it begins",
-        "Kafka's arithmetic overflows, and no real batch has this form",
-        _differs_by_negative_delta,
-        [build_read_case("", _patch_sample(_LAST_DELTA_AT, b"\xff\xff\xff\xfd"))],
+        name="the last sequence of a batch that ends before it begins",
+        reason="Kafka's arithmetic overflows, and no real batch has this form",
+        allowed=_differs_by_negative_delta,
+        examples=[build_read_case(subject="", data=_patch_sample(_LAST_DELTA_AT, (-3).to_bytes(4, signed=True)))],
     ),
 )

@@ -65,25 +65,25 @@ def _build_credential(name: str) -> ScramCredentialUpsertion:
 AVOIDED: Sequence[AvoidedRequest] = (
     UNREACHABLE_VOTER,
     AvoidedRequest(
-        "a resource twice in AlterConfigs",
-        "a real broker fails while building the response, and sends none",
-        Effect.HANGS,
-        _names_a_resource_twice,
-        fixed_step(
-            2,
-            AlterConfigsRequest(
+        name="a resource twice in AlterConfigs",
+        reason="a real broker fails while building the response, and sends none",
+        effect=Effect.HANGS,
+        matches=_names_a_resource_twice,
+        example=fixed_step(
+            version=2,
+            message=AlterConfigsRequest(
                 resources=[alter_configs_request.AlterConfigsResource(resource_type=TOPIC, resource_name="t")] * 2
             ),
         ),
     ),
     AvoidedRequest(
-        "spaces around a group's value",
-        "a real controller accepts such a number, but brokers fail to parse it and lose the group's configs",
-        Effect.DIFFERS_LATER,
-        _has_spaces_for_a_group,
-        fixed_step(
-            1,
-            IncrementalAlterConfigsRequest(
+        name="spaces around a group's value",
+        reason="a real controller accepts such a number, but brokers fail to parse it and lose the group's configs",
+        effect=Effect.DIFFERS_LATER,
+        matches=_has_spaces_for_a_group,
+        example=fixed_step(
+            version=1,
+            message=IncrementalAlterConfigsRequest(
                 resources=[
                     incremental_alter_configs_request.AlterConfigsResource(
                         resource_type=GROUP,
@@ -97,29 +97,33 @@ AVOIDED: Sequence[AvoidedRequest] = (
                 ]
             ),
         ),
-        then=(fixed_step(1, ListConfigResourcesRequest(resource_types=[GROUP])),),
+        then=(fixed_step(version=1, message=ListConfigResourcesRequest(resource_types=[GROUP])),),
     ),
     AvoidedRequest(
-        "deleting and creating credentials in one request",
-        "if that was the last one of its mechanism, a real broker may lose the new one",
-        Effect.DIFFERS_LATER,
-        _replaces_a_credential,
-        fixed_step(
-            0,
-            AlterUserScramCredentialsRequest(
+        name="deleting and creating credentials in one request",
+        reason="if that was the last one of its mechanism, a real broker may lose the new one",
+        effect=Effect.DIFFERS_LATER,
+        matches=_replaces_a_credential,
+        example=fixed_step(
+            version=0,
+            message=AlterUserScramCredentialsRequest(
                 deletions=[ScramCredentialDeletion(name="bob", mechanism=_SHA_512)],
                 upsertions=[_build_credential("alice")],
             ),
         ),
-        before=(fixed_step(0, AlterUserScramCredentialsRequest(deletions=[], upsertions=[_build_credential("bob")])),),
-        then=(fixed_step(0, DescribeUserScramCredentialsRequest(users=[])),),
+        before=(
+            fixed_step(
+                version=0, message=AlterUserScramCredentialsRequest(deletions=[], upsertions=[_build_credential("bob")])
+            ),
+        ),
+        then=(fixed_step(version=0, message=DescribeUserScramCredentialsRequest(users=[])),),
     ),
     AvoidedRequest(
-        "unregistering the broker itself",
-        "a real broker registers again only after a restart, but the mock does so at once to remain usable",
-        Effect.DIFFERS_LATER,
-        _unregisters_the_broker,
-        fixed_step(0, UnregisterBrokerRequest(broker_id=NODE_ID)),
-        then=(fixed_step(1, DescribeClusterRequest()),),
+        name="unregistering the broker itself",
+        reason="a real broker registers again only after a restart, but the mock does so at once to remain usable",
+        effect=Effect.DIFFERS_LATER,
+        matches=_unregisters_the_broker,
+        example=fixed_step(version=0, message=UnregisterBrokerRequest(broker_id=NODE_ID)),
+        then=(fixed_step(version=1, message=DescribeClusterRequest()),),
     ),
 )

@@ -54,6 +54,8 @@ from tests.property.random_acls import random_acl
 _TIMEOUTS_MS = (30_000, 30_000, 30_000, 0, -1)
 _FIRST_WITH_TOPIC_IDS = 12
 _FIRST_WITH_AUTO_CREATION = 4
+_VERSIONS_WITH_TOPIC_OPERATIONS = range(8, 14)
+_VERSIONS_WITH_CLUSTER_OPERATIONS = range(8, 11)
 _UNKNOWN_BROKER = 7
 # All ACL enums share these two codes.
 _UNKNOWN = 0
@@ -72,12 +74,13 @@ def _draw_topic_names(rng: random.Random) -> list[str]:
 
 
 def _metadata(rng: random.Random, version: int) -> Callable[[View], Message]:
+    # Null requests all topics, but version 0 cannot encode it.
     names = None if rng.random() < 0.3 and version else _draw_topic_names(rng)
     by_id = [version >= _FIRST_WITH_TOPIC_IDS and rng.random() < 0.3 for _ in names or ()]
     flags: dict[str, Any] = {}
-    if 8 <= version <= 13:
+    if version in _VERSIONS_WITH_TOPIC_OPERATIONS:
         flags["include_topic_authorized_operations"] = rng.random() < 0.4
-    if 8 <= version <= 10:
+    if version in _VERSIONS_WITH_CLUSTER_OPERATIONS:
         flags["include_cluster_authorized_operations"] = rng.random() < 0.4
     if version >= _FIRST_WITH_AUTO_CREATION:
         flags["allow_auto_topic_creation"] = rng.random() < 0.2
@@ -88,13 +91,13 @@ def _metadata(rng: random.Random, version: int) -> Callable[[View], Message]:
             return metadata_request.MetadataRequestTopic(name=None, topic_id=topic_id)
         return metadata_request.MetadataRequestTopic(name=name, topic_id=ZERO_UUID)
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         if names is None:
             return MetadataRequest(topics=None, **flags)
         topics = [build_topic(view, name, use_id) for name, use_id in zip(names, by_id, strict=True)]
         return MetadataRequest(topics=topics, **flags)
 
-    return make
+    return build_request
 
 
 def _describe_topic_partitions(rng: random.Random, _version: int) -> Message:
@@ -118,14 +121,17 @@ def _describe_cluster(rng: random.Random, version: int) -> Message:
 
 
 def _list_config_resources(rng: random.Random, version: int) -> Message:
-    kinds = [TOPIC, BROKER, LOGGER, METRICS, GROUP] * 2 + [1, 0]
-    return ListConfigResourcesRequest(resource_types=rng.sample(kinds, rng.choice([0, 1, 1, 2, 3])) if version else [])
+    resource_types = [TOPIC, BROKER, LOGGER, METRICS, GROUP] * 2 + [1, 0]
+    return ListConfigResourcesRequest(
+        resource_types=rng.sample(resource_types, rng.choice([0, 1, 1, 2, 3])) if version else []
+    )
 
 
 def _describe_client_quotas(rng: random.Random, _version: int) -> Message:
     components = [
         describe_client_quotas_request.ComponentData(
             entity_type=rng.choice(["user", "user", "client-id", "ip", "", "nope"]),
+            # 0 matches an exact name, 1 the default entity and 2 any name. 3 is invalid.
             match_type=rng.choice([0, 0, 1, 2, 2, 3]),
             match=rng.choice([None, None, "alice", "c", "127.0.0.1"]),
         )

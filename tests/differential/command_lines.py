@@ -94,7 +94,7 @@ def _draw_features(rng):
 
 def _draw_metadata_quorum(rng):
     voter = f"-i {rng.choice((1, 5, 9000, -1))}|-d {rng.choice((DIRECTORY_ID, DIRECTORY_ID, 'x'))}"
-    file = f"--command-config {{dir}}/{rng.choice(('voter', 'voter', 'lacks-listener', 'nosuch'))}"
+    config_option = f"--command-config {{dir}}/{rng.choice(('voter', 'voter', 'lacks-listener', 'nosuch'))}"
     command = rng.choice(
         (
             "describe|--status",
@@ -105,33 +105,33 @@ def _draw_metadata_quorum(rng):
                 f"remove-controller|{voter}{flag}"
                 for flag in ("", "|--dry-run", "|--unregister", "|--unregister|--dry")
             ),
-            f"{file}|add-controller",
-            f"{file}|add|--dry-run",
+            f"{config_option}|add-controller",
+            f"{config_option}|add|--dry-run",
         )
     )
     return [_draw_bootstrap(rng), *_split_options(command)]
 
 
 def _draw_configs(rng):
-    single_kinds = [[kind] for kind in ENTITIES]
-    kinds = rng.choice([*single_kinds, ["user"], ["user", "client"], ["client", "user"]])
+    single_types = [[entity_type] for entity_type in ENTITIES]
+    entity_types = rng.choice([*single_types, ["user"], ["user", "client"], ["client", "user"]])
     alter = rng.random() < 0.65
-    short = rng.random() < 0.5
+    use_shorthand = rng.random() < 0.5
     at_controller = alter and rng.random() < 0.15
     options = [
         _draw_bootstrap(rng, ["controller" if at_controller else "broker"]),
         ["--alter" if alter else "--describe"],
     ]
-    for kind in kinds:
-        names, _ = ENTITIES[kind]
+    for entity_type in entity_types:
+        names, _ = ENTITIES[entity_type]
         name = rng.choice(names)
-        if short:
-            options.append([f"--{kind}", name] if name else [f"--{kind}-defaults"])
+        if use_shorthand:
+            options.append([f"--{entity_type}", name] if name else [f"--{entity_type}-defaults"])
         else:
-            options.append(["--entity-type", f"{kind.removesuffix('s')}s"])
+            options.append(["--entity-type", f"{entity_type.removesuffix('s')}s"])
             if alter or rng.random() < 0.5:
                 options.append(["--entity-name", name] if name else ["--entity-default"])
-    _, possible_entries = ENTITIES[kinds[0]]
+    _, possible_entries = ENTITIES[entity_types[0]]
     entries = rng.sample(possible_entries, rng.choice((1, 1, 2)))
     if alter and rng.random() < 0.7:
         options.append(["--add-config", ",".join(entries) + rng.choice(("", "", ","))])
@@ -141,11 +141,11 @@ def _draw_configs(rng):
 
 
 def _draw_storage(rng):
-    file = f"--config {{dir}}/{rng.choice(('node', 'node', 'any-address', 'failed-disk'))}"
+    config_option = f"--config {{dir}}/{rng.choice(('node', 'node', 'any-address', 'failed-disk'))}"
     scram = f"--add-scram 'SCRAM-SHA-{rng.choice((256, 512, 512, 1))}=[{rng.choice(CREDENTIALS)}]'"
     extra = rng.choice((scram, scram, f"{scram}|-r 3.4", f"-r {rng.choice(RELEASES)}", _draw_feature_option(rng), "-g"))
     quorum = rng.choice(("-s", "--stand", "-N", f"-I 1@127.0.0.1:1:{DIRECTORY_ID}", "@{dir}/arguments"))
-    formats = [f"format|{file}|--cluster-id {DIRECTORY_ID}|{quorum}|{extra}"] * 8
+    formats = [f"format|{config_option}|--cluster-id {DIRECTORY_ID}|{quorum}|{extra}"] * 8
     return _split_options(rng.choice((*formats, "info|-c {dir}/node", "version-mapping|-r 4.1", "@{dir}/nosuch")))
 
 

@@ -30,12 +30,14 @@ from kafkaproto.messages.base import ZERO_UUID, Message
 if TYPE_CHECKING:
     from tests.differential.steps import View
 
+# Config resource types.
 TOPIC = 2
 BROKER = 4
 LOGGER = 8
 METRICS = 16
 GROUP = 32
-FIRST_WITH_IDS = 6
+
+_FIRST_VERSION_WITH_TOPIC_IDS = 6
 UNKNOWN_TOPIC_ID = uuid.UUID(int=99 << 70 | 7)
 
 TOPICS = ("t0", "t1", "t2", "t3", "a.b", "a_b", "__x")
@@ -143,9 +145,9 @@ _POOLS: Mapping[int, Pool] = {
 }
 
 
-def get_value_pool(kind: int) -> Pool:
+def get_value_pool(resource_type: int) -> Pool:
     """Return the candidate values of each config of a resource type."""
-    return _POOLS[kind]
+    return _POOLS[resource_type]
 
 
 def draw_topic_name(rng: random.Random) -> str:
@@ -155,7 +157,7 @@ def draw_topic_name(rng: random.Random) -> str:
 def _draw_resources(rng: random.Random) -> list[tuple[int, str]]:
     """Draw resource types and names, sometimes with a duplicate."""
     resources = [_draw_resource(rng) for _ in range(rng.choice([0, 1, 1, 1, 1, 1, 2, 2, 3, 5]))]
-    valid = [(kind, name) for kind, name in resources if kind in _POOLS]
+    valid = [(resource_type, name) for resource_type, name in resources if resource_type in _POOLS]
     if valid and rng.random() < 0.06:
         resources.append(rng.choice(valid))
     return resources
@@ -165,23 +167,23 @@ def _draw_resource(rng: random.Random) -> tuple[int, str]:
     if rng.random() < 0.03:
         # The name is unique: a real controller never responds to AlterConfigs with two unknown types of one name.
         return rng.choice(_INVALID_TYPES), f"odd-{rng.randrange(10**9)}"
-    kind = rng.choice([TOPIC, TOPIC, TOPIC, BROKER, BROKER, BROKER, GROUP, GROUP, METRICS, METRICS, LOGGER])
-    return kind, _draw_resource_name(rng, kind)
+    resource_type = rng.choice([TOPIC, TOPIC, TOPIC, BROKER, BROKER, BROKER, GROUP, GROUP, METRICS, METRICS, LOGGER])
+    return resource_type, _draw_resource_name(rng, resource_type)
 
 
-def _draw_resource_name(rng: random.Random, kind: int) -> str:
-    if kind == TOPIC:
+def _draw_resource_name(rng: random.Random, resource_type: int) -> str:
+    if resource_type == TOPIC:
         return draw_topic_name(rng)
-    if kind == BROKER:
+    if resource_type == BROKER:
         return rng.choice(_BROKERS)
-    if kind == LOGGER:
+    if resource_type == LOGGER:
         return rng.choice(("3000",) * 5 + _BROKERS)
     return rng.choice(_GROUPS)
 
 
-def _draw_configs(rng: random.Random, kind: int) -> list[tuple[str, str | None]]:
+def _draw_configs(rng: random.Random, resource_type: int) -> list[tuple[str, str | None]]:
     """Draw config names and values, sometimes with another type's configs, a null or a duplicate."""
-    pool = _POOLS.get(kind, _TOPIC_VALUES)
+    pool = _POOLS.get(resource_type, _TOPIC_VALUES)
     if rng.random() < 0.04:
         pool = rng.choice(list(_POOLS.values()))
     names = rng.sample(list(pool), min(len(pool), rng.choice([0, 1, 1, 1, 1, 2, 3])))
@@ -192,13 +194,15 @@ def _draw_configs(rng: random.Random, kind: int) -> list[tuple[str, str | None]]
 
 def describe_configs(rng: random.Random, version: int) -> Message:
     resources = []
-    for kind, name in _draw_resources(rng):
-        pool = list(_POOLS.get(kind, _TOPIC_VALUES))
+    for resource_type, name in _draw_resources(rng):
+        pool = list(_POOLS.get(resource_type, _TOPIC_VALUES))
         keys: list[str] | None = rng.sample(pool, rng.choice([0, 1, 2, 3])) if rng.random() < 0.6 else None
         # The two sides have different loggers.
         resources.append(
             describe_configs_request.DescribeConfigsResource(
-                resource_type=kind, resource_name=name, configuration_keys=["root", "x"] if kind == LOGGER else keys
+                resource_type=resource_type,
+                resource_name=name,
+                configuration_keys=["root", "x"] if resource_type == LOGGER else keys,
             )
         )
     request = DescribeConfigsRequest(resources=resources, include_synonyms=rng.random() < 0.7)
@@ -209,18 +213,18 @@ def describe_configs(rng: random.Random, version: int) -> Message:
 
 def alter_configs(rng: random.Random, _version: int) -> Message:
     resources = []
-    for kind, name in _draw_resources(rng):
-        entries = _draw_required_configs(rng, kind, name) + _draw_configs(rng, kind)
+    for resource_type, name in _draw_resources(rng):
+        entries = _draw_required_configs(rng, resource_type, name) + _draw_configs(rng, resource_type)
         configs = [alter_configs_request.AlterableConfig(name=key, value=value) for key, value in entries]
         resources.append(
-            alter_configs_request.AlterConfigsResource(resource_type=kind, resource_name=name, configs=configs)
+            alter_configs_request.AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs)
         )
     return AlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.3)
 
 
-def _draw_required_configs(rng: random.Random, kind: int, name: str) -> list[tuple[str, str | None]]:
+def _draw_required_configs(rng: random.Random, resource_type: int, name: str) -> list[tuple[str, str | None]]:
     """Usually keep the cluster's min.insync.replicas, which cannot be removed with eligible leader replicas."""
-    is_cluster_default = kind == BROKER and name == ""
+    is_cluster_default = resource_type == BROKER and name == ""
     if is_cluster_default and rng.random() < 0.8:
         return [("min.insync.replicas", "1")]
     return []
@@ -228,16 +232,16 @@ def _draw_required_configs(rng: random.Random, kind: int, name: str) -> list[tup
 
 def incremental_alter_configs(rng: random.Random, _version: int) -> Message:
     resources = []
-    for kind, name in _draw_resources(rng):
+    for resource_type, name in _draw_resources(rng):
         configs = [
             incremental_alter_configs_request.AlterableConfig(
                 name=key, value=value, config_operation=_draw_operation(rng, value)
             )
-            for key, value in _draw_configs(rng, kind)
+            for key, value in _draw_configs(rng, resource_type)
         ]
         resources.append(
             incremental_alter_configs_request.AlterConfigsResource(
-                resource_type=kind, resource_name=name, configs=configs
+                resource_type=resource_type, resource_name=name, configs=configs
             )
         )
     return IncrementalAlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.2)
@@ -260,20 +264,20 @@ def create_topics(rng: random.Random, version: int) -> Message:
 
 def _draw_topic(rng: random.Random, version: int) -> create_topics_request.CreatableTopic:
     # From version 4, -1 selects the node's default.
-    counts = [1, 1, 1, 2, 3, 0, -1, -2, 10_001] if version >= 4 else [1, 1, 1, 2, 3, 0, -2]
-    assigned = rng.random() < 0.25
+    partition_counts = [1, 1, 1, 2, 3, 0, -1, -2, 10_001] if version >= 4 else [1, 1, 1, 2, 3, 0, -2]
+    has_assignments = rng.random() < 0.25
     topic = create_topics_request.CreatableTopic(
         name=draw_topic_name(rng),
-        num_partitions=-1 if assigned and rng.random() < 0.9 else rng.choice(counts),
-        replication_factor=-1 if assigned and rng.random() < 0.9 else rng.choice([1, 1, 1, 2, 0, -1, 3, -2, 4]),
+        num_partitions=-1 if has_assignments and rng.random() < 0.9 else rng.choice(partition_counts),
+        replication_factor=-1 if has_assignments and rng.random() < 0.9 else rng.choice([1, 1, 1, 2, 0, -1, 3, -2, 4]),
     )
-    if assigned:
+    if has_assignments:
         indexes = rng.choice([[0], [0], [0, 1], [1, 0], [1], [0, 0], [0, 2], [-1]])
-        width = rng.choice([1, 1, 1, 2, 0, 3])
+        replica_count = rng.choice([1, 1, 1, 2, 0, 3])
         topic.assignments = [
             create_topics_request.CreatableReplicaAssignment(
                 partition_index=index,
-                broker_ids=_draw_replicas(rng, width),
+                broker_ids=_draw_replicas(rng, replica_count),
             )
             for index in indexes
         ]
@@ -294,11 +298,11 @@ def _draw_replicas(rng: random.Random, count: int) -> list[int]:
 
 def delete_topics(rng: random.Random, version: int) -> Message | Callable[[View], Message]:
     names = [draw_topic_name(rng) for _ in range(rng.choice([0, 1, 1, 1, 2, 3]))]
-    if version < FIRST_WITH_IDS:
+    if version < _FIRST_VERSION_WITH_TOPIC_IDS:
         return DeleteTopicsRequest(topic_names=names, timeout_ms=30_000)
     forms = [rng.choice(["name", "name", "id", "id", "both", "none", "unknown"]) for _ in names]
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         topics = []
         for name, form in zip(names, forms, strict=True):
             topic = delete_topics_request.DeleteTopicState(name=None, topic_id=ZERO_UUID)
@@ -311,7 +315,7 @@ def delete_topics(rng: random.Random, version: int) -> Message | Callable[[View]
             topics.append(topic)
         return DeleteTopicsRequest(topics=topics, timeout_ms=30_000)
 
-    return make
+    return build_request
 
 
 def silence_root_logger(_view: View) -> Message:

@@ -12,6 +12,9 @@ from tests.differential.steps import Step, View, fixed_step
 TOPICS = ("plain", "other", "compacted", "hidden", "visible")
 """The client has no permission on "hidden", and only DESCRIBE on "visible". That also holds for such groups."""
 
+_LEADER_ID = 3000
+_FOLLOWER_ID = 3001
+_UNKNOWN_TOPIC_ID = uuid.UUID(int=99 << 70)
 _GROUPS = ["g0", "g0", "g1", "g1", "g2", "", "hidden", "visible"]
 # The candidate values for each space-separated group of field names.
 _POOLS = {
@@ -56,13 +59,13 @@ class BrokerView(View):
     log_dir: str = ""
 
 
-def list_steps(rng, served):
+def list_steps(rng, served_versions):
     """One request for every served version of every API, in random order."""
     steps = []
     for name in APIS:
         request_type = getattr(messages, f"{name}Request")
         schema = request_type.schema()
-        versions = [version for version in served.get(schema.api_key, ()) if version in schema.valid_versions]
+        versions = [version for version in served_versions.get(schema.api_key, ()) if version in schema.valid_versions]
         steps += [_build_step(request_type, version, rng.random()) for version in versions]
     rng.shuffle(steps)
     return steps
@@ -77,7 +80,7 @@ def _build_step(request_type, version, seed):
             return fill(rng, view, request_type.STRUCTS[child.name](), child.name)
         value = rng.choice(_VALUES[field.attribute])
         if field.attribute == "topic_id":
-            return view.topic_ids.get(value, uuid.UUID(int=99 << 70))
+            return view.topic_ids.get(value, _UNKNOWN_TOPIC_ID)
         if field.attribute == "path" and value is None:
             return view.log_dir
         return value
@@ -112,9 +115,8 @@ def _identify(item):
 def create_topics(*names, partitions=2):
     structs = messages.CreateTopicsRequest.STRUCTS
     compact = [structs["CreatableTopicConfig"](name="cleanup.policy", value="compact")]
-    # The first broker leads, and the second one follows.
     assignments = [
-        structs["CreatableReplicaAssignment"](partition_index=index, broker_ids=[3000, 3001])
+        structs["CreatableReplicaAssignment"](partition_index=index, broker_ids=[_LEADER_ID, _FOLLOWER_ID])
         for index in range(partitions)
     ]
     topics = [
@@ -127,32 +129,33 @@ def create_topics(*names, partitions=2):
         )
         for name in names
     ]
-    return fixed_step(7, messages.CreateTopicsRequest(topics=topics, timeout_ms=30_000))
+    return fixed_step(version=7, message=messages.CreateTopicsRequest(topics=topics, timeout_ms=30_000))
 
 
 def delete_topics(*names):
-    return fixed_step(5, messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
+    return fixed_step(version=5, message=messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
 
 
 def await_followers():
-    """Deletes nothing, but a leader responds only after each follower has reported its log start offset."""
+    """Build a no-op DeleteRecords, to which a leader responds once each follower has reported its log start offset."""
     structs = messages.DeleteRecordsRequest.STRUCTS
     partitions = [structs["DeleteRecordsPartition"](partition_index=index, offset=0) for index in (0, 1)]
     topics = [structs["DeleteRecordsTopic"](name=name, partitions=partitions) for name in TOPICS]
-    return fixed_step(2, messages.DeleteRecordsRequest(topics=topics, timeout_ms=10_000))
+    return fixed_step(version=2, message=messages.DeleteRecordsRequest(topics=topics, timeout_ms=10_000))
 
 
 def _remove_follower(name):
-    """This increments the leader epoch of partition 0."""
+    """Build a reassignment that drops the follower of partition 0, and so increments its leader epoch."""
     structs = messages.AlterPartitionReassignmentsRequest.STRUCTS
-    topic = structs["ReassignableTopic"](name=name, partitions=[structs["ReassignablePartition"](replicas=[3000])])
-    return fixed_step(0, messages.AlterPartitionReassignmentsRequest(topics=[topic]))
+    partition = structs["ReassignablePartition"](replicas=[_LEADER_ID])
+    topic = structs["ReassignableTopic"](name=name, partitions=[partition])
+    return fixed_step(version=0, message=messages.AlterPartitionReassignmentsRequest(topics=[topic]))
 
 
 def _allow(*acls):
     creations = [
         messages.CreateAclsRequest.STRUCTS["AclCreation"](
-            resource_type=kind,
+            resource_type=resource_type,
             resource_name=name,
             resource_pattern_type=PatternType.LITERAL,
             principal=principal,
@@ -160,15 +163,15 @@ def _allow(*acls):
             operation=operation,
             permission_type=AclPermission.ALLOW,
         )
-        for kind, name, principal, operation in acls
+        for resource_type, name, principal, operation in acls
     ]
-    return fixed_step(3, messages.CreateAclsRequest(creations=creations))
+    return fixed_step(version=3, message=messages.CreateAclsRequest(creations=creations))
 
 
 RESTRICT_RESOURCES = _allow(
     *(
-        (kind, name, principal, AclOperation.DESCRIBE)
-        for kind in (AclResourceType.TOPIC, AclResourceType.GROUP, AclResourceType.TRANSACTIONAL_ID)
+        (resource_type, name, principal, AclOperation.DESCRIBE)
+        for resource_type in (AclResourceType.TOPIC, AclResourceType.GROUP, AclResourceType.TRANSACTIONAL_ID)
         for name, principal in (("hidden", "User:other"), ("visible", "User:*"))
     )
 )

@@ -47,6 +47,8 @@ from tests.differential.steps import (
     send_heartbeat,
 )
 
+_MIN_METADATA_VERSION = 7
+
 
 class Effect(Enum):
     """The effect of an avoided request on a real controller."""
@@ -126,28 +128,28 @@ def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
 
 
 def update_features(*levels: tuple[str, int]) -> Step:
-    def make(_view: View) -> Message:
+    def build_request(_view: View) -> Message:
         updates = [FeatureUpdateKey(feature=name, max_version_level=level) for name, level in levels]
         return UpdateFeaturesRequest(feature_updates=updates)
 
-    return Step(2, make)
+    return Step(version=2, message=build_request)
 
 
 def _register_controller(controller_id: int, *, port: int = 1, highest: int | None = None) -> Step:
     """Register a 4.4 controller, optionally limited to metadata.version ``highest``."""
     ranges = dict(RANGES["4.4"])
     if highest is not None:
-        ranges[METADATA_VERSION] = (7, highest)
+        ranges[METADATA_VERSION] = (_MIN_METADATA_VERSION, highest)
     features = [
         controller.Feature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
     ]
     listener = controller.Listener(name="CONTROLLER", host="127.0.0.1", port=port)
 
-    def make(_view: View) -> Message:
+    def build_request(_view: View) -> Message:
         return ControllerRegistrationRequest(controller_id=controller_id, listeners=[listener], features=features)
 
-    return Step(0, make)
+    return Step(version=0, message=build_request)
 
 
 def _has_negative_broker_id(message: Message, _view: View) -> bool:
@@ -159,6 +161,7 @@ def _loses_a_directory(message: Message, view: View) -> bool:
 
 
 def _report_offline_directory(view: View) -> Message:
+    """Build a heartbeat in which broker 5 reports the directory from `register_broker` as offline."""
     return BrokerHeartbeatRequest(
         broker_id=5,
         broker_epoch=view.brokers.get(5, -1),
@@ -174,7 +177,7 @@ def _delete_topic(_view: View) -> Message:
 def create_topic(name: str, broker_id: int) -> Step:
     assignment = CreatableReplicaAssignment(partition_index=0, broker_ids=[broker_id])
     topic = CreatableTopic(name=name, num_partitions=-1, replication_factor=-1, assignments=[assignment])
-    return Step(7, lambda _view: CreateTopicsRequest(topics=[topic]))
+    return Step(version=7, message=lambda _view: CreateTopicsRequest(topics=[topic]))
 
 
 def _create_unassigned_topic(_view: View) -> Message:
@@ -190,60 +193,60 @@ def _add_nameless_voter(_view: View) -> Message:
 
 
 UNREACHABLE_VOTER = AvoidedRequest(
-    "a voter's endpoint without a name or a host",
-    "a real leader's raft thread fails, and the process exits without a response",
-    Effect.CRASHES,
-    _has_incomplete_voter_endpoint,
-    Step(1, _add_nameless_voter),
+    name="a voter's endpoint without a name or a host",
+    reason="a real leader's raft thread fails, and the process exits without a response",
+    effect=Effect.CRASHES,
+    matches=_has_incomplete_voter_endpoint,
+    example=Step(version=1, message=_add_nameless_voter),
 )
 
 AVOIDED: Sequence[AvoidedRequest] = (
     AvoidedRequest(
-        "kraft.version raised among other features",
-        "a real controller raises it even if a later update is rejected, while the mock applies all or none",
-        Effect.RAISES_KRAFT_VERSION,
-        _raises_kraft_version_among_others,
-        update_features((KRAFT_VERSION, 1), (METADATA_VERSION, 6)),
+        name="kraft.version raised among other features",
+        reason="a real controller raises it even if a later update is rejected, while the mock applies all or none",
+        effect=Effect.RAISES_KRAFT_VERSION,
+        matches=_raises_kraft_version_among_others,
+        example=update_features((KRAFT_VERSION, 1), (METADATA_VERSION, 6)),
     ),
     AvoidedRequest(
-        "an endpoint that no record can hold",
-        "both return UNKNOWN_SERVER_ERROR, but a real controller fails while writing the record, and resigns",
-        Effect.RESIGNS,
-        _has_unrecordable_endpoint,
-        _register_controller(93, port=0),
+        name="an endpoint that no record can hold",
+        reason="both return UNKNOWN_SERVER_ERROR, but a real controller fails while writing the record, and resigns",
+        effect=Effect.RESIGNS,
+        matches=_has_unrecordable_endpoint,
+        example=_register_controller(93, port=0),
     ),
     UNREACHABLE_VOTER,
     AvoidedRequest(
-        "a broker with a negative id",
-        "both register it, but a real controller loops forever when it places replicas on that broker alone",
-        Effect.HANGS,
-        _has_negative_broker_id,
-        register_broker(-1),
-        then=(send_heartbeat(-1), Step(7, _create_unassigned_topic)),
+        name="a broker with a negative id",
+        reason="both register it, but a real controller loops forever when it places replicas on that broker alone",
+        effect=Effect.HANGS,
+        matches=_has_negative_broker_id,
+        example=register_broker(-1),
+        then=(send_heartbeat(-1), Step(version=7, message=_create_unassigned_topic)),
     ),
     AvoidedRequest(
-        "a directory offline after a topic was deleted",
-        "if the broker was fenced during the deletion, a real controller still finds the partitions in the directory, "
-        "returns UNKNOWN_SERVER_ERROR, and resigns",
-        Effect.RESIGNS,
-        _loses_a_directory,
-        Step(1, _report_offline_directory),
+        name="a directory offline after a topic was deleted",
+        reason="if the broker was fenced during the deletion, a real controller still finds the partitions "
+        "in the directory, returns UNKNOWN_SERVER_ERROR, and resigns",
+        effect=Effect.RESIGNS,
+        matches=_loses_a_directory,
+        example=Step(version=1, message=_report_offline_directory),
         before=(
             register_broker(5),
             send_heartbeat(5),
-            create_topic("t", 5),
+            create_topic("t", broker_id=5),
             send_heartbeat(5, fence=True),
-            Step(5, _delete_topic),
+            Step(version=5, message=_delete_topic),
             send_heartbeat(5),
         ),
         same_response=False,
     ),
     AvoidedRequest(
-        "a broker's listener without a name",
-        "the mock accepts it, while a real controller writes it and then crashes on every replay",
-        Effect.CRASHES,
-        _has_nameless_listener,
-        register_broker(93, listener=""),
+        name="a broker's listener without a name",
+        reason="the mock accepts it, while a real controller writes it and then crashes on every replay",
+        effect=Effect.CRASHES,
+        matches=_has_nameless_listener,
+        example=register_broker(93, listener=""),
     ),
 )
 
@@ -271,10 +274,11 @@ _BLOCKING_IDS = (4, 5, 6)
 
 ALLOWED_DIFFERENCES: Sequence[AllowedDifference] = (
     AllowedDifference(
-        "which of several nodes is named",
-        "a real controller names the first node in hash order, and the mock the node with the lowest id",
-        _names_another_node,
-        [
+        name="which of several nodes is named",
+        reason="a real controller names the first node in hash order, and the mock the node with the lowest id",
+        allowed=_names_another_node,
+        example=[
+            # Each supports a different maximum, all below the requested level.
             *(_register_controller(node_id, highest=21 + node_id) for node_id in _BLOCKING_IDS),
             update_features((METADATA_VERSION, 33)),
             *(_register_controller(node_id) for node_id in _BLOCKING_IDS),

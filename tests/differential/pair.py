@@ -29,7 +29,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.frames import peek, with_length
+from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller import MockController, running
 from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
@@ -88,9 +88,11 @@ class Side:
 
     def read_leadership(self) -> Leadership:
         topic = TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])
-        frame = kafkaproto.encode_request(DescribeQuorumRequest(topics=[topic]), 2, correlation_id=0, client_id="test")
+        frame = kafkaproto.encode_request(
+            DescribeQuorumRequest(topics=[topic]), version=2, correlation_id=0, client_id="test"
+        )
         payload = exchange(self.host, self.port, frame)
-        body = kafkaproto.decode_response(with_length(payload), ApiKey.DESCRIBE_QUORUM, 2).body
+        body = kafkaproto.decode_response(with_length(payload), ApiKey.DESCRIBE_QUORUM, version=2).body
         assert isinstance(body, DescribeQuorumResponse)
         partition = body.topics[0].partitions[0]
         if partition.leader_id != NODE_ID:
@@ -110,19 +112,25 @@ class Side:
             self._connection = socket.create_connection((self.host, self.port), timeout=self.response_timeout_s)
         try:
             self._connection.sendall(frame)
-            size_prefix = receive_exactly(self._connection, 4)
-            response_frame = size_prefix + receive_exactly(self._connection, *struct.unpack(">i", size_prefix))
+            size_prefix = receive_exactly(self._connection, LENGTH_BYTES)
+            size = int.from_bytes(size_prefix, signed=True)
+            response_frame = size_prefix + receive_exactly(self._connection, size)
         except (EOFError, ConnectionError):
             self.close()
             return CLOSED
-        key = message.schema().api_key
-        assert key is not None
-        version = step.version
-        if key == ApiKey.API_VERSIONS:
+        return self._decode_response(message, step.version, response_frame)
+
+    @staticmethod
+    def _decode_response(message: Message, version: int, response_frame: bytes) -> Response:
+        """Return the JSON form of the response to ``message``."""
+        api_key = message.schema().api_key
+        assert api_key is not None
+        if api_key == ApiKey.API_VERSIONS:
             error_code = int.from_bytes(response_frame[_API_VERSIONS_ERROR_BYTES])
             if error_code == ErrorCode.UNSUPPORTED_VERSION:
+                # Kafka sends this error at the version that every client can read.
                 version = 0
-        response = kafkaproto.decode_response(response_frame, key, version)
+        response = kafkaproto.decode_response(response_frame, api_key, version)
         assert response.trailing == 0
         assert response.correlation_id == CORRELATION_ID
         value = kafkaproto.to_json(response.body, version)
@@ -205,7 +213,7 @@ class Pair:
         self.mock_node = mock
         self.sides = self.connect()
         self.real, self.mock = self.sides
-        self.remember_epoch()
+        self._epoch = self.real.read_leadership().epoch
         self.history: list[str] = []
 
     def connect(self) -> tuple[Side, Side]:
@@ -263,7 +271,7 @@ class Pair:
         """Return whether the real controller now leads in a later epoch, and accepts writes again."""
         if self.real.read_leadership().epoch <= self._epoch:
             return False
-        response = self.real.ask(Step(2, lambda _view: UpdateFeaturesRequest(validate_only=True)))
+        response = self.real.ask(Step(version=2, message=lambda _view: UpdateFeaturesRequest(validate_only=True)))
         return bool(_get_error_code(response) != ErrorCode.NOT_CONTROLLER)
 
     def assert_leader_unchanged(self) -> None:
@@ -322,8 +330,8 @@ def _decode_enveloped(message: EnvelopeRequest, response: EnvelopeResponse) -> A
     """Return the correlation id and the body of the response inside an envelope."""
     if response.response_data is None:
         return None
-    key, version = peek(with_length(message.request_data))
-    inner = kafkaproto.decode_response(with_length(response.response_data), key, version)
+    api_key, version = peek(with_length(message.request_data))
+    inner = kafkaproto.decode_response(with_length(response.response_data), api_key, version)
     return [inner.correlation_id, kafkaproto.to_json(inner.body, version)]
 
 
@@ -331,7 +339,7 @@ def _replaces_own_registration(message: Message) -> bool:
     return isinstance(message, ControllerRegistrationRequest) and message.controller_id == NODE_ID
 
 
-def _get_error_code(response: Response) -> Any:
+def _get_error_code(response: Response) -> int | None:
     return None if isinstance(response, str) else response.get("errorCode")
 
 

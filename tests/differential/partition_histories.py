@@ -51,11 +51,12 @@ from tests.differential.steps import FAR_AHEAD, RANGES, Step, View, build_uuid
 from tests.interop.real_kafka import RealController, wait_until
 
 SESSION_MS = 2000
-BROKERS = (1, 2, 3, 4)
+BROKER_IDS = (1, 2, 3, 4)
 HEARTBEAT_INTERVAL_S = SESSION_MS / 1000 / 5
 PREFERRED_ELECTION = 0
 UNCLEAN_ELECTION = 1
 FENCE = 1
+"""The value of ``fenced`` in a BrokerRegistrationChangeRecord that fences the broker."""
 
 
 @dataclass(slots=True)
@@ -77,16 +78,18 @@ class History:
         self._real_log_dir = real.data_folder / METADATA_PARTITION
         self._mock = mock
         self._rng = rng
-        self._brokers = {broker_id: Broker(broker_id) for broker_id in BROKERS}
+        self._brokers = {broker_id: Broker(broker_id) for broker_id in BROKER_IDS}
         self._real_offset = 0
         self._mock_offset = 0
         self._last_heartbeat_time = 0.0
         self._topic_count = 0
         self._has_deleted = False
         self.steps: list[str] = []
+        # Skip the bootstrap records.
         self._read_new_records()
 
     def run(self, steps: int) -> None:
+        """Start three brokers, and take this many random steps."""
         weights = {
             self._create_topic: 5,
             self._configure: 3,
@@ -106,7 +109,7 @@ class History:
             self._alter_quotas: 3,
             self._alter_credentials: 3,
         }
-        for broker_id in BROKERS[:3]:
+        for broker_id in BROKER_IDS[:3]:
             self._start(self._brokers[broker_id])
         for take_step in self._rng.choices(list(weights), list(weights.values()), k=steps):
             may_fail = any(_has_stale_last_known_leader(partition) for _, partition in self._list_partitions())
@@ -165,10 +168,10 @@ class History:
         if not active:
             return
         self._topic_count += 1
-        replicas = self._rng.randint(1, 3)
+        replica_count = self._rng.randint(1, 3)
         assignments = []
         for index in range(self._rng.randint(1, 3)):
-            brokers = self._sample(self._list_registered(), replicas)
+            brokers = self._sample(self._list_registered(), replica_count)
             assignments.append(CreatableReplicaAssignment(partition_index=index, broker_ids=brokers))
         configs = {
             "min.insync.replicas": self._rng.choice([None, None, "1", "2", "3"]),
@@ -189,10 +192,12 @@ class History:
             # This change clears the ELR, and a real controller later writes duplicate records for those replicas.
             values += [("min.insync.replicas", "1"), ("min.insync.replicas", "2")] * 2
         name, value = self._rng.choice(values)
-        names = [(ConfigResourceType.TOPIC, topic) for topic in self._list_topics()] + [(ConfigResourceType.BROKER, "")]
-        kind, resource = self._rng.choice(names)
+        resources = [(ConfigResourceType.TOPIC, topic) for topic in self._list_topics()] + [
+            (ConfigResourceType.BROKER, "")
+        ]
+        resource_type, resource = self._rng.choice(resources)
         config = AlterableConfig(name=name, value=value, config_operation=ConfigOperation.SET)
-        change = AlterConfigsResource(resource_type=kind, resource_name=resource, configs=[config])
+        change = AlterConfigsResource(resource_type=resource_type, resource_name=resource, configs=[config])
         self._send(IncrementalAlterConfigsRequest(resources=[change]), version=1)
 
     def _add_partition(self) -> None:
@@ -218,9 +223,9 @@ class History:
         if partition.leader not in isr and self._rng.random() < 0.9:
             isr.insert(0, partition.leader)
         epoch_error = self._rng.choice([0] * 12 + [1, -1])
-        state = self._rng.choice([0, 0, partition.leader_recovery_state])
+        recovery_state = self._rng.choice([0, 0, partition.leader_recovery_state])
 
-        def make(view: View) -> Message:
+        def build_request(view: View) -> Message:
             states = [
                 alter_partition_request.BrokerState(broker_id=replica, broker_epoch=view.brokers.get(replica, -1))
                 for replica in isr
@@ -230,14 +235,14 @@ class History:
                 leader_epoch=partition.leader_epoch,
                 new_isr_with_epochs=states,
                 partition_epoch=partition.partition_epoch + epoch_error,
-                leader_recovery_state=state,
+                leader_recovery_state=recovery_state,
             )
             topic = alter_partition_request.TopicData(topic_id=view.topic_ids[name], partitions=[change])
             return AlterPartitionRequest(
                 broker_id=partition.leader, broker_epoch=view.brokers.get(partition.leader, -1), topics=[topic]
             )
 
-        self._send(make, version=3)
+        self._send(build_request, version=3)
 
     def _start_reassignment(self) -> None:
         partitions = self._list_partitions()
@@ -249,21 +254,21 @@ class History:
 
     def _cancel_reassignment(self) -> None:
         partitions = self._list_partitions()
-        moved = [
+        reassigning = [
             (name, partition)
             for name, partition in partitions
             if partition.adding_replicas or partition.removing_replicas
         ]
         if partitions:
-            name, partition = self._rng.choice(moved or partitions)
+            name, partition = self._rng.choice(reassigning or partitions)
             self._reassign(name, partition.partition_id, None)
 
     def _reassign(self, name: str, index: int, target: list[int] | None) -> None:
         partition = ReassignablePartition(partition_index=index, replicas=target)
         topic = ReassignableTopic(name=name, partitions=[partition])
-        allowed = self._rng.random() < 0.8
+        may_change_factor = self._rng.random() < 0.8
         request = AlterPartitionReassignmentsRequest(
-            topics=[topic], timeout_ms=30_000, allow_replication_factor_change=allowed
+            topics=[topic], timeout_ms=30_000, allow_replication_factor_change=may_change_factor
         )
         self._send(request, version=1)
 
@@ -273,10 +278,10 @@ class History:
         elections = {
             name: TopicPartitions(topic=name, partitions=[partition.partition_id]) for name, partition in chosen
         }
-        everything = self._rng.random() < 0.3
+        elect_all = self._rng.random() < 0.3
         request = ElectLeadersRequest(
             election_type=self._rng.choice([PREFERRED_ELECTION, PREFERRED_ELECTION, UNCLEAN_ELECTION]),
-            topic_partitions=None if everything else list(elections.values()),
+            topic_partitions=None if elect_all else list(elections.values()),
             timeout_ms=30_000,
         )
         self._send(request, version=2)
@@ -294,7 +299,7 @@ class History:
         name, partition = self._rng.choice(hosted)
         directory = self._rng.choice([*broker.directories, *broker.directories, uuid.UUID(int=2)])
 
-        def make(view: View) -> Message:
+        def build_request(view: View) -> Message:
             assignment = assign_replicas_to_dirs_request.PartitionData(partition_index=partition.partition_id)
             topic = assign_replicas_to_dirs_request.TopicData(topic_id=view.topic_ids[name], partitions=[assignment])
             return AssignReplicasToDirsRequest(
@@ -303,7 +308,7 @@ class History:
                 directories=[assign_replicas_to_dirs_request.DirectoryData(id=directory, topics=[topic])],
             )
 
-        self._send(make, version=0)
+        self._send(build_request, version=0)
 
     def _stop(self) -> None:
         running = self._list_running()
@@ -340,11 +345,12 @@ class History:
         broker = broker or self._rng.choice(stopped)
         broker_id = broker.broker_id
         broker.start_count += 1
+        # Brokers with an odd id have two directories, so that they can lose one.
         broker.directories = [build_uuid(1000 + 10 * broker_id + index) for index in range(1 + broker_id % 2)]
         clean = broker.stopped_cleanly
         start_count = broker.start_count
 
-        def make(view: View) -> Message:
+        def build_request(view: View) -> Message:
             return BrokerRegistrationRequest(
                 broker_id=broker_id,
                 cluster_id=view.cluster_id,
@@ -358,7 +364,7 @@ class History:
                 previous_broker_epoch=view.brokers.get(broker_id, -1) if clean else -1,
             )
 
-        self._send(make, version=4)
+        self._send(build_request, version=4)
         broker.is_running = True
         self._send_heartbeat(broker_id)
 
@@ -379,10 +385,12 @@ class History:
     def _delete_topic(self) -> None:
         # A real controller may keep stale references to deleted partitions that had changed, and fail on them later.
         changed = {name for name, partition in self._list_partitions() if partition.partition_epoch}
-        fresh = [name for name in self._list_topics() if name not in changed]
-        if fresh:
+        unchanged_topics = [name for name in self._list_topics() if name not in changed]
+        if unchanged_topics:
             self._has_deleted = True
-            self._send(DeleteTopicsRequest(topic_names=[self._rng.choice(fresh)], timeout_ms=30_000), version=5)
+            self._send(
+                DeleteTopicsRequest(topic_names=[self._rng.choice(unchanged_topics)], timeout_ms=30_000), version=5
+            )
 
     def _lose_directory(self) -> None:
         candidates = [broker_id for broker_id in self._list_running() if len(self._brokers[broker_id].directories) > 1]
@@ -420,12 +428,12 @@ class History:
         return self._rng.sample(known, min(count, len(known)))
 
     def _send_heartbeat(self, broker_id: int, *, offset: int = FAR_AHEAD, **fields: Any) -> Any:
-        def make(view: View) -> Message:
+        def build_request(view: View) -> Message:
             return BrokerHeartbeatRequest(
                 broker_id=broker_id, broker_epoch=view.brokers[broker_id], current_metadata_offset=offset, **fields
             )
 
-        return self._send(make, version=1)
+        return self._send(build_request, version=1)
 
     def _send_heartbeats(self, without: int = -1) -> None:
         self._last_heartbeat_time = time.monotonic()
@@ -435,7 +443,7 @@ class History:
 
     def _wait_for_session_expiry(self, broker: Broker) -> None:
         """Wait until both controllers fence the broker, and keep the other sessions alive meanwhile."""
-        written: list[list[Any]] = [[], []]
+        records_by_side: list[list[Any]] = [[], []]
 
         def is_fenced_on_both_sides() -> bool:
             if time.monotonic() - self._last_heartbeat_time > HEARTBEAT_INTERVAL_S:
@@ -444,34 +452,34 @@ class History:
                     for side in self._pair.sides:
                         side.ask(self._build_heartbeat(broker_id))
             is_fenced = []
-            for records, new_records in zip(written, self._read_new_records(), strict=True):
+            for records, new_records in zip(records_by_side, self._read_new_records(), strict=True):
                 records.extend(new_records)
                 is_fenced.append(any(_fences(record, broker.broker_id) for record in records))
             return all(is_fenced)
 
         wait_until(is_fenced_on_both_sides, f"the session of broker {broker.broker_id} ends")
-        self._compare(f"the session of broker {broker.broker_id} ends", written)
+        self._compare(f"the session of broker {broker.broker_id} ends", records_by_side)
 
     def _build_heartbeat(self, broker_id: int) -> Step:
         return Step(
-            1,
-            lambda view: BrokerHeartbeatRequest(
+            version=1,
+            message=lambda view: BrokerHeartbeatRequest(
                 broker_id=broker_id, broker_epoch=view.brokers[broker_id], current_metadata_offset=FAR_AHEAD
             ),
         )
 
     def _send(self, message: Message | Callable[[View], Message], *, version: int) -> Any:
-        """Send a request to both sides, and compare their responses and new records."""
+        """Send any heartbeats that are due and then the request, and compare both sides' responses and new records."""
         if time.monotonic() - self._last_heartbeat_time > HEARTBEAT_INTERVAL_S:
             self._last_heartbeat_time = time.monotonic()
             self._send_heartbeats()
-        make = message if callable(message) else lambda _view: message
-        response = self._pair.compare(Step(version, make))
+        build_request = message if callable(message) else lambda _view: message
+        response = self._pair.compare(Step(version, build_request))
         self._compare(self._pair.history[-1], self._read_new_records())
         return response
 
-    def _compare(self, step: str, written: Sequence[Sequence[Any]]) -> None:
-        real, mock = (list(_sort_unordered_runs(records)) for records in written)
+    def _compare(self, step: str, records_by_side: Sequence[Sequence[Any]]) -> None:
+        real, mock = (list(_sort_unordered_runs(records)) for records in records_by_side)
         self.steps.append(step)
         assert real == mock, "\n".join(["different records after", *self.steps[-40:], f"real: {real}", f"mock: {mock}"])
 

@@ -59,10 +59,14 @@ def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Call
         version = int(version_text)
         value = json.loads(json_text)
         while (error := _find_json_error(name, version, value)) is not None and reason in error.reason:
-            *path, last = (int(part) if part.isdigit() else part for part in re.findall(r"[^.\[\]]+", error.path))
+            # A path such as "topics[0].name" has the parts "topics", "0" and "name".
+            parts = re.findall(r"[^.\[\]]+", error.path)
+            *path, last = (int(part) if part.isdigit() else part for part in parts)
             container = functools.reduce(operator.getitem, path, value)
             repair(container, last)
-        return normalize_result(build_write_case("", name, version, value).our_result) == normalize_result(kafka_result)
+        return normalize_result(
+            build_write_case(subject="", name=name, version=version, value=value).our_result
+        ) == normalize_result(kafka_result)
 
     return allowed
 
@@ -100,14 +104,15 @@ def _has_bits_above_32(case: Case, kafka_result: str) -> bool:
         return False
     _, hex_data = case.command
     data = bytes.fromhex(hex_data)
-    numbers = re.match(rb"(?:[\x80-\xff]{0,4}[\x00-\x7f]){3}", data)
-    if numbers is None:
+    # A varint is up to four bytes with the continuation bit, and one without.
+    prefix = re.match(rb"(?:[\x80-\xff]{0,4}[\x00-\x7f]){3}", data)
+    if prefix is None:
         return False
     # Only the low four bits of a varint's fifth byte fit into 32 bits.
     fifth_byte = re.compile(rb"(?<=[\x80-\xff]{4})[\x10-\x7f]")
-    cleared = fifth_byte.sub(lambda match: bytes([ord(match[0]) & 0x0F]), numbers[0])
-    cleared_case = build_record_case("", cleared + data[numbers.end() :])
-    return cleared != numbers[0] and normalize_result(cleared_case.our_result) == normalize_result(kafka_result)
+    cleared = fifth_byte.sub(lambda match: bytes([ord(match[0]) & 0x0F]), prefix[0])
+    cleared_case = build_record_case(subject="", data=cleared + data[prefix.end() :])
+    return cleared != prefix[0] and normalize_result(cleared_case.our_result) == normalize_result(kafka_result)
 
 
 def _build_quota_json(value: object) -> object:
@@ -116,49 +121,64 @@ def _build_quota_json(value: object) -> object:
 
 
 NULL_CLIENT_ID = KnownDifference(
-    "null for a client id",
-    "Kafka's RequestHeader replaces it with an empty string, while we preserve it",
-    _is_null_client_id,
-    [build_request_case("", bytes.fromhex("0012000000000007ffff"))],
+    name="null for a client id",
+    reason="Kafka's RequestHeader replaces it with an empty string, while we preserve it",
+    allowed=_is_null_client_id,
+    # ApiVersions, version 0, correlation id 7, null client id.
+    examples=[build_request_case(subject="", frame=bytes.fromhex("0012 0000 00000007 ffff"))],
 )
 
 KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     NULL_CLIENT_ID,
     KnownDifference(
-        "a float64 as a string or an integer in JSON",
-        "Kafka reads neither, although it writes NaN and the infinities as strings, while our JSON round-trips",
-        _is_unreadable_float,
-        [build_write_case("", "AlterClientQuotasRequest", 0, _build_quota_json(value)) for value in ("-Infinity", 2)],
+        name="a float64 as a string or an integer in JSON",
+        reason="Kafka reads neither, although it writes NaN and the infinities as strings, while our JSON round-trips",
+        allowed=_is_unreadable_float,
+        examples=[
+            build_write_case(subject="", name="AlterClientQuotasRequest", version=0, value=_build_quota_json(value))
+            for value in ("-Infinity", 2)
+        ],
     ),
     KnownDifference(
-        "a JSON key that the version lacks",
-        "Kafka ignores it, while we reject it so that a misspelt field is not lost",
-        _match_after_repair(operator.delitem, "has no such field"),
-        [build_write_case("", "UnregisterControllerRequest", 0, {"controllerId": 5, "controllerld": 6})],
-    ),
-    KnownDifference(
-        "a JSON number above an int8",
-        "Kafka subtracts 128 from values up to 255, while we reject them as out of range",
-        _match_after_repair(_subtract_128, "outside int8"),
-        [
+        name="a JSON key that the version lacks",
+        reason="Kafka ignores it, while we reject it so that a misspelt field is not lost",
+        allowed=_match_after_repair(operator.delitem, "has no such field"),
+        examples=[
             build_write_case(
-                "", "ElectLeadersRequest", 2, {"electionType": 130, "topicPartitions": None, "timeoutMs": 1}
+                subject="", name="UnregisterControllerRequest", version=0, value={"controllerId": 5, "controllerld": 6}
             )
         ],
     ),
     KnownDifference(
-        "a version that the message lacks",
-        "Kafka checks the version only for nested structs, while we reject it because it has no layout",
-        _is_unknown_version,
-        [
-            build_read_case("", "UnregisterControllerRequest", 1, bytes.fromhex("0000000500")),
-            build_record_case("", bytes.fromhex("011d010000000500")),
+        name="a JSON number above an int8",
+        reason="Kafka subtracts 128 from values up to 255, while we reject them as out of range",
+        allowed=_match_after_repair(_subtract_128, "outside int8"),
+        examples=[
+            build_write_case(
+                subject="",
+                name="ElectLeadersRequest",
+                version=2,
+                value={"electionType": 130, "topicPartitions": None, "timeoutMs": 1},
+            )
         ],
     ),
     KnownDifference(
-        "bits above 32 before a metadata record",
-        "Kafka drops them and reads a smaller number, while we reject the overflow",
-        _has_bits_above_32,
-        [build_record_case("", bytes.fromhex("8180808010140000"))],
+        name="a version that the message lacks",
+        reason="Kafka checks the version only for nested structs, while we reject it because it has no layout",
+        allowed=_is_unknown_version,
+        examples=[
+            build_read_case(
+                subject="", name="UnregisterControllerRequest", version=1, data=bytes.fromhex("0000000500")
+            ),
+            # Frame version 1, record type 29, the unknown version 1, id 5, no tags.
+            build_record_case(subject="", data=bytes.fromhex("01 1d 01 00000005 00")),
+        ],
+    ),
+    KnownDifference(
+        name="bits above 32 before a metadata record",
+        reason="Kafka drops them and reads a smaller number, while we reject the overflow",
+        allowed=_has_bits_above_32,
+        # Frame version 1 with bit 32 set, NoOpRecord, version 0, no tags.
+        examples=[build_record_case(subject="", data=bytes.fromhex("8180808010 14 00 00"))],
     ),
 )

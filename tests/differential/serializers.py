@@ -85,7 +85,7 @@ def _draw_framed_cases(rng: random.Random, message: Message, version: int) -> It
             yield build_record_case("metadata record", frame)
             yield build_record_case("damaged metadata record", random_damage(rng, frame))
         case MessageKind.COORDINATOR_VALUE:
-            key = random_message(rng, schema.name.removesuffix("Value") + "Key", 0)
+            key = random_message(rng, schema.name.removesuffix("Value") + "Key", version=0)
             key_data = prefixes.encode_coordinator_key(BUNDLED, key)
             data = prefixes.encode_versioned(BUNDLED, message, version)
             yield build_coordinator_case("coordinator's record", key, message, key_data, data)
@@ -103,18 +103,26 @@ def build_class_list_case() -> Case:
 
 def generate_limit_cases() -> Iterator[Case]:
     """Yield the largest array, tag count and string that Kafka accepts, and each of them one larger."""
+    empty_string = b"\0\0"
+    empty_compact_string = b"\1"
+    one_element = b"\2"
+    request_end = b"\0\0"  # include_authorized_operations is false, and there are no tags
     for subject, excess in (("a bound", 0), ("beyond a bound", 1)):
-        count = nodes.MAX_ELEMENTS + excess
-        yield build_read_case(subject, "DescribeGroupsRequest", 0, count.to_bytes(4, "big") + b"\0\0" * count)
-        yield build_read_case(subject, "DescribeGroupsRequest", 5, encode_varint(count + 1) + b"\1" * count + b"\0\0")
-        count = nodes.MAX_TAGS + excess
-        tags = b"".join(encode_varint(tag) + b"\0" for tag in range(count))
-        yield build_read_case(subject, "UnregisterControllerRequest", 0, bytes(4) + encode_varint(count) + tags)
+        group_count = nodes.MAX_ELEMENTS + excess
+        groups = group_count.to_bytes(4, "big") + empty_string * group_count
+        yield build_read_case(subject, "DescribeGroupsRequest", version=0, data=groups)
+        groups = encode_varint(group_count + 1) + empty_compact_string * group_count
+        yield build_read_case(subject, "DescribeGroupsRequest", version=5, data=groups + request_end)
+
+        tag_count = nodes.MAX_TAGS + excess
+        controller_id = bytes(4)
+        empty_tags = encode_varint(tag_count) + b"".join(encode_varint(tag) + b"\0" for tag in range(tag_count))
+        yield build_read_case(subject, "UnregisterControllerRequest", version=0, data=controller_id + empty_tags)
+
         text = "x" * (nodes.MAX_TEXT + excess)
-        yield build_read_case(
-            subject, "DescribeGroupsRequest", 5, b"\2" + encode_varint(len(text) + 1) + text.encode() + b"\0\0"
-        )
-        yield build_write_case(subject, "DescribeGroupsRequest", 0, {"groups": [text]})
+        groups = one_element + encode_varint(len(text) + 1) + text.encode()
+        yield build_read_case(subject, "DescribeGroupsRequest", version=5, data=groups + request_end)
+        yield build_write_case(subject, "DescribeGroupsRequest", version=0, value={"groups": [text]})
 
 
 def build_read_case(subject: str, name: str, version: int, data: bytes) -> Case:

@@ -47,6 +47,7 @@ NODE_ID = 3000
 INT32_MAX = 2**31 - 1
 NO_DIRECTORY = uuid.UUID(int=0)
 FAR_AHEAD = 2**40
+"""A metadata offset beyond any log, with which a broker counts as caught up."""
 
 _LISTENERS = ("CONTROLLER",) * 8 + ("PLAINTEXT", "controller", "é", "")
 _HOSTS = ("127.0.0.1",) * 8 + ("localhost", "::1", "kein.host", "日本", "")
@@ -120,13 +121,13 @@ def _with_unknown_tags(
 ) -> Callable[[View], Message]:
     tags = [UnknownTag(tag, bytes(rng.randrange(4))) for tag in sorted(rng.sample(range(40, 90), 2))]
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         message = build_message(view)
         if version in message.schema().flexible_versions:
             message.unknown_tagged_fields = tags
         return message
 
-    return make
+    return build_request
 
 
 def build_uuid(number: int) -> uuid.UUID:
@@ -137,7 +138,7 @@ def build_uuid(number: int) -> uuid.UUID:
 def register_broker(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
     """Build a valid broker registration."""
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         return BrokerRegistrationRequest(
             broker_id=broker_id,
             cluster_id=view.cluster_id,
@@ -150,19 +151,19 @@ def register_broker(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
             log_dirs=[build_uuid(1000 + broker_id % 100)],
         )
 
-    return Step(4, make)
+    return Step(version=4, message=build_request)
 
 
 def send_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
     """Build the heartbeat that unfences a broker, or fences it with ``fence``."""
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         epoch = view.brokers.get(broker_id, -1)
         return BrokerHeartbeatRequest(
             broker_id=broker_id, broker_epoch=epoch, current_metadata_offset=FAR_AHEAD, want_fence=fence
         )
 
-    return Step(1, make)
+    return Step(version=1, message=build_request)
 
 
 def _draw_broker_id(rng: random.Random) -> int:
@@ -211,14 +212,14 @@ def _api_versions(rng: random.Random, version: int) -> Message | Callable[[View]
     if version < 5 or rng.random() < 0.4:
         return request
     node_id = rng.choice([NODE_ID, NODE_ID, -1, 5, -2])
-    kind = rng.choice(["own", "own", "null", "", "other"])
+    cluster_choice = rng.choice(["own", "own", "null", "", "other"])
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         request.node_id = node_id
-        request.cluster_id = _resolve_cluster_id(view, kind)
+        request.cluster_id = _resolve_cluster_id(view, cluster_choice)
         return request
 
-    return make
+    return build_request
 
 
 def _describe_quorum(rng: random.Random, _version: int) -> Message:
@@ -265,8 +266,9 @@ def _describe_cluster(rng: random.Random, version: int) -> Message:
 
 def _broker_registration(rng: random.Random, version: int) -> Callable[[View], Message]:
     broker_id = _draw_broker_id(rng)
+    # Usually the incarnation of `register_broker`, and sometimes one of two others.
     incarnation = build_uuid(rng.choice([0, 0, 0, 1, 2]) * 100 + broker_id % 100)
-    previous = rng.choice([None, None, -1, 0, 5])
+    previous_epoch = rng.choice([None, None, -1, 0, 5])
     cluster = rng.choice(_CLUSTERS) if rng.random() < 0.05 else None
     request = BrokerRegistrationRequest(
         broker_id=broker_id,
@@ -292,13 +294,15 @@ def _broker_registration(rng: random.Random, version: int) -> Callable[[View], M
             unusual = [build_uuid(2000 + rng.randrange(3)), uuid.UUID(int=rng.choice([0, 1, 99, 100]))]
             request.log_dirs = rng.sample([*unusual, *request.log_dirs], rng.randrange(3))
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         request.cluster_id = view.cluster_id if cluster is None else cluster
         if version >= 3:
-            request.previous_broker_epoch = view.brokers.get(broker_id, -1) if previous is None else previous
+            request.previous_broker_epoch = (
+                view.brokers.get(broker_id, -1) if previous_epoch is None else previous_epoch
+            )
         return request
 
-    return make
+    return build_request
 
 
 def _list_full_ranges() -> list[tuple[str, int, int]]:
@@ -317,7 +321,7 @@ def _broker_heartbeat(rng: random.Random, version: int) -> Callable[[View], Mess
     if version >= 2 and rng.random() < 0.3:
         request.cordoned_log_dirs = rng.choice([None, rng.sample(directories, rng.randrange(3))])
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         epoch = view.brokers.get(broker_id, -1)
         # A partition leader must wait before it shuts down, and the two sides may choose different leaders.
         request.want_shut_down = shut_down and not view.topics
@@ -325,7 +329,7 @@ def _broker_heartbeat(rng: random.Random, version: int) -> Callable[[View], Mess
         request.current_metadata_offset = FAR_AHEAD if offset_from_epoch is None else epoch + offset_from_epoch
         return request
 
-    return make
+    return build_request
 
 
 def _unregister_broker(rng: random.Random, _version: int) -> Message:
@@ -368,12 +372,12 @@ def _add_raft_voter(rng: random.Random, version: int) -> Callable[[View], Messag
         ack_when_committed=version == 0 or rng.random() < 0.5,
     )
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         request.cluster_id = _resolve_cluster_id(view, cluster)
         request.voter_directory_id = _resolve_directory_id(view, directory)
         return request
 
-    return make
+    return build_request
 
 
 def _remove_raft_voter(rng: random.Random, _version: int) -> Callable[[View], Message]:
@@ -381,14 +385,14 @@ def _remove_raft_voter(rng: random.Random, _version: int) -> Callable[[View], Me
     directory = rng.choice(["own", "own", "none", "x"])
     voter_id = rng.choice([NODE_ID, _draw_controller_id(rng)])
 
-    def make(view: View) -> Message:
+    def build_request(view: View) -> Message:
         return RemoveRaftVoterRequest(
             cluster_id=_resolve_cluster_id(view, cluster),
             voter_id=voter_id,
             voter_directory_id=_resolve_directory_id(view, directory),
         )
 
-    return make
+    return build_request
 
 
 def _unregister_controller(rng: random.Random, _version: int) -> Message:

@@ -19,7 +19,7 @@ from tests.unit.records import compression_samples
 pytestmark = pytest.mark.interop
 
 PROGRAM = "Batches.java"
-PER_ROUND = 15
+DRAWS_PER_ROUND = 15
 MIN_OUTCOMES = {"batch damaged anywhere": 12, "batches in a row": 12, "damaged header": 1, "damaged records": 4}
 """For each kind of damage, how many cases per round both sides must accept, and how many both must reject."""
 
@@ -30,11 +30,11 @@ LOG_APPEND_TIME_MS = 77
 
 
 def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> None:
-    numbers = range(PER_ROUND * ROUNDS)
-    cases = (case for number in numbers for case in draw_cases(random.Random(f"{SEED} batches {number}")))
+    draw_indexes = range(DRAWS_PER_ROUND * ROUNDS)
+    cases = (case for index in draw_indexes for case in draw_cases(random.Random(f"{SEED} batches {index}")))
     tally = compare(kafka_tools("4.4.0"), PROGRAM, cases, KNOWN_DIFFERENCES)
-    assert tally["batch", SAME] == len(CODECS) * len(numbers)
-    assert tally["header key of any bytes", SAME] == len(numbers)
+    assert tally["batch", SAME] == len(CODECS) * len(draw_indexes)
+    assert tally["header key of any bytes", SAME] == len(draw_indexes)
     for subject, minimum in MIN_OUTCOMES.items():
         assert tally[subject, SAME] >= minimum * ROUNDS, subject
         assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
@@ -43,6 +43,7 @@ def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> Non
 def test_each_compression_that_kafka_writes_is_read(kafka_tools: GetKafkaTools) -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} written by Kafka")
+    # The flags of Batches.java: transactional (t), delete horizon (h), log append time (a).
     cases = [
         (codec, flags, draw_records(rng))
         for codec in CODECS
@@ -56,19 +57,19 @@ def test_each_compression_that_kafka_writes_is_read(kafka_tools: GetKafkaTools) 
         data = bytes.fromhex(result)
         batch = decode_batch(data)
         transactional = "t" in flags
-        appended = "a" in flags
+        has_append_time = "a" in flags
         horizon = DELETE_HORIZON_MS if "h" in flags else None
         assert batch.compression is codec
         assert batch.is_transactional == transactional
-        assert batch.has_log_append_time == appended
+        assert batch.has_log_append_time == has_append_time
         assert batch.delete_horizon_ms == horizon
         assert {name: getattr(batch, name) for name in HEADER_FIELDS} == HEADER_FIELDS
-        if appended:
+        if has_append_time:
             for record in records:
                 record.timestamp = LOG_APPEND_TIME_MS
         assert batch.records() == records
         assert list(batch) == records
-        if codec is Compression.NONE and not appended:
+        if codec is Compression.NONE and not has_append_time:
             # Without compression, our encoder must produce identical bytes.
             assert data == encode_batch(
                 records, base_offset=100, transactional=transactional, delete_horizon_ms=horizon, **HEADER_FIELDS

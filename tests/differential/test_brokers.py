@@ -57,8 +57,8 @@ class BrokerPair(Pair):
 
     def wait_for_the_broker(self) -> None:
         """Return once the real broker has read what is committed."""
-        end = self.real.read_high_watermark()
-        wait_until(lambda: self.real.read_applied_offset() + 1 >= end, "the broker has read the change")
+        high_watermark = self.real.read_high_watermark()
+        wait_until(lambda: self.real.read_applied_offset() + 1 >= high_watermark, "the broker has read the change")
 
     def compare(self, step: Step) -> Response:
         response = super().compare(step)
@@ -110,11 +110,11 @@ def test_l1_mock_broker_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_pa
     kafka_tools("4.4.0")
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
-    for number in range(ROUNDS):
-        rng = random.Random(f"{SEED + number} at brokers")
-        metadata_version = METADATA_VERSIONS[number % len(METADATA_VERSIONS)]
-        with running_broker_pair(metadata_version, tmp_path / str(number), tally) as pair:
-            pair.compare(Step(1, silence_root_logger))
+    for round_index in range(ROUNDS):
+        rng = random.Random(f"{SEED + round_index} at brokers")
+        metadata_version = METADATA_VERSIONS[round_index % len(METADATA_VERSIONS)]
+        with running_broker_pair(metadata_version, tmp_path / str(round_index), tally) as pair:
+            pair.compare(Step(version=1, message=silence_root_logger))
             for avoided in AVOIDED:
                 pair.compare(avoided.example)
             for _ in range(STEPS):

@@ -26,7 +26,7 @@ from tests.seeding import SEED
 from tests.unit.tools import in_process
 
 pytestmark = pytest.mark.interop
-LINES = 70 * int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
+LINE_COUNT = 70 * int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
 REGRESSIONS = (
     "--alter --topic t --add-config retention.ms=1000,retention.bytes=5",
     "--alter --topic t --delete-config retention.ms --delete-config retention.bytes",
@@ -40,11 +40,13 @@ REGRESSIONS = (
 )
 # Patterns for output that varies between runs or differs by design, with their replacements.
 VOLATILE = (
+    # The wording of failures and notices.
     (r"(?m)^(Could not|Can not) (\w+ \S+( to \d+)?\.)( .*)?$", r"\1 \2"),
     (r"(?m)^The reason for each.*\n", ""),
     (r"(?m)^.*deprecated.*$", "deprecated"),
     (r"(?m)^The target cluster does not support.*$", "unsupported"),
     (r"(?m)^(I/O error trying to read|Skipping an unreadable) log directory.*$", "skipped"),
+    # Random secrets, offsets, times and ids, and the padding that depends on them.
     (r"(salt|storedKey|serverKey)=\[.*?\]", r"\1"),
     (r"(Epoch|HighWatermark): +\d+", r"\1"),
     (r"\b\d{13}\b|\d+ ms ago", "TIME"),
@@ -71,6 +73,17 @@ class Side:
         self.node = node
         self.admin = admin
         self.dir = node.folder / "files"
+        self.last_stderr = ""
+        self.log_position = 0
+
+    def prepare(self):
+        """Create the files and stale registrations that the command lines refer to, and skip the log so far."""
+        self._write_files()
+        for stale_id in STALE_IDS:
+            add_stale_registration(self.node, stale_id, features=self.admin.describe_features().supported_features)
+        self.read_appended_records()
+
+    def _write_files(self):
         self.dir.mkdir()
         base = (
             "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
@@ -83,21 +96,17 @@ class Side:
             "failed-disk": f"{base}log.dirs={self.dir}/new,{self.dir}/arguments",
             "voter": f"{base}log.dirs={self.dir}",
             "lacks-listener": f"{base}log.dirs={self.dir}\ncontroller.listener.names=CONTROLLER,OTHER",
-            "meta.properties": f"version=1\nnode.id=1\ncluster.id={node.cluster_id}\ndirectory.id={DIRECTORY_ID}",
+            "meta.properties": f"version=1\nnode.id=1\ncluster.id={self.node.cluster_id}\ndirectory.id={DIRECTORY_ID}",
             "arguments": "--standalone\n--ignore-formatted\n",
         }
         for name, text in files.items():
             (self.dir / name).write_text(text)
-        for stale_id in STALE_IDS:
-            add_stale_registration(node, stale_id, features=admin.describe_features().supported_features)
-        self.position = 0
-        self.read_appended_records()
 
     def read_appended_records(self):
         """The new records of the metadata log, once the broker has published them."""
         (segment,) = self.node.data_folder.glob("__cluster_metadata-0/*.log")
-        data = segment.read_bytes()[self.position :]
-        self.position += len(data)
+        data = segment.read_bytes()[self.log_position :]
+        self.log_position += len(data)
         entries = [entry for batch in iter_batches(data) for entry in read_entries(batch)]
         if entries:
             wait_until(lambda: self.admin.describe_features().finalized_features_epoch >= entries[-1].offset, "publish")
@@ -113,7 +122,7 @@ class Side:
         shutil.rmtree(self.dir / "new", ignore_errors=True)
         return records
 
-    def parse(self, out):
+    def normalize_output(self, out):
         for value, name in ((self.dir, "DIR"), (self.node.port, "PORT"), (self.node.broker_port, "PORT")):
             out = re.sub(rf"{re.escape(str(value))}\b", name, out)
         for pattern, replacement in VOLATILE:
@@ -123,9 +132,10 @@ class Side:
         return sorted((head, sorted(values.split(", "))) for head, _, values in lines)
 
     def run_line(self, line):
+        """Run a command line, and return its comparable outcome. Its stderr is kept in ``last_stderr``."""
         placeholders = {"controller": self.node.bootstrap, "broker": self.node.bootstrap_server, "dir": self.dir}
-        code, out, self.err = self.run(*(argument.format(**placeholders) for argument in line))
-        output = self.parse(out)
+        code, out, self.last_stderr = self.run(*(argument.format(**placeholders) for argument in line))
+        output = self.normalize_output(out)
         # Only kafka-features reports its failures on stdout.
         if code and line[0] != "kafka-features":
             output = []
@@ -143,19 +153,19 @@ def classify(outcome):
     return "changed" if outcome["log"] or outcome["disk"] else "read"
 
 
-@pytest.mark.timeout(300 + LINES)
+@pytest.mark.timeout(300 + LINE_COUNT)
 def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
     options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
     lines = [["kafka-configs", "--bootstrap-server", "{broker}", *line.split()] for line in REGRESSIONS]
     format_command = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
     lines += [[*format_command, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
-    lines += generate(random.Random(SEED), LINES)
+    lines += generate(random.Random(SEED), LINE_COUNT)
     counts = Counter()
     differences = []
     with (
         resident_tools(kafka_tools("4.4.0")) as run_java,
-        RealCombined("4.4.0", 1, **options) as java_node,
-        RealCombined("4.4.0", 1, **options) as python_node,
+        RealCombined("4.4.0", node_id=1, **options) as java_node,
+        RealCombined("4.4.0", node_id=1, **options) as python_node,
         AdminClient(bootstrap_servers=java_node.bootstrap_server) as java_admin,
         AdminClient(bootstrap_servers=python_node.bootstrap_server) as python_admin,
     ):
@@ -165,6 +175,8 @@ def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
                 assert code == 0
         java = Side(run_java, java_node, java_admin)
         python = Side(run_our_tool, python_node, python_admin)
+        java.prepare()
+        python.prepare()
         for line in lines:
             expected = java.run_line(line)
             actual = python.run_line(line)
@@ -174,8 +186,8 @@ def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
                 key = differing_keys[0]
                 differences += [
                     shlex.join(line),
-                    f"  Kafka: {expected[key]} {java.err[:400]!r}",
-                    f"  ours: {actual[key]} {python.err!r}",
+                    f"  Kafka: {expected[key]} {java.last_stderr[:400]!r}",
+                    f"  ours: {actual[key]} {python.last_stderr!r}",
                 ]
 
     print(f"\nseed {SEED}: {len(lines)} lines, {dict(counts)}")

@@ -43,7 +43,7 @@ class Cluster:
         ports = [int(address.rpartition(":")[2]) for address in addresses]
         self.brokers = [stack.enter_context(closing(BrokerSide("broker", "127.0.0.1", port))) for port in ports]
         for broker in self.brokers:
-            response = broker.ask(fixed_step(2, messages.DescribeLogDirsRequest(topics=None)))
+            response = broker.ask(fixed_step(version=2, message=messages.DescribeLogDirsRequest(topics=None)))
             broker.view = steps.BrokerView(broker.view.cluster_id, log_dir=response["results"][0]["logDir"])
 
     def change(self, step):
@@ -68,28 +68,29 @@ class Cluster:
 
 def compare(real, mock, phases, rounds):
     """Check that both clusters respond alike, and return the names of the compared APIs."""
-    compared = set()
+    compared_apis = set()
     rng = random.Random(SEED)
-    apis = real.brokers[0].ask(fixed_step(0, messages.ApiVersionsRequest()))["apiKeys"]
-    served = {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in apis}
+    apis = real.brokers[0].ask(fixed_step(version=0, message=messages.ApiVersionsRequest()))["apiKeys"]
+    served_versions = {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in apis}
     for changes in phases:
         for change in changes:
             real.change(change)
             mock.change(change)
         for _ in range(rounds):
-            for step in steps.list_steps(rng, served):
-                index = rng.choice([0, 0, 0, 1, 2])
-                expected = normalize(real.brokers[index].ask(step))
-                actual = normalize(mock.brokers[index].ask(step))
-                request = step.message(real.brokers[index].view)
-                assert actual == expected, (index, step.version, request)
-                compared.add(request.NAME.removesuffix("Request"))
-    return compared
+            for step in steps.list_steps(rng, served_versions):
+                # Most requests go to the first broker, which is the leader and the coordinator.
+                broker_index = rng.choice([0, 0, 0, 1, 2])
+                expected = normalize(real.brokers[broker_index].ask(step))
+                actual = normalize(mock.brokers[broker_index].ask(step))
+                request = step.message(real.brokers[broker_index].view)
+                assert actual == expected, (broker_index, step.version, request)
+                compared_apis.add(request.NAME.removesuffix("Request"))
+    return compared_apis
 
 
 def test_every_version_of_every_api_gets_the_same_response(kafka_tools, tmp_path):
     kafka_tools("4.4.0")
     print(f"KAFKAPROTO_SEED={SEED}")
     with real_brokers(tmp_path) as real, mock_brokers() as mock, ExitStack() as stack:
-        compared = compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, rounds=8 * ROUNDS)
-    assert compared == set(steps.APIS)
+        compared_apis = compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, rounds=8 * ROUNDS)
+    assert compared_apis == set(steps.APIS)

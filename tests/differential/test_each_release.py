@@ -50,7 +50,7 @@ APIS = (
     ApiKey.UNREGISTER_CONTROLLER,
 )
 
-NOT_SENT = {
+SKIPPED_RESOURCE_TYPES = {
     # Its Maven dependencies lack Log4j, so the real node fails on loggers.
     "4.0": LOGGER,
     # It fails on some values of subscriptions with UNKNOWN_SERVER_ERROR.
@@ -82,15 +82,21 @@ def _rejects_several_features(difference):
 
 
 REMOVED_VERSIONS = AllowedDifference(
-    "removed API versions", "the mock serves only what 4.0 kept", _differs_only_in_removed_versions, example=()
+    name="removed API versions",
+    reason="the mock serves only what 4.0 kept",
+    allowed=_differs_only_in_removed_versions,
+    example=(),
 )
 NO_MESSAGE = AllowedDifference(
-    "UnregisterBroker's error message", "it is empty before 4.1", _differs_only_in_unregister_message, example=()
+    name="UnregisterBroker's error message",
+    reason="it is empty before 4.1",
+    allowed=_differs_only_in_unregister_message,
+    example=(),
 )
 FIRST_REJECTION = AllowedDifference(
-    "which of several rejected features is named",
-    "4.0 may check them in another order",
-    _rejects_several_features,
+    name="which of several rejected features is named",
+    reason="4.0 may check them in another order",
+    allowed=_rejects_several_features,
     example=(),
 )
 RELEASE_DIFFERENCES = {"3.9": (REMOVED_VERSIONS, NO_MESSAGE), "4.0": (NO_MESSAGE, FIRST_REJECTION)}
@@ -101,23 +107,23 @@ def _generate_oversized_steps():
     names = [f"n{number}" for number in range(10_001)]
     changes = [configs.AlterableConfig(name=name, value="1") for name in names]
     resource = configs.AlterConfigsResource(resource_type=BROKER, configs=changes)
-    yield Step(1, lambda _: IncrementalAlterConfigsRequest(resources=[resource]))
+    yield Step(version=1, message=lambda _: IncrementalAlterConfigsRequest(resources=[resource]))
     operations = [quotas.OpData(key="producer_byte_rate", value=1.0)]
     entities = ([quotas.EntityData(entity_type="user", entity_name=name)] for name in names)
     entries = [quotas.EntryData(entity=entity, ops=operations) for entity in entities]
-    yield Step(1, lambda _: AlterClientQuotasRequest(entries=entries))
+    yield Step(version=1, message=lambda _: AlterClientQuotasRequest(entries=entries))
 
 
 def _generate_steps(release, rng):
-    yield Step(1, silence_root_logger)
+    yield Step(version=1, message=silence_root_logger)
     for broker_id in (0, 1):
         yield from (register_broker(broker_id), send_heartbeat(broker_id))
-    yield from (create_topic(topic, 0) for topic in TOPICS[:3])
-    apis = [key for key in APIS if key in release_facts(release).apis]
-    for index, key in enumerate(rng.choices(apis, [WEIGHTS[key] for key in apis], k=STEPS)):
+    yield from (create_topic(topic, broker_id=0) for topic in TOPICS[:3])
+    apis = [api_key for api_key in APIS if api_key in release_facts(release).apis]
+    for index, api_key in enumerate(rng.choices(apis, [WEIGHTS[api_key] for api_key in apis], k=STEPS)):
         if index == STEPS // 10:
             yield update_features(("kraft.version", 1))
-        yield random_step(rng, key, release=release)
+        yield random_step(rng, api_key, release=release)
 
 
 @pytest.mark.timeout(300 * ROUNDS)
@@ -128,16 +134,16 @@ def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, c
     tally = Tally()
     kafka_tools(facts.full)
     scenarios = Scenario("3.7", "static", facts.full), Scenario(release, "dynamic", facts.full)
-    for number in range(ROUNDS):
-        with running_pair(scenarios[number % 2], tmp_path / str(number), tally) as pair:
+    for round_index in range(ROUNDS):
+        with running_pair(scenarios[round_index % 2], tmp_path / str(round_index), tally) as pair:
             pair.allowed_differences = (*ALLOWED_DIFFERENCES, *RELEASE_DIFFERENCES.get(release, ()))
-            steps = [*_generate_steps(release, random.Random(f"{SEED + number} {release}"))]
-            if number == 0:
+            steps = [*_generate_steps(release, random.Random(f"{SEED + round_index} {release}"))]
+            if round_index == 0:
                 steps += _generate_oversized_steps()
             for step in steps:
                 request = step.message(pair.real.view)
                 resource_types = {resource.resource_type for resource in getattr(request, "resources", ())}
-                if NOT_SENT.get(release) in resource_types:
+                if SKIPPED_RESOURCE_TYPES.get(release) in resource_types:
                     continue
                 max_version = facts.apis[request.schema().api_key].max
                 pair.compare(replace(step, version=min(step.version, max_version)))

@@ -18,12 +18,12 @@ from tests.property.random_messages import ROUNDS
 
 pytestmark = pytest.mark.interop
 
-CONFIGS = 250 * ROUNDS
+CONFIG_COUNT = 250 * ROUNDS
 
 
 def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accepts(kafka_tools, seed):
     rng = random.Random(seed)
-    configs = [mutate(rng, draw_config(rng)) for _ in range(CONFIGS)]
+    configs = [mutate(rng, draw_config(rng)) for _ in range(CONFIG_COUNT)]
     accepted_earlier = set()
     failures = []
     for release in REGISTERING_RELEASES:
@@ -36,12 +36,11 @@ def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accep
             f"\n{release}: {len(accepted):,} accepted, of which we reject {len(accepted & rejected_by_us)}; "
             f"{len(newly_rejected):,} newly rejected, of which we miss {len(missed)}; "
             f"{len(reasons):,} rejected, of which we miss {len(reasons.keys() - rejected_by_us)}; "
-            f"{CONFIGS - len(accepted) - len(reasons)} lack only a plugin"
+            f"{CONFIG_COUNT - len(accepted) - len(reasons)} lack only a plugin"
         )
-        for kind, count in Counter(
-            _categorize(reasons[index]) for index in reasons.keys() - rejected_by_us
-        ).most_common():
-            print(f"{count:>6}  {kind}")
+        missed_categories = Counter(_categorize(reasons[index]) for index in reasons.keys() - rejected_by_us)
+        for category, count in missed_categories.most_common():
+            print(f"{count:>6}  {category}")
 
         # We may never reject a valid config, and may miss 1% of the newly rejected ones.
         failures += [f"{release} accepts {configs[index]}" for index in accepted & rejected_by_us]
@@ -49,7 +48,7 @@ def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accep
             failures += [f"{release} rejects {configs[index]}: {reasons[index]}" for index in missed]
         accepted_earlier |= accepted
     assert failures == []
-    assert min(len(accepted), len(newly_rejected)) > CONFIGS // 20, "the edits are too harmless or too harmful"
+    assert min(len(accepted), len(newly_rejected)) > CONFIG_COUNT // 20, "the edits are too harmless or too harmful"
 
 
 def _validate_with_kafka(tools, configs):

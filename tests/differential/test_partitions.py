@@ -35,13 +35,13 @@ def test_n2_random_history_writes_the_same_records_as_kafka(
     caplog.set_level(logging.CRITICAL, "mockcontroller")
     print(f"KAFKAPROTO_SEED={SEED}")
     tally = Tally()
-    for number in range(ROUNDS):
-        scenarios = SCENARIOS if number % 2 == 0 else LONG_RUN_SCENARIOS
+    for round_index in range(ROUNDS):
+        scenarios = SCENARIOS if round_index % 2 == 0 else LONG_RUN_SCENARIOS
         for scenario in scenarios:
             kafka_tools(scenario.release)
-            directory = tmp_path / f"{number}-{scenario.metadata_version}-{scenario.release}"
+            directory = tmp_path / f"{round_index}-{scenario.metadata_version}-{scenario.release}"
             with running_pair(scenario, directory, tally, session_ms=SESSION_MS) as pair:
-                rng = random.Random(f"{SEED + number} {scenario}")
+                rng = random.Random(f"{SEED + round_index} {scenario}")
                 History(pair, pair.node, pair.mock_node, rng).run(STEPS)
     print(tally)
 

@@ -48,16 +48,14 @@ def test_f1_mock_controller_responses_match_kafka(kafka_tools: GetKafkaTools, tm
     tally = Tally()
     # Most of the time is spent waiting for nodes to start.
     with ThreadPoolExecutor(PARALLEL_SCENARIOS) as threads:
-        for number in range(ROUNDS):
-            scenarios = SCENARIOS if number % 2 == 0 else LONG_RUN_SCENARIOS
-            directory = tmp_path / str(number)
-            for scenario_tally in threads.map(partial(_run_scenario, directory, SEED + number), scenarios):
+        for round_index in range(ROUNDS):
+            scenarios = SCENARIOS if round_index % 2 == 0 else LONG_RUN_SCENARIOS
+            directory = tmp_path / str(round_index)
+            for scenario_tally in threads.map(partial(_run_scenario, directory, SEED + round_index), scenarios):
                 tally.add(scenario_tally)
     print(tally)
     assert sum(tally.compared.values()) > 300 * ROUNDS
-    assert tally.excluded.keys() == {exception.name for exception in AVOIDED} | {
-        exception.name for exception in ALLOWED_DIFFERENCES
-    }
+    assert tally.excluded.keys() == {exception.name for exception in (*AVOIDED, *ALLOWED_DIFFERENCES)}
 
 
 def _run_scenario(directory: Path, seed: int, scenario: Scenario) -> Tally:
@@ -68,7 +66,7 @@ def _run_scenario(directory: Path, seed: int, scenario: Scenario) -> Tally:
 
 
 def _compare(pair: Pair, rng: random.Random) -> None:
-    pair.compare(Step(1, silence_root_logger))
+    pair.compare(Step(version=1, message=silence_root_logger))
     # Topics need unfenced brokers.
     for broker_id in (0, 1):
         pair.compare(register_broker(broker_id))
@@ -111,23 +109,25 @@ def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaT
             for step in avoided.before:
                 pair.compare(step)
             pair.remember_epoch()
-            real, mock = (side.ask(avoided.example) for side in pair.sides)
+            real_response, mock_response = (side.ask(avoided.example) for side in pair.sides)
             if avoided.effect is Effect.HANGS:
-                _assert_real_side_hangs(pair, avoided, (real, mock))
+                _assert_real_side_hangs(pair, avoided, (real_response, mock_response))
                 pair.node.kill()
                 pair.node.restart()
             elif avoided.effect is Effect.CRASHES:
-                assert real == CLOSED
+                assert real_response == CLOSED
                 wait_until(lambda: not pair.node.alive, "the real controller ends")
                 pair.node.kill()
                 # The last example leaves a log that the node cannot replay.
                 if avoided is not AVOIDED[-1]:
                     pair.node.restart()
             elif not avoided.same_response:
-                assert isinstance(real, dict)
-                assert real["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
+                assert isinstance(real_response, dict)
+                assert real_response["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
             else:
-                assert pair.real.normalize(avoided.example, real) == pair.mock.normalize(avoided.example, mock)
+                assert pair.real.normalize(avoided.example, real_response) == pair.mock.normalize(
+                    avoided.example, mock_response
+                )
             if avoided.effect is Effect.RESIGNS:
                 wait_until(pair.has_resigned, "the real controller leads again")
             if avoided.effect is Effect.RAISES_KRAFT_VERSION:

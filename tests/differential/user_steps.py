@@ -49,7 +49,9 @@ def alter_client_quotas(rng: random.Random, _version: int) -> Message:
         return quotas.OpData(key=rng.choice(_QUOTAS), value=value, remove=rng.random() < 0.3)
 
     def draw_entry() -> quotas.EntryData:
-        entity = [quotas.EntityData(entity_type=kind, entity_name=name) for kind, name in rng.choice(_ENTITIES)]
+        entity = [
+            quotas.EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in rng.choice(_ENTITIES)
+        ]
         return quotas.EntryData(entity=entity, ops=[draw_operation() for _ in range(rng.choice([0, 1, 1, 1, 2]))])
 
     entries = [draw_entry() for _ in range(rng.choice([0, 1, 1, 1, 2]))]
@@ -121,16 +123,17 @@ _FORWARDED = {
 def envelope(rng: random.Random, _version: int) -> Message:
     """Draw an Envelope, usually around a valid request."""
     apis = release_facts("4.4").apis
-    key = rng.choice(list(_FORWARDED))
-    version = rng.randint(apis[key].min, apis[key].max)
-    data = kafkaproto.encode_request(_FORWARDED[key](rng, version), version, correlation_id=3, client_id="inner")
+    api_key = rng.choice(list(_FORWARDED))
+    version = rng.randint(apis[api_key].min, apis[api_key].max)
+    data = kafkaproto.encode_request(_FORWARDED[api_key](rng, version), version, correlation_id=3, client_id="inner")
     data = data[LENGTH_BYTES:]
     match rng.randrange(12):
         case 0:  # A header of any API, without a body.
+            # API key, version 0, correlation id 1, null client id.
             data = struct.pack(">hhih", rng.choice(list(apis)), 0, 1, -1)
-        case 1:  # An unsupported version.
+        case 1:  # An unsupported version, which is the header's second int16.
             data = data[:2] + struct.pack(">h", 99) + data[4:]
-        case 2:
+        case 2:  # Garbage.
             data = rng.randbytes(rng.randrange(12))
     return EnvelopeRequest(
         request_data=data,

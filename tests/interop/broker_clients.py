@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 from types import TracebackType
-from typing import Self
+from typing import IO, Self
 
 from mockcontroller.real_kafka.process import RealNode
 from mockcontroller.real_kafka.tools import KafkaTools
@@ -17,6 +17,10 @@ PROGRAM = Path(__file__).with_name("Clients.java")
 
 class BrokerClients:
     """One process with an admin client, producers and consumers. A context manager."""
+
+    # Both exist only inside the ``with`` block.
+    _errors: IO[str]
+    _process: subprocess.Popen[str]
 
     def __init__(self, version: str, bootstrap: str) -> None:
         self._command = KafkaTools(version).command(str(PROGRAM), bootstrap, log_level="error")
@@ -68,6 +72,8 @@ def collect_log_warnings(node: RealNode) -> set[str]:
     warnings = set()
     for line in node.complaints():
         if "TOPIC_ALREADY_EXISTS" not in line:
-            text = re.split(r"(?= WARN | ERROR )", line, maxsplit=1)[1]
-            warnings.add(re.sub(r"\[[^]]*\]|\d+", "", text).partition("(")[0].strip())
+            _prefix, text = re.split(r"(?= WARN | ERROR )", line, maxsplit=1)
+            stable_text = re.sub(r"\[[^]]*\]|\d+", "", text)
+            message, _, _details = stable_text.partition("(")
+            warnings.add(message.strip())
     return warnings

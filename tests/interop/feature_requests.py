@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import struct
 import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -15,6 +14,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_facts
 from mockcontroller import MockController
 
@@ -50,8 +50,8 @@ class Client:
     def ask(self, body: Message, version: int) -> dict[str, Any]:
         """Send a request, and return the response in Kafka's JSON form."""
         self._socket.sendall(kafkaproto.encode_request(body, version, correlation_id=1, client_id="test"))
-        size_prefix = receive_exactly(self._socket, 4)
-        frame = size_prefix + receive_exactly(self._socket, *struct.unpack(">i", size_prefix))
+        size_prefix = receive_exactly(self._socket, LENGTH_BYTES)
+        frame = size_prefix + receive_exactly(self._socket, int.from_bytes(size_prefix, signed=True))
         api_key = body.schema().api_key
         assert api_key is not None
         value = kafkaproto.to_json(kafkaproto.decode_response(frame, api_key, version).body, version)

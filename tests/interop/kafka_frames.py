@@ -44,7 +44,7 @@ def exchange(host: str, port: int, frame: bytes, timeout: float = 2.0) -> bytes:
     """
     with socket.create_connection((host, port), timeout=timeout) as connection:
         connection.sendall(frame)
-        (size,) = struct.unpack(">i", receive_exactly(connection, 4))
+        (size,) = struct.unpack(">i", receive_exactly(connection, count=4))
         return receive_exactly(connection, size)
 
 
@@ -66,17 +66,17 @@ class _Reader:
         self._data = data
         self._position = 0
 
-    def take(self, count: int) -> bytes:
+    def read_bytes(self, count: int) -> bytes:
         self._position += count
         return self._data[self._position - count : self._position]
 
     def read_int(self, size: int) -> int:
-        return int.from_bytes(self.take(size), signed=True)
+        return int.from_bytes(self.read_bytes(size), signed=True)
 
     def read_uvarint(self) -> int:
         value = shift = 0
         while True:
-            byte = self.take(1)[0]
+            byte = self.read_bytes(1)[0]
             value |= (byte & 0x7F) << shift
             if byte < 0x80:
                 return value
@@ -84,7 +84,7 @@ class _Reader:
 
     def read_compact_string(self) -> str | None:
         length = self.read_uvarint()
-        return self.take(length - 1).decode() if length else None
+        return self.read_bytes(length - 1).decode() if length else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,12 +112,12 @@ def describe_cluster(host: str, port: int, endpoint_type: int = CONTROLLER_ENDPO
     include_authorized_operations = _FALSE
     body = include_authorized_operations + bytes([endpoint_type]) + _NO_TAGS
     response = _Reader(exchange(host, port, _encode_request(_DESCRIBE_CLUSTER, version=1, body=body)))
-    response.take(4 + 1 + 4)  # correlation id, header tags, throttle time
+    response.read_bytes(4 + 1 + 4)  # correlation id, header tags, throttle time
     error = response.read_int(2)
     response.read_compact_string()  # error message
     if error:
         return ClusterView(error)
-    response.take(1)  # endpoint type
+    response.read_bytes(1)  # endpoint type
     response.read_compact_string()  # cluster id
     active_id = response.read_int(4)
     nodes = {}
@@ -126,9 +126,9 @@ def describe_cluster(host: str, port: int, endpoint_type: int = CONTROLLER_ENDPO
         node_host = response.read_compact_string()
         node_port = response.read_int(4)
         response.read_compact_string()  # rack
-        response.take(1)  # tags
+        response.read_bytes(1)  # tags
         nodes[node_id] = (node_host or "", node_port)
-    return ClusterView(0, active_id, nodes)
+    return ClusterView(error=0, active_id=active_id, nodes=nodes)
 
 
 def leads_quorum(host: str, port: int) -> bool:
@@ -137,13 +137,13 @@ def leads_quorum(host: str, port: int) -> bool:
     topic = _encode_compact_string("__cluster_metadata") + _ONE_ELEMENT + partition + _NO_TAGS
     body = _ONE_ELEMENT + topic + _NO_TAGS
     response = _Reader(exchange(host, port, _encode_request(_DESCRIBE_QUORUM, version=0, body=body)))
-    response.take(4 + 1)  # correlation id, header tags
+    response.read_bytes(4 + 1)  # correlation id, header tags
     error = response.read_int(2)
     topic_count = response.read_uvarint() - 1
     if error or topic_count != 1:
         return False
     response.read_compact_string()  # topic name
-    response.take(1 + 4)  # partition count, partition index
+    response.read_bytes(1 + 4)  # partition count, partition index
     partition_error = response.read_int(2)
     return partition_error == 0
 
@@ -161,5 +161,7 @@ def register_controller(
     for feature, (lowest, highest) in features.items():
         body += _encode_compact_string(feature) + struct.pack(">hh", lowest, highest) + _NO_TAGS
     response = exchange(host, port, _encode_request(_CONTROLLER_REGISTRATION, version=0, body=body + _NO_TAGS))
-    error: int = struct.unpack(">h", response[9:11])[0]  # after correlation id, header tags and throttle time
-    return error
+    reader = _Reader(response)
+    reader.read_bytes(4 + 1 + 4)  # correlation id, header tags, throttle time
+    error_code: int = struct.unpack(">h", reader.read_bytes(2))[0]
+    return error_code

@@ -190,7 +190,7 @@ class RealController(ProbedNode):
 
     def quorum_property(self) -> tuple[str, str]:
         """The line of server.properties by which a node finds this controller's quorum."""
-        voters = self._voters or (Voter(self.node_id, self.port, ""),)
+        voters = self._voters or (Voter(self.node_id, self.port, directory_id=""),)
         if self._join is not None:
             return self._join.quorum_property()
         if self.quorum == "static":

@@ -37,13 +37,17 @@ def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaToo
         # Kafka's authorizer rejects duplicates.
         acls = sorted({random_acl(rng) for _ in range(rng.choice([0, 1, 3, 10, 60]))})
         allow_everyone = rng.random() < 0.3
-        authorizer = StandardAuthorizer(frozenset({"User:b", "Group:a"}), allow_everyone, version == "4.4.0")
+        super_users = frozenset({"User:b", "Group:a"})
+        supports_host_ranges = version == "4.4.0"
+        authorizer = StandardAuthorizer(super_users, allow_everyone, supports_host_ranges)
         image = Acls({uuid.UUID(int=rng.getrandbits(128)): acl for acl in acls})
         lines.append(_format_line("new", "User:b;Group:a", "yes" if allow_everyone else "no"))
         for acl in acls:
-            kind, name, pattern_type = acl.pattern
+            resource_type, name, pattern_type = acl.pattern
             lines.append(
-                _format_line("acl", kind, pattern_type, name, acl.principal, acl.host, acl.operation, acl.permission)
+                _format_line(
+                    "acl", resource_type, pattern_type, name, acl.principal, acl.host, acl.operation, acl.permission
+                )
             )
         for _ in range(40):
             query = random_question(rng)
@@ -108,16 +112,16 @@ def test_kafka_acls_output_matches_real_controller(
     mock = make_mock_controller(behaviour="vanilla", authorizer="standard", super_users="User:ANONYMOUS")
     for arguments in ACL_SEQUENCE:
 
-        def call(bootstrap: str, arguments: tuple[str, ...] = arguments) -> Completed:
+        def run_acls(bootstrap: str, arguments: tuple[str, ...] = arguments) -> Completed:
             return tools.acls("--bootstrap-controller", bootstrap, *arguments)
 
         with ThreadPoolExecutor() as pool:
-            real_result, mock_result = pool.map(call, (real.bootstrap, mock.bootstrap))
+            real_result, mock_result = pool.map(run_acls, (real.bootstrap, mock.bootstrap))
         # A real controller publishes a change shortly after it responds. The calls are idempotent, so retry.
         for _ in range(3):
             if _normalize(mock_result) == _normalize(real_result):
                 break
-            real_result = call(real.bootstrap)
+            real_result = run_acls(real.bootstrap)
         assert _normalize(mock_result) == _normalize(real_result), arguments
         if "--add" in arguments:
             assert mock_result.stdout

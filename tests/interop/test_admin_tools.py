@@ -15,15 +15,15 @@ from .three_brokers import mock_brokers, real_brokers
 
 pytestmark = pytest.mark.interop
 
-CLASSES = {
+JAVA_TOOL_CLASSES = {
     "kafka-log-dirs": "org.apache.kafka.tools.LogDirsCommand",
     "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
     "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
     "kafka-groups": "org.apache.kafka.tools.GroupsCommand",
 }
-PROGRAMS = {"kcat": ["kcat"], "kafka-python": [sys.executable, "-m", "kafka.admin"]}
-FILES = {
+EXTERNAL_COMMANDS = {"kcat": ["kcat"], "kafka-python": [sys.executable, "-m", "kafka.admin"]}
+PARTITION_FILES = {
     "delete.json": [{"topic": "t", "partition": 0, "offset": -1}],
     "beyond.json": [{"topic": "t", "partition": 1, "offset": 5}],
     "move.json": [{"topic": "t", "partition": 0, "replicas": [3001, 3002]}],
@@ -80,29 +80,33 @@ _VARYING_TEXT = re.compile(
 """Topic ids, directories, volume sizes, stack traces and a broker's error message."""
 
 
-def run_line(java, server, line, directory):
-    """The exit code and the sorted fragments of the output, since tools print in the order of their hash maps."""
+def run_tool(run_java, tool, server, arguments):
+    """Run a tool, and return its exit code and its combined output."""
+    if tool in EXTERNAL_COMMANDS:
+        command = [*EXTERNAL_COMMANDS[tool], "-b", server, *arguments]
+        result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        return result.returncode, result.stdout + result.stderr
+    code, stdout, stderr = run_java(JAVA_TOOL_CLASSES.get(tool, tool), "--bootstrap-server", server, *arguments)
+    return code, stdout + stderr
+
+
+def run_line(run_java, server, line, directory):
+    """Run and check a line of SESSION. Returns the exit code and the output, sorted since tools use hash order."""
     command, arrow, expected = map(str.strip, re.split("([=~]>)", line))
-    tool, *arguments = (str(directory / argument) if argument in FILES else argument for argument in command.split())
+    tool, *arguments = (
+        str(directory / argument) if argument in PARTITION_FILES else argument for argument in command.split()
+    )
     code = output = None
 
-    def run():
+    def run_and_match():
         nonlocal code, output
-        if tool in PROGRAMS:
-            program = [*PROGRAMS[tool], "-b", server, *arguments]
-            result = subprocess.run(program, capture_output=True, text=True, timeout=60, check=False)
-            code = result.returncode
-            out = result.stdout
-            err = result.stderr
-        else:
-            code, out, err = java(CLASSES.get(tool, tool), "--bootstrap-server", server, *arguments)
-        output = out + err
+        code, output = run_tool(run_java, tool, server, arguments)
         return expected in output
 
     if arrow == "~>":
-        wait_until(run, line)
+        wait_until(run_and_match, line)
     else:
-        assert run(), f"{line}\n{output}"
+        assert run_and_match(), f"{line}\n{output}"
     fragments = re.split(r"[\n{}]", _VARYING_TEXT.sub("", output))
     return code, sorted(filter(None, fragments))
 
@@ -111,10 +115,10 @@ def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path):
     if shutil.which("kcat") is None:
         assert "CI" not in os.environ, "kcat is needed"
         pytest.skip("kcat is not installed")
-    for name, partitions in FILES.items():
+    for name, partitions in PARTITION_FILES.items():
         (tmp_path / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
-    with resident_tools(kafka_tools("4.4.0")) as java, real_brokers(tmp_path) as real, mock_brokers() as mock:
+    with resident_tools(kafka_tools("4.4.0")) as run_java, real_brokers(tmp_path) as real, mock_brokers() as mock:
         for line in SESSION.splitlines():
-            mock_result = run_line(java, mock[0], line, tmp_path)
-            real_result = run_line(java, real[0], line, tmp_path)
+            mock_result = run_line(run_java, mock[0], line, tmp_path)
+            real_result = run_line(run_java, real[0], line, tmp_path)
             assert mock_result == real_result, line

@@ -104,7 +104,7 @@ def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
     with running(real_brokers=1) as mock:
         assert len(writers) == 1
-        with JoiningNode(NEWEST, "broker", find_quorum(mock.bootstrap), 2):
+        with JoiningNode(NEWEST, "broker", find_quorum(mock.bootstrap), node_id=2):
             assert len(writers) == 2
 
 

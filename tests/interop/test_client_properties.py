@@ -16,7 +16,7 @@ from .resident_tools import resident_tools
 
 pytestmark = pytest.mark.extended
 
-SERVER = {
+SERVER_PROPERTIES = {
     **use_key_store("server.p12"),
     **use_trust_store(),
     "listener.name.required.ssl.client.auth": "required",
@@ -24,19 +24,24 @@ SERVER = {
     "listener.name.modern.ssl.enabled.protocols": "TLSv1.3",
 }
 TLS_1_2 = {"ssl.enabled.protocols": "TLSv1.2"}
-SUITES = "TLS_EMPTY_RENEGOTIATION_INFO_SCSV,TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256,TLS_AES_128_GCM_SHA256"
+CIPHER_SUITES = "TLS_EMPTY_RENEGOTIATION_INFO_SCSV,TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256,TLS_AES_128_GCM_SHA256"
 
+# The listener, the client's settings, and the exit code of both clients.
 SAME_EXIT_CODE = [
+    # The client must choose the key that the server trusts.
     ("REQUIRED", use_key_store("three-keys.p12"), 0),
     ("REQUIRED", use_key_store("three-keys.jks"), 0),
     ("REQUIRED", use_key_store("three-keys-legacy.p12") | TLS_1_2, 0),
+    # An untrusted key fails only where a certificate is required. An expired one fails even where it is optional.
     ("REQUIRED", use_key_store("bob.p12"), 1),
     ("REQUESTED", use_key_store("bob.p12"), 0),
     ("REQUESTED", use_key_store("bob.p12") | TLS_1_2, 0),
     ("REQUESTED", use_key_store("expired.p12"), 1),
+    # A trust store that also has a key, and explicit cipher suites.
     ("MODERN", use_trust_store("key-and-trust.p12"), 0),
-    ("MODERN", {"ssl.cipher.suites": SUITES, "ssl.protocol": "TLSv1.2"}, 0),
+    ("MODERN", {"ssl.cipher.suites": CIPHER_SUITES, "ssl.protocol": "TLSv1.2"}, 0),
 ]
+# The setting that our client warns about, and the client's settings.
 ONLY_JAVA_FAILS = [
     ("ssl.truststore.location", use_trust_store("alice.p12")),
     ("ssl.keystore.location", use_key_store("two-passwords.jks")),
@@ -54,25 +59,25 @@ def test_client_matches_java_or_warns_about_the_difference(
     make_real_controller, kafka_tools, tmp_path, capsys, monkeypatch
 ):
     listeners = dict.fromkeys(["REQUIRED", "REQUESTED", "MODERN"], "SSL")
-    ports = secured.read_controller_ports(make_real_controller(listeners=listeners, properties=SERVER))
+    ports = secured.read_controller_ports(make_real_controller(listeners=listeners, properties=SERVER_PROPERTIES))
     tools = kafka_tools(NEWEST)
     java_tool = main_class("kafka-cluster", NEWEST)
     file = tmp_path / "client.properties"
 
-    def prepare(listener, settings):
+    def write_config_and_build_arguments(listener, settings):
         file.write_text(javaproperties.dumps({"security.protocol": "SSL", **settings}))
         return ["cluster-id", "-C", f"127.0.0.1:{ports[listener]}", "--command-config", str(file)]
 
     with resident_tools(tools) as run_java:
         for listener, settings, exit_code in SAME_EXIT_CODE:
-            arguments = prepare(listener, use_trust_store() | settings)
+            arguments = write_config_and_build_arguments(listener, use_trust_store() | settings)
             java_exit_code, _, _ = run_java(java_tool, *arguments)
             assert java_exit_code == exit_code, settings
             assert kafka_cluster.main(arguments) == exit_code, settings
             assert f"warning: {file}" not in capsys.readouterr().err
 
         for name, settings in ONLY_JAVA_FAILS:
-            arguments = prepare("MODERN", use_trust_store() | settings)
+            arguments = write_config_and_build_arguments("MODERN", use_trust_store() | settings)
             java_exit_code, _, _ = run_java(java_tool, *arguments)
             assert java_exit_code == 1, name
             assert kafka_cluster.main(arguments) == 0, name
@@ -82,7 +87,7 @@ def test_client_matches_java_or_warns_about_the_difference(
     monkeypatch.chdir(STORES)
     monkeypatch.setenv("KAFKA_OPTS", " ".join(JVM_OPTIONS))
     for listener, exit_code in (("MODERN", 0), ("REQUIRED", 1)):
-        arguments = prepare(listener, {})
+        arguments = write_config_and_build_arguments(listener, {})
         java, *command = tools.command(java_tool, *arguments)
         result = subprocess.run([java, *JVM_OPTIONS, *command], env=java_environment(), check=False)
         assert result.returncode == exit_code

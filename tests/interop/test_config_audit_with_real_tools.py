@@ -245,7 +245,7 @@ def read_reported_configs(tmp_path: Path, name: str, extra_lines: str) -> dict[s
 
 def test_broker_reports_defaults_and_overrides_but_no_secret_values(tmp_path: Path) -> None:
     """C7: configs that are internal or have no value are omitted."""
-    plain = read_reported_configs(tmp_path, "plain", "")
+    plain = read_reported_configs(tmp_path, "plain", extra_lines="")
     changed = read_reported_configs(tmp_path, "changed", "log.segment.bytes=20000000\n")
     secret = read_reported_configs(tmp_path, "secret", f"ssl.key.password={CANARY}\nacme={CANARY}\n")
 

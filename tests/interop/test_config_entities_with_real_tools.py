@@ -9,11 +9,11 @@ from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 from .real_kafka import RealController
 
-SELF = "3000"
-METRICS = 16
-GROUP = 32
+NODE_ID = "3000"
+METRICS_RESOURCE = 16
+GROUP_RESOURCE = 32
 
-ACCEPTED: Sequence[tuple[str, ...]] = (
+ACCEPTED_COMMANDS: Sequence[tuple[str, ...]] = (
     ("--alter", "--group", "g", "--add-config", "consumer.heartbeat.interval.ms=6000"),
     ("--describe", "--group", "g", "--all"),
     ("--alter", "--group", "g", "--delete-config", "consumer.heartbeat.interval.ms"),
@@ -21,14 +21,14 @@ ACCEPTED: Sequence[tuple[str, ...]] = (
     ("--describe", "--client-metrics", "s", "--all"),
     ("--alter", "--client-metrics", "s", "--delete-config", "metrics"),
     ("--describe", "--client-metrics", "s", "--all"),
-    ("--alter", "--broker-logger", SELF, "--add-config", "root=FATAL"),
+    ("--alter", "--broker-logger", NODE_ID, "--add-config", "root=FATAL"),
     ("--describe", "--broker-logger", "77"),
 )
-REJECTED: Sequence[tuple[str, ...]] = (
+REJECTED_COMMANDS: Sequence[tuple[str, ...]] = (
     ("--alter", "--group", "g", "--add-config", "consumer.heartbeat.interval.ms=1"),
     ("--alter", "--client-metrics", "s", "--add-config", "no.such=1"),
-    ("--alter", "--broker-logger", SELF, "--add-config", "root=loud"),
-    ("--alter", "--broker-logger", SELF, "--delete-config", "root"),
+    ("--alter", "--broker-logger", NODE_ID, "--add-config", "root=loud"),
+    ("--alter", "--broker-logger", NODE_ID, "--delete-config", "root"),
     # Controllers lack the APIs that list these entities.
     ("--describe", "--entity-type", "groups"),
     ("--describe", "--entity-type", "client-metrics"),
@@ -47,26 +47,26 @@ def test_output_and_errors_match_real_controller(
 ) -> None:
     tools = kafka_tools("4.4.0")
     mock = make_mock_controller(behaviour="vanilla")
-    for command in (*ACCEPTED, *REJECTED):
+    for command in (*ACCEPTED_COMMANDS, *REJECTED_COMMANDS):
         expected = tools.configs("--bootstrap-controller", real_controller.bootstrap, *command)
         actual = tools.configs("--bootstrap-controller", mock.bootstrap, *command)
         assert actual.returncode == expected.returncode, actual.stderr
         assert actual.stdout == expected.stdout, actual.stderr
-        assert actual.returncode == (1 if command in REJECTED else 0)
+        assert actual.returncode == (1 if command in REJECTED_COMMANDS else 0)
         assert parse_exception_classes(actual.stderr) == parse_exception_classes(expected.stderr)
 
     changes = [
         (record.resource_type, record.resource_name, record.name, record.value or "")
         for record in mock.records
-        if isinstance(record, ConfigRecord) and record.resource_type in (METRICS, GROUP)
+        if isinstance(record, ConfigRecord) and record.resource_type in (METRICS_RESOURCE, GROUP_RESOURCE)
     ]
     # The tool sends the configs of one request in hash order.
     assert sorted(changes) == sorted(
         [
-            (GROUP, "g", "consumer.heartbeat.interval.ms", "6000"),
-            (GROUP, "g", "consumer.heartbeat.interval.ms", ""),
-            (METRICS, "s", "metrics", "a,b"),
-            (METRICS, "s", "interval.ms", "1000"),
-            (METRICS, "s", "metrics", ""),
+            (GROUP_RESOURCE, "g", "consumer.heartbeat.interval.ms", "6000"),
+            (GROUP_RESOURCE, "g", "consumer.heartbeat.interval.ms", ""),
+            (METRICS_RESOURCE, "s", "metrics", "a,b"),
+            (METRICS_RESOURCE, "s", "interval.ms", "1000"),
+            (METRICS_RESOURCE, "s", "metrics", ""),
         ]
     )

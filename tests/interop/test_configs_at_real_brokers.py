@@ -19,8 +19,9 @@ from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster
 
-BROKER = "1"
-CONTROLLER = "3000"
+BROKER_ID = "1"
+CONTROLLER_ID = "3000"
+TOPIC_CONFIG_COUNT = 37
 
 
 class ToolResult(NamedTuple):
@@ -82,7 +83,8 @@ def test_topic_configs_match_kafkas_tool(real_cluster: RealCluster, tools: Kafka
     output = compare_tools(tools, *connection, "--describe", *topic)
     assert "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:" in output
     assert "retention.ms" not in output
-    assert len(compare_tools(tools, *connection, "--describe", "--topic", name, "--all").splitlines()) == 38
+    _heading, *configs = compare_tools(tools, *connection, "--describe", "--topic", name, "--all").splitlines()
+    assert len(configs) == TOPIC_CONFIG_COUNT
     assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--topic", "not-there")
 
     for change in ("retention.ms=abc", "no.such=1"):
@@ -120,29 +122,26 @@ def test_client_metrics_configs_match_kafkas_tool(real_cluster: RealCluster, too
     )
     assert name in compare_tools(tools, *connection, "--describe", "--entity-type", "client-metrics")
     assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--client-metrics", "not-there")
-    assert (
-        run_our_tool(*connection, "--alter", *subscription, "--delete-config", "metrics,interval.ms,match").returncode
-        == 0
-    )
+    result = run_our_tool(*connection, "--alter", *subscription, "--delete-config", "metrics,interval.ms,match")
+    assert result.returncode == 0
 
 
 @pytest.mark.parametrize("role", ["broker", "controller"])
 def test_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools, role: str) -> None:
     if role == "broker":
         connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-        node = BROKER
+        node = BROKER_ID
     else:
         connection = ("--bootstrap-controller", real_cluster.controller.bootstrap)
-        node = CONTROLLER
+        node = CONTROLLER_ID
     loggers = ("--entity-type", "broker-loggers", "--entity-name", node)
     before = compare_tools(tools, *connection, "--describe", *loggers)
     (level,) = re.findall(r"^  root=(\S+)", before, re.MULTILINE)
 
     result = run_our_tool(*connection, "--alter", *loggers, "--add-config", "root=FATAL")
     assert result == (0, f"Completed updating config for broker-logger {node}.\n", "")
-    assert "  root=FATAL sensitive=false synonyms={}" in compare_tools(
-        tools, *connection, "--describe", "--broker-logger", node
-    )
+    output = compare_tools(tools, *connection, "--describe", "--broker-logger", node)
+    assert "  root=FATAL sensitive=false synonyms={}" in output
     assert run_our_tool(*connection, "--alter", *loggers, "--add-config", "root=loud").returncode == 1
     assert run_our_tool(*connection, "--alter", *loggers, "--add-config", f"root={level}").returncode == 0
     assert compare_tools(tools, *connection, "--describe", *loggers) == before
@@ -151,7 +150,7 @@ def test_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: Kafka
 
 def test_broker_and_default_configs_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
     connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    broker = ("--entity-type", "brokers", "--entity-name", BROKER)
+    broker = ("--entity-type", "brokers", "--entity-name", BROKER_ID)
     defaults = ("--entity-type", "brokers", "--entity-default")
     assert run_our_tool(*connection, "--alter", *broker, "--add-config", "log.cleaner.threads=2").returncode == 0
     assert run_our_tool(*connection, "--alter", *defaults, "--add-config", "background.threads=11").returncode == 0
@@ -164,17 +163,16 @@ def test_broker_and_default_configs_match_kafkas_tool(real_cluster: RealCluster,
 def test_controller_describes_only_named_entities_with_all(real_cluster: RealCluster, tools: KafkaTools) -> None:
     """Controllers accept changes, but only brokers can list groups and subscriptions."""
     connection = ("--bootstrap-controller", real_cluster.controller.bootstrap)
-    for kind, name, change in (
+    for entity_type, name, change in (
         ("groups", "configs-at-a-controller", "share.delivery.count.limit=3"),
         ("client-metrics", "configs-at-a-controller", "interval.ms=2000"),
     ):
-        entity = ("--entity-type", kind, "--entity-name", name)
+        entity = ("--entity-type", entity_type, "--entity-name", name)
         assert run_our_tool(*connection, "--alter", *entity, "--add-config", change).returncode == 0
         output = compare_tools(tools, *connection, "--describe", *entity, "--all")
         assert change in output
-        for selection in (entity, ("--entity-type", kind)):
+        for selection in (entity, ("--entity-type", entity_type)):
             assert tools.configs(*connection, "--describe", *selection).returncode == 1
             assert_one_line_error(run_our_tool(*connection, "--describe", *selection))
-        assert (
-            run_our_tool(*connection, "--alter", *entity, "--delete-config", change.partition("=")[0]).returncode == 0
-        )
+        config_name, _, _ = change.partition("=")
+        assert run_our_tool(*connection, "--alter", *entity, "--delete-config", config_name).returncode == 0

@@ -19,11 +19,13 @@ from mockcontroller.testing.plugin import MakeMockController
 from .feature_requests import open_client
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-SET = 0
+SET_OPERATION = 0
+# Config resource types.
 BROKER = 4
 METRICS = 16
 GROUP = 32
-SELF = "3000"
+
+NODE_ID = "3000"
 IGNORED_CONFIGS = {
     "log.dirs": "where the data are; the mock has them in memory",
     "controller.quorum.election.timeout.ms": "given to the real node, so that it starts at once",
@@ -44,7 +46,7 @@ CHANGES: Mapping[tuple[int, str], Mapping[str, str]] = {
         "node.id": "8",
         "ssl.key.password": "x",
     },
-    (BROKER, SELF): {
+    (BROKER, NODE_ID): {
         "bar": "1",
         "listener.name.controller.ssl.key.password": "x",
         "log.cleaner.threads": "2",
@@ -86,20 +88,22 @@ def test_described_configs_match_real_controller(
     make_real_controller: Callable[..., RealController], make_mock_controller: MakeMockController, quorum: str
 ) -> None:
     """Compares them at startup and after the same changes, some of which a running node cannot apply."""
-    real = make_real_controller("4.4.0", 3000, quorum)
+    real = make_real_controller("4.4.0", node_id=3000, quorum=quorum)
     mock = make_mock_controller(behaviour="vanilla", cluster_id=CLUSTER_ID, quorum=quorum)
-    _assert_same_configs(real, mock, [(BROKER, SELF), (BROKER, ""), (METRICS, "s"), (GROUP, "g")])
+    _assert_same_configs(real, mock, [(BROKER, NODE_ID), (BROKER, ""), (METRICS, "s"), (GROUP, "g")])
 
     resources = []
     for (resource_type, name), values in CHANGES.items():
-        configs = [AlterableConfig(name=key, value=value, config_operation=SET) for key, value in values.items()]
+        configs = [
+            AlterableConfig(name=key, value=value, config_operation=SET_OPERATION) for key, value in values.items()
+        ]
         resources.append(AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs))
     for node in (real, mock):
         response = send_request(node, IncrementalAlterConfigsRequest(resources=resources), version=1)
         assert [result["errorCode"] for result in response["responses"]] == [ErrorCode.NONE] * len(CHANGES)
 
     # A real node publishes a change shortly after it responds.
-    wait_until(lambda: "bar" in describe_configs(real, BROKER, SELF, synonyms=False), "the changes are published")
+    wait_until(lambda: "bar" in describe_configs(real, BROKER, NODE_ID, synonyms=False), "the changes are published")
     _assert_same_configs(real, mock, list(CHANGES))
 
 

@@ -13,8 +13,8 @@ from mockcontroller.metadata.configs import Configs, Resource
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
-SELF = "3000"
-BROKER = 4
+NODE_ID = "3000"
+BROKER_RESOURCE = 4
 CANARY = "canary-9c02"
 RULES = """
 [[constraint]]
@@ -55,7 +55,7 @@ source = "illustrative"
 
 Alter = Callable[..., Completed]
 DEFAULT_ENTITY = ("--entity-default",)
-NODE_ENTITY = ("--entity-name", SELF)
+NODE_ENTITY = ("--entity-name", NODE_ID)
 
 
 @pytest.fixture
@@ -91,8 +91,8 @@ def replay_configs(mock: MockController, target: tuple[str, tuple[str, ...]]) ->
         if isinstance(record, ConfigRecord):
             configs.set_value(record)
     _, entity = target
-    resource_name = SELF if entity == NODE_ENTITY else ""
-    return dict(configs.get(Resource(BROKER, resource_name), {}))
+    resource_name = NODE_ID if entity == NODE_ENTITY else ""
+    return dict(configs.get(Resource(BROKER_RESOURCE, resource_name), {}))
 
 
 def test_only_values_valid_at_the_finalized_level_are_written(
@@ -104,7 +104,7 @@ def test_only_values_valid_at_the_finalized_level_are_written(
     assert result.returncode == 0, result.stderr
     assert replay_configs(mock, target)["num.io.threads"] == "8"
 
-    before = len(mock.records)
+    record_count = len(mock.records)
     result = alter(mock, "--add-config", f"num.io.threads=5,ssl.key.password={CANARY}")
     assert result.returncode == 1
     assert "InvalidConfigurationException" in result.stderr
@@ -112,7 +112,7 @@ def test_only_values_valid_at_the_finalized_level_are_written(
     # Only the exception is checked, because the tool also echoes its command line.
     exception = next(line for line in result.stderr.splitlines() if "InvalidConfigurationException" in line)
     assert CANARY not in exception
-    assert len(mock.records) == before
+    assert len(mock.records) == record_count
 
     result = alter(mock, "--delete-config", "num.io.threads")
     assert result.returncode == 0, result.stderr
@@ -169,7 +169,7 @@ def test_describe_prints_values_but_hides_secrets(
 
 
 @pytest.mark.parametrize(
-    ("tool", "level", "command", "target_level", "initial_configs", "fixed_configs"),
+    ("tool_version", "level", "command", "target_level", "initial_configs", "fixed_configs"),
     [
         ("4.4.0", 30, "upgrade", 31, ("num.io.threads=5", "log.cleaner.threads=1"),
          ("num.io.threads=8", "log.cleaner.threads=2")),
@@ -181,7 +181,7 @@ def test_metadata_version_is_audited(
     make_mock_controller: MakeMockController,
     kafka_tools: GetKafkaTools,
     rules: Path,
-    tool: str,
+    tool_version: str,
     level: int,
     command: str,
     target_level: int,
@@ -190,7 +190,7 @@ def test_metadata_version_is_audited(
 ) -> None:
     """C5: the change is rejected with every violation, and succeeds once they are fixed."""
     mock = make_mock_controller(config_constraints=rules, metadata_version=level)
-    tools = kafka_tools(tool)
+    tools = kafka_tools(tool_version)
 
     def configure(*changes: str) -> None:
         options = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *DEFAULT_ENTITY)
@@ -204,13 +204,13 @@ def test_metadata_version_is_audited(
     configure(*initial_configs)
     # The second config of the downgrade case is valid at both levels.
     violations = initial_configs if command == "upgrade" else initial_configs[:1]
-    before = len(mock.records)
+    record_count = len(mock.records)
     for options in (("--dry-run",), ()):
         result = change_level(*options)
         assert result.returncode == 1
         for violation in violations:
             assert violation in result.stdout + result.stderr
-    assert len(mock.records) == before
+    assert len(mock.records) == record_count
 
     configure(*fixed_configs)
     result = change_level()

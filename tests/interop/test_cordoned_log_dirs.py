@@ -27,7 +27,7 @@ from mockcontroller import running
 from .kafka_frames import exchange
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-BROKER = 7
+BROKER_ID = 7
 FIRST_DIR = uuid.UUID(int=4711)
 SECOND_DIR = uuid.UUID(int=4712)
 UNKNOWN_DIR = uuid.UUID(int=4713)
@@ -45,18 +45,23 @@ class Heartbeat(NamedTuple):
 
 
 HEARTBEATS = (
+    # The broker is still fenced.
     Heartbeat(None, offset=0),
     Heartbeat([], offset=0),
     Heartbeat([FIRST_DIR], want_fence=True),
+    # Unchanged, reordered and duplicated directories.
     Heartbeat([FIRST_DIR]),
     Heartbeat([FIRST_DIR]),
     Heartbeat([SECOND_DIR, FIRST_DIR]),
     Heartbeat([FIRST_DIR, SECOND_DIR]),
     Heartbeat([FIRST_DIR, FIRST_DIR]),
+    # A directory that the broker did not register.
     Heartbeat([UNKNOWN_DIR]),
     Heartbeat([UNKNOWN_DIR, FIRST_DIR]),
-    Heartbeat([SECOND_DIR], [SECOND_DIR]),
-    Heartbeat([SECOND_DIR], [SECOND_DIR]),
+    # A cordoned directory fails.
+    Heartbeat([SECOND_DIR], offline=[SECOND_DIR]),
+    Heartbeat([SECOND_DIR], offline=[SECOND_DIR]),
+    # No report, and then an empty one.
     Heartbeat(None),
     Heartbeat([]),
     Heartbeat([]),
@@ -73,7 +78,7 @@ def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bo
     """Return the error code, ``is_caught_up`` and ``is_fenced`` of each heartbeat response."""
     features = release_facts("4.4").feature_ranges()
     registration = BrokerRegistrationRequest(
-        broker_id=BROKER,
+        broker_id=BROKER_ID,
         cluster_id=CLUSTER_ID,
         incarnation_id=uuid.UUID(int=62),
         listeners=[Listener(name="PLAINTEXT", host="127.0.0.1", port=9)],
@@ -89,7 +94,7 @@ def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bo
     results = []
     for heartbeat in HEARTBEATS:
         request = BrokerHeartbeatRequest(
-            broker_id=BROKER,
+            broker_id=BROKER_ID,
             broker_epoch=registered.broker_epoch,
             current_metadata_offset=heartbeat.offset,
             want_fence=heartbeat.want_fence,
@@ -107,7 +112,7 @@ def read_broker_records(directory: Path) -> list[tuple[int, object]]:
     records: list[tuple[int, object]] = []
     for batch in read_log(directory, tail=[]):
         for entry in read_entries(batch):
-            if getattr(entry.message, "broker_id", None) == BROKER:
+            if getattr(entry.message, "broker_id", None) == BROKER_ID:
                 assert entry.message is not None
                 content = kafkaproto.to_json(entry.message, entry.version or 0)
                 assert isinstance(content, dict)

@@ -28,8 +28,8 @@ from tests.unit.storage.samples import fingerprint_files
 from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, add_stale_registration, wait_until
 
-MARKED = 9990
-STALE = 9991
+MARKED_ID = 9990
+STALE_ID = 9991
 
 Quorum = Literal["dynamic", "static"]
 VERSIONS_AND_QUORUMS: list[tuple[str, Quorum]] = [
@@ -67,17 +67,17 @@ def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path:
         data_dir=tmp_path / "a",
         release=strip_patch_version(version),
         metadata_version="4.2",
-        register=[f"{MARKED}=4.0", f"{STALE}=4.0"],
+        register=[f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"],
     ) as mock:
         with Client(mock.port) as client:
-            assert client.retire(MARKED) == ErrorCode.NONE
+            assert client.retire(MARKED_ID) == ErrorCode.NONE
         assert mock.snapshot() is not None
     with running(data_dir=tmp_path / "a", release=strip_patch_version(version)) as mock:
-        count = len(mock.records)
+        record_count = len(mock.records)
     directories = [tmp_path / "a" / METADATA_PARTITION]
     if version == NEWEST:
         # The kill rounds unregister controllers, and older tools cannot read that record.
-        print(run_kills(tmp_path / "b", 3, 1))
+        print(run_kills(tmp_path / "b", rounds=3, seed=1))
         directories.append(tmp_path / "b" / METADATA_PARTITION)
 
     for directory in directories:
@@ -88,7 +88,7 @@ def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path:
         assert "isvalid: false" not in result.stdout
         assert "Error" not in result.stdout
         if directory == directories[0]:
-            assert result.stdout.count("| offset: ") >= count
+            assert result.stdout.count("| offset: ") >= record_count
             assert result.stdout.count(DECOMMISSION_MARKER) == 2
 
 
@@ -98,7 +98,7 @@ def test_mock_starts_from_directory_formatted_by_kafka(
     make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum
 ) -> None:
     """The ids, voters and metadata.version come from the storage tool, whose file layout differs by release."""
-    controller = make_unstarted_controller(version, 3000, quorum, metadata_version="4.1")
+    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version="4.1")
     with running(data_dir=controller.data_folder, quorum=quorum) as mock:
         assert mock.cluster_id == CLUSTER_ID
         assert mock.node_id == 3000
@@ -120,7 +120,7 @@ def _is_segment_start_warning(line: str) -> bool:
 def test_real_controller_continues_the_mocks_directory(
     make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum
 ) -> None:
-    controller = make_unstarted_controller(version, 3000, quorum, formatted=False)
+    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum, formatted=False)
     options: dict[str, Any] = {"data_dir": controller.data_folder, "release": strip_patch_version(version)}
     with running(
         **options,
@@ -128,36 +128,36 @@ def test_real_controller_continues_the_mocks_directory(
         cluster_id=CLUSTER_ID,
         quorum=quorum,
         metadata_version="3.9",
-        register=[f"{MARKED}=4.0", f"{STALE}=4.0"],
+        register=[f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"],
     ) as mock:
         with Client(mock.port) as client:
-            assert client.retire(MARKED) == ErrorCode.NONE
-        before = mock.registrations[MARKED]
+            assert client.retire(MARKED_ID) == ErrorCode.NONE
+        before = mock.registrations[MARKED_ID]
         if quorum == "dynamic":
             assert mock.snapshot() is not None
 
     # The real controller replays the log, keeps the marker, and locks the mock out.
     start(controller)
-    assert controller.registered().keys() == {3000, MARKED, STALE}
+    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
     with pytest.raises(DirectoryError, match="another process uses it"), running(**options):
         pass
     controller.stop()
     image = load_image(controller.data_folder)
-    assert image.registrations[MARKED].record() == before
+    assert image.registrations[MARKED_ID].record() == before
     assert image.features.metadata_version == 21
 
     # The mock continues in turn, and locks the real controller out.
     with running(**options) as mock:
-        assert mock.registrations[MARKED] == before
+        assert mock.registrations[MARKED_ID] == before
         with Client(mock.port) as client:
-            assert client.retire(MARKED) == ErrorCode.NONE
-            assert client.retire(STALE) == ErrorCode.NONE
+            assert client.retire(MARKED_ID) == ErrorCode.NONE
+            assert client.retire(STALE_ID) == ErrorCode.NONE
         assert [record.NAME for record in mock.records[-2:]] == ["RegisterControllerRecord"] * 2
         if (version, quorum) == (NEWEST, "dynamic"):
             with pytest.raises(NodeFailedError, match="lock"):
                 start(controller)
     start(controller)
-    assert controller.registered().keys() == {3000, MARKED, STALE}
+    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
 
 
 @pytest.mark.parametrize(("version", "quorum"), VERSIONS_AND_QUORUMS)
@@ -169,15 +169,15 @@ def test_mock_continues_a_copy_of_a_real_directory(
     quorum: Quorum,
 ) -> None:
     """S3: the source can be a running or a stopped node, and is not modified."""
-    controller = make_unstarted_controller(version, 3000, quorum)
+    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum)
     start(controller)
-    add_stale_registration(controller, MARKED)
-    add_stale_registration(controller, STALE)
+    add_stale_registration(controller, MARKED_ID)
+    add_stale_registration(controller, STALE_ID)
     if quorum == "static":
         with running(from_=controller.data_folder.parent, release="4.4") as mock:
             assert mock.cluster_id == CLUSTER_ID
             assert mock.node_id == 3000
-            assert set(mock.registrations) == {3000, MARKED, STALE}
+            assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
 
     controller.stop()
     before = fingerprint_files(controller.data_folder)
@@ -188,12 +188,12 @@ def test_mock_continues_a_copy_of_a_real_directory(
         assert mock.node_id == 3000
         if version == NEWEST:
             # At metadata.version 33 the patched controller deletes.
-            retire(kafka_tools, mock, STALE)
-            assert set(mock.registrations) == {3000, MARKED}
+            retire(kafka_tools, mock, STALE_ID)
+            assert set(mock.registrations) == {3000, MARKED_ID}
         else:
-            retire(kafka_tools, mock, MARKED)
-            assert set(mock.registrations) == {3000, MARKED, STALE}
-            assert DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[MARKED].features]
+            retire(kafka_tools, mock, MARKED_ID)
+            assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
+            assert DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[MARKED_ID].features]
         registered = mock.registrations
         result = kafka_tools(NEWEST).metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
         assert ["LeaderId:", "3000"] in [line.split() for line in result.stdout.splitlines()]
@@ -207,8 +207,8 @@ def test_mock_continues_a_copy_of_a_real_directory(
     controller.stop()
     final_image = load_image(controller.data_folder)
     assert dict(final_image.features) == dict(image.features)
-    assert final_image.registrations.get(MARKED) is not None
-    assert final_image.registrations[MARKED].record() == registered[MARKED]
+    assert final_image.registrations.get(MARKED_ID) is not None
+    assert final_image.registrations[MARKED_ID].record() == registered[MARKED_ID]
 
 
 def test_copied_directory_preserves_every_kind_of_record(
@@ -223,7 +223,7 @@ def test_copied_directory_preserves_every_kind_of_record(
     frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "200"}
     controller = make_unstarted_controller(NEWEST, properties=authorizer | frequent_snapshots)
     start(controller)
-    add_stale_registration(controller, STALE)
+    add_stale_registration(controller, STALE_ID)
     with RealBroker(controller, folder=tmp_path / "broker", properties=authorizer) as broker:
         connection = ("--bootstrap-server", broker.bootstrap)
         acl = ("--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders")
@@ -239,8 +239,8 @@ def test_copied_directory_preserves_every_kind_of_record(
             result = tools.run(main, *connection, *args)
             assert result.returncode == 0, result.stderr
     partition = controller.data_folder / METADATA_PARTITION
-    end = load_image(controller.data_folder).end_offset
-    wait_until(lambda: load(MetadataDirectory.find(controller.data_folder)).end_offset > end + 2, "no-ops came")
+    end_offset = load_image(controller.data_folder).end_offset
+    wait_until(lambda: load(MetadataDirectory.find(controller.data_folder)).end_offset > end_offset + 2, "no-ops came")
     controller.stop()
     before = fingerprint_files(controller.data_folder)
     image = load_image(controller.data_folder)
@@ -253,10 +253,10 @@ def test_copied_directory_preserves_every_kind_of_record(
 
     # The mock changes a copy.
     with running(from_=controller.data_folder, data_dir=tmp_path / "copy") as mock:
-        retire(kafka_tools, mock, STALE)
+        retire(kafka_tools, mock, STALE_ID)
         result = tools.cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
         assert result.returncode == 0
-        assert str(STALE) not in result.stdout
+        assert str(STALE_ID) not in result.stdout
     assert fingerprint_files(controller.data_folder) == before
 
     # The real controller starts from the copy and writes its own snapshot.
@@ -267,9 +267,9 @@ def test_copied_directory_preserves_every_kind_of_record(
     wait_until(lambda: snapshots(partition)[-1] != newest, "the real controller has written a snapshot")
     controller.stop()
     with SnapshotReader(snapshots(partition)[-1]) as snapshot:
-        written = [entry.message for entry in snapshot if entry.control is None]
+        snapshot_records = [entry.message for entry in snapshot if entry.control is None]
     # Node addresses are not copied.
     image.leave_addresses_out()
     expected = [record for record in image.records() if not isinstance(record, RegisterControllerRecord)]
     for record in expected:
-        assert record in written, record
+        assert record in snapshot_records, record

@@ -14,9 +14,11 @@ from tests.unit.docs.console import PATH, ROOT
 
 PAGE = (ROOT / "docs/deployments.md").read_text("utf-8")
 BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
+"""The page's code blocks, by the file name that follows the language."""
 
 # Secrets are directories with a file for each field. The mock already listens at the forwarded ports.
 KUBECTL = r"""kubectl() { [ "$1" = port-forward ] || base64 "$3/$(echo "$5" | sed 's/.*data\.//; s/[\\}]//g')"; }"""
+# Drops Docker's options and the image, and runs the entry point locally.
 DOCKER = """docker() { while [ "$1" != --entrypoint ]; do shift; done; tool=$2; shift 3; "$tool" "$@"; }"""
 
 
@@ -51,6 +53,7 @@ def test_the_strimzi_recipe_makes_a_plan_with_mappings(tmp_path, strimzi_propert
     ) as mock:
         mock.elect(2)
         ports = [str(mock.node(node_id).port) for node_id in range(3)]
+        # The page forwards port 1909N to node N, as a literal and in a loop. Use the mock's ports instead.
         script = re.sub(r"1909(\d)", lambda match: ports[int(match[1])], BLOCKS["plan.sh"])
         script = script.replace("1909$id", f"$(echo {','.join(ports)} | cut -d, -f$((id + 1)))")
         output = run_script(tmp_path, KUBECTL, BLOCKS["certificate.sh"], script)

@@ -25,8 +25,8 @@ from .real_kafka import RealQuorum, wait_until
 
 pytestmark = pytest.mark.interop
 
-PROGRAM = Path(sys.executable).with_name("mock-controller")
-REAL_KAFKA = str(PROGRAM.with_name("real-kafka"))
+MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
+REAL_KAFKA = str(MOCK_CONTROLLER.with_name("real-kafka"))
 CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
 
 
@@ -52,7 +52,7 @@ def test_every_fault_reports_the_known_outcomes(
 ) -> None:
     kafka_tools("4.4.0")
     behaviour = [] if "--nodes" in options else ["--behaviour", "vanilla"]
-    command = [PROGRAM, "every-fault", "--format", "json", "--faults", ",".join(faults), *behaviour, *options]
+    command = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(faults), *behaviour, *options]
 
     result = subprocess.run([*command, "--", REAL_KAFKA, "4.4.0", *tool], capture_output=True, text=True, check=False)
 
@@ -66,7 +66,7 @@ def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, t
     tools = kafka_tools("4.4.0")
     with RealQuorum("4.4.0", folder=tmp_path) as quorum:
         leader = quorum.active()
-        register(leader, 9990, RANGES_4_4)
+        register(leader, controller_id=9990, ranges=RANGES_4_4)
 
         def change_leader() -> None:
             os.kill(leader.pid, signal.SIGSTOP)
@@ -82,7 +82,7 @@ def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, t
             if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
                 await trio.to_thread.run_sync(change_leader)
 
-        async def main() -> Completed:
+        async def unregister_through_proxy() -> Completed:
             async with trio.open_nursery() as nursery:
                 tap = Tap(SchemaSet.bundled(), nursery, lambda *_: None, print, asked=on_request)
                 proxy_address = await tap.listen(Address("127.0.0.1", 0), Address.parse(leader.bootstrap))
@@ -91,7 +91,7 @@ def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, t
                 nursery.cancel_scope.cancel()
             return result
 
-        result = trio.run(main)
+        result = trio.run(unregister_through_proxy)
         assert result.returncode == 1
         assert "NotControllerException" in result.stderr
         assert 9990 in quorum.active().registered()

@@ -27,7 +27,9 @@ OUTCOMES = {
 
 def create_topic(admin, name):
     try:
-        admin.create_topics([NewTopic(name, 1, 1)], request_timeout=TIMEOUT_S)[name].result()
+        admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)], request_timeout=TIMEOUT_S)[
+            name
+        ].result()
     except KafkaException as failure:
         return failure.args[0].name()
     return None

@@ -12,7 +12,7 @@ from tests.golden.fixture_files import list_vectors, name_vector, read_documents
 
 from .java_programs import run_java
 
-LENGTH_DIGITS = 8
+SIZE_PREFIX_DIGITS = 8
 RECORD_COMMANDS = {"metadata-record": "record", "remote-log-record": "remote-record"}
 RECORDS_FIELDS = ("records", "unalignedRecords")
 
@@ -48,8 +48,8 @@ def build_body_command(document, vector):
 def build_frame_command(document, vector):
     if is_record(document):
         return f"{RECORD_COMMANDS[document['type']]} {vector['frame']}"
-    payload = vector["frame"][LENGTH_DIGITS:]
-    assert int(vector["frame"][:LENGTH_DIGITS], 16) == len(payload) // 2
+    payload = vector["frame"][SIZE_PREFIX_DIGITS:]
+    assert int(vector["frame"][:SIZE_PREFIX_DIGITS], 16) == len(payload) // 2
     if document["type"] == "request":
         return f"request {payload}"
     return f"response {document['apiKey']} {vector['version']} {payload}"
@@ -57,12 +57,12 @@ def build_frame_command(document, vector):
 
 def build_header_command(document, vector):
     java_class = f"{document['type'].title()}HeaderData"
-    return f"read {java_class} {vector['headerVersion']} {vector['frame'][LENGTH_DIGITS:]}"
+    return f"read {java_class} {vector['headerVersion']} {vector['frame'][SIZE_PREFIX_DIGITS:]}"
 
 
 def parse_read_result(result):
     """Return the number of remaining bytes, the bytes written again, and the value with its unknown tags."""
-    remaining, written, unknown_tags, kafka_json = result.split(" ", 3)
+    remaining, reencoded, unknown_tags, kafka_json = result.split(" ", 3)
     value = json.loads(kafka_json)
     for entry in filter(None, unknown_tags.split(";")):
         pointer, _, assignment = entry.partition(":")
@@ -72,7 +72,7 @@ def parse_read_result(result):
             struct = struct[int(step) if isinstance(struct, list) else step]
         encoded_data = base64.b64encode(bytes.fromhex(data)).decode()
         struct.setdefault(UNKNOWN_TAGS_KEY, []).append({"tag": int(tag), "data": encoded_data})
-    return int(remaining), written, value
+    return int(remaining), reencoded, value
 
 
 def is_same_value(exported, kafka_value, key=""):
@@ -98,9 +98,9 @@ def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(docu
     for (document, vector), (result,) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
         assert not result.startswith("error"), name
-        remaining, written, value = parse_read_result(result)
+        remaining, reencoded, value = parse_read_result(result)
         assert remaining == 0, name
-        assert written == vector["body"], name
+        assert reencoded == vector["body"], name
         assert is_same_value(vector["value"], value), name
 
 
@@ -115,7 +115,7 @@ def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(doc
         assert body == vector["body"], name
         # The header is read on its own, since RequestHeader.parse replaces a null client id.
         _, header, header_value = parse_read_result(header_result)
-        assert header + body == vector["frame"][LENGTH_DIGITS:], name
+        assert header + body == vector["frame"][SIZE_PREFIX_DIGITS:], name
         assert is_same_value(vector["header"], header_value), name
 
 

@@ -32,7 +32,7 @@ API_COUNT = 77
 VERSION_COUNT = 282
 """How many a broker of Kafka 4.4.0 advertises in its default configuration, without the exceptions."""
 
-EXCEPTIONS = {
+UNSUPPORTED_VERSIONS = {
     "PRODUCE v0-2": "Kafka 4.0 removed them, and a broker advertises them only because librdkafka expects that",
 }
 """The advertised versions that Kafka's classes do not support. Every other version can carry an error."""
@@ -75,7 +75,7 @@ FIELD_VALUES = {
     "ShareAcknowledgeRequest.member_id": "AAAAAAAAAAAAAAAAAAAAAQ",
     "acknowledge_types": [1],
 }
-PLAUSIBLE: FieldFactories = {name: lambda *_, value=value: value for name, value in FIELD_VALUES.items()}
+FIELD_FACTORIES: FieldFactories = {name: lambda *_, value=value: value for name, value in FIELD_VALUES.items()}
 
 
 class Exchange(NamedTuple):
@@ -89,11 +89,14 @@ class Exchange(NamedTuple):
 
 
 class Survey(NamedTuple):
+    """The advertised API versions that Kafka's classes lack, and the exchanges of all others."""
+
     unsupported: list[tuple[ApiKey, int]]
     exchanges: list[Exchange]
 
 
 def send(connection: socket.socket, body: Message, version: int) -> tuple[bytes, bytes]:
+    """Send a request, and return its frame and the response's, without their size prefixes."""
     frame = CODEC.encode_request(body, version, correlation_id=7, client_id="test")
     connection.sendall(frame)
     length = int.from_bytes(receive_exactly(connection, LENGTH_BYTES), "big")
@@ -109,7 +112,7 @@ def list_advertised_versions(connection: socket.socket) -> list[tuple[ApiKey, in
 
 def build_request(key: ApiKey, version: int) -> Message:
     """Build a request with two items in each array, which exposes a result with an incorrect name or index."""
-    return build_large_message(CODEC, CODEC.request(key), version, 2, PLAUSIBLE, nested=True)
+    return build_large_message(CODEC, CODEC.request(key), version, size=2, factories=FIELD_FACTORIES, nested=True)
 
 
 def inject(mock, connection: socket.socket, key: ApiKey, version: int, error: str) -> Exchange:
@@ -177,7 +180,7 @@ def find_differences(injected: Any, expected: Any, path: tuple[str, ...] = ()) -
 
 
 def test_only_the_listed_versions_are_unsupported(survey):
-    assert summarize((key, version, "") for key, version in survey.unsupported) == set(EXCEPTIONS)
+    assert summarize((key, version, "") for key, version in survey.unsupported) == set(UNSUPPORTED_VERSIONS)
 
 
 def test_kafka_finds_the_injected_error_in_every_version(survey, tools):

@@ -58,7 +58,9 @@ def topic(settings, request):
     """A topic with one record in each partition."""
     name = f"topic-{request.node.name}".replace("[", "-").removesuffix("]")
     admin = AdminClient(settings)
-    admin.create_topics([NewTopic(name, len(VALUES), 1)], request_timeout=TIMEOUT_S)[name].result()
+    admin.create_topics([NewTopic(name, num_partitions=len(VALUES), replication_factor=1)], request_timeout=TIMEOUT_S)[
+        name
+    ].result()
     assert produce(settings, name) == dict.fromkeys(VALUES)
     return name
 
@@ -86,7 +88,7 @@ def run_kafka_python(program, mock, *arguments):
 def test_librdkafka_reports_an_offset_out_of_range_for_each_partition(mock, settings, topic):
     fault = mock.fault("Fetch error=OFFSET_OUT_OF_RANGE times=always")
     with Consumer({**settings, "group.id": topic, "auto.offset.reset": "error"}) as consumer:
-        consumer.assign([TopicPartition(topic, partition, 0) for partition in VALUES])
+        consumer.assign([TopicPartition(topic, partition, offset=0) for partition in VALUES])
         events = consumer.consume(len(VALUES), TIMEOUT_S)
     fault.remove()
     errors = {event.partition(): event.error().code() for event in events}
@@ -126,7 +128,7 @@ def test_the_other_partitions_of_a_produce_are_written(mock, settings, topic):
     assert len(request.json["topicData"][0]["partitionData"]) == len(VALUES)
     with Consumer({**settings, "group.id": topic}) as consumer:
         assert consumer.get_watermark_offsets(TopicPartition(topic, 0), TIMEOUT_S) == (0, 1)
-        consumer.assign([TopicPartition(topic, partition, 1) for partition in VALUES])
+        consumer.assign([TopicPartition(topic, partition, offset=1) for partition in VALUES])
         records = consumer.consume(2, TIMEOUT_S)
     assert {record.partition(): record.value() for record in records} == {1: VALUES[1], 2: VALUES[2]}
 
@@ -135,7 +137,7 @@ def test_the_other_partitions_of_a_fetch_are_read(mock, settings, topic):
     item = {"topic": topic, "partitions": [{"partition": 2}]}
     fault = mock.fault("Fetch", error="OFFSET_OUT_OF_RANGE", item=item, times=None)
     with Consumer({**settings, "group.id": topic, "auto.offset.reset": "error", "check.crcs": True}) as consumer:
-        consumer.assign([TopicPartition(topic, partition, 0) for partition in VALUES])
+        consumer.assign([TopicPartition(topic, partition, offset=0) for partition in VALUES])
         events = consumer.consume(len(VALUES), TIMEOUT_S)
     fault.remove()
     outcomes = {event.partition(): event.error().code() if event.error() else event.value() for event in events}
@@ -146,7 +148,7 @@ def test_the_other_partitions_of_an_offset_commit_are_committed(mock, settings, 
     item = {"name": topic, "partitions": [{"partitionIndex": 1}]}
     fault = mock.fault("OffsetCommit", error="OFFSET_METADATA_TOO_LARGE", item=item, times=None)
     with Consumer({**settings, "group.id": topic}) as consumer:
-        offsets = [TopicPartition(topic, partition, 1) for partition in VALUES]
+        offsets = [TopicPartition(topic, partition, offset=1) for partition in VALUES]
         with pytest.raises(KafkaException, match="OFFSET_METADATA_TOO_LARGE"):
             consumer.commit(offsets=offsets, asynchronous=False)
         committed = consumer.committed(offsets, TIMEOUT_S)

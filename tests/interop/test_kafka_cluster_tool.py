@@ -101,14 +101,14 @@ def test_vanilla_mock_unregisters_a_stale_controller_and_rejects_other_ids() -> 
         assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
         assert result.stderr == ""
         assert list_controller_ids(bootstrap) == [3000, 9990]
-        assert unregister(bootstrap, 9990) == (0, "Controller 9990 is no longer registered.\n", "")
+        assert unregister(bootstrap, controller_id=9990) == (0, "Controller 9990 is no longer registered.\n", "")
         assert list_controller_ids(bootstrap) == [3000]
         for controller_id in (9990, 1, -1):
             code, out, err = unregister(bootstrap, controller_id)
             assert code == 1
             assert out == ""
             assert "CONTROLLER_ID_NOT_REGISTERED (136)" in err
-        code, out, err = unregister(bootstrap, 3000)
+        code, out, err = unregister(bootstrap, controller_id=3000)
         assert code == 1
         assert out == ""
         assert "INVALID_REQUEST (42)" in err
@@ -121,12 +121,12 @@ def test_unsupported_cluster_fails_decommission_but_not_unregister() -> None:
         (("--release", "4.2"), "does not list API key 94"),
     ):
         with running_mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
-            code, out, err = unregister(bootstrap, 9990)
+            code, out, err = unregister(bootstrap, controller_id=9990)
             assert code == 0
             assert err == ""
             assert out.startswith("The target cluster does not support unregistering controllers: ")
             assert reason in out
-            line = get_decommission_error(bootstrap, 9990)
+            line = get_decommission_error(bootstrap, controller_id=9990)
             assert "UNSUPPORTED_VERSION (35)" in line
             assert list_controller_ids(bootstrap) == [3000, 9990]
 
@@ -136,12 +136,12 @@ def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(rele
     """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
     options = ("--release", release, "--metadata-version", "3.7-IV0", "--register", "9990=4.0")
     with running_mock("--behaviour", "patched", *options) as bootstrap:
-        assert_decommissions(bootstrap, 9990)
+        assert_decommissions(bootstrap, controller_id=9990)
         assert list_controller_ids(bootstrap) == [3000, 9990]
-        assert_decommissions(bootstrap, 9990)
-        line = get_decommission_error(bootstrap, 3000)
+        assert_decommissions(bootstrap, controller_id=9990)
+        line = get_decommission_error(bootstrap, controller_id=3000)
         assert "INVALID_REQUEST (42)" in line
-        line = get_decommission_error(bootstrap, 77)
+        line = get_decommission_error(bootstrap, controller_id=77)
         assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
 
 
@@ -149,7 +149,7 @@ def test_patched_mock_rejects_voters() -> None:
     """D9, D10: the line names the setting, and the command that removes a voter."""
     common = ("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0", "--register", "9991=4.0")
     with running_mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
-        line = get_decommission_error(bootstrap, 9990)
+        line = get_decommission_error(bootstrap, controller_id=9990)
         assert "INVALID_REQUEST (42)" in line
         assert "controller.quorum.voters" in line
         result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
@@ -163,7 +163,7 @@ def test_patched_mock_rejects_voters() -> None:
 def test_decommission_is_unsupported_below_metadata_version_15() -> None:
     """D8: like a real controller, the mock already rejects DescribeCluster."""
     with running_mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
-        line = get_decommission_error(bootstrap, 9990)
+        line = get_decommission_error(bootstrap, controller_id=9990)
         assert "UNSUPPORTED_VERSION (35)" in line
 
 
@@ -227,7 +227,7 @@ def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_
 
 def test_brokers_are_unregistered(make_real_controller: Callable[..., RealController]) -> None:
     controller = make_real_controller()
-    with RealBroker(controller, 7) as broker:
+    with RealBroker(controller, node_id=7) as broker:
         broker.stop()
     result = run_our_tool("unregister", "-C", controller.bootstrap, "--id", "7")
     assert result.returncode == 0
@@ -257,7 +257,7 @@ def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_t
     controller, broker = real_cluster
     assert_tools_agree(kafka_tools, "cluster-id", "-C", broker.bootstrap)
     assert_tools_agree(kafka_tools, "cluster-id", "-b", controller.bootstrap)
-    line = get_decommission_error(broker.bootstrap, 77)
+    line = get_decommission_error(broker.bootstrap, controller_id=77)
     assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
 
 
@@ -277,13 +277,13 @@ def test_real_controller_without_support_reports_the_reason(
     reason: str,
 ) -> None:
     controller = make_real_controller(version, metadata_version=metadata_version)
-    code, out, err = unregister(controller.bootstrap, 9990)
+    code, out, err = unregister(controller.bootstrap, controller_id=9990)
     kafka_result = kafka_tools("4.4.0").cluster("unregister-controller", "-C", controller.bootstrap, "--id", "9990")
     assert code == 0
     assert kafka_result.returncode == 0
     assert err == ""
     assert out.count("\n") == 1
     assert kafka_result.stdout.count("\n") == 1
-    line = get_decommission_error(controller.bootstrap, 9990)
+    line = get_decommission_error(controller.bootstrap, controller_id=9990)
     assert "UNSUPPORTED_VERSION (35)" in line
     assert reason in line

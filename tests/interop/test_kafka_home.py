@@ -20,7 +20,7 @@ from tests.written_log import write_log
 pytestmark = pytest.mark.interop
 
 CANARY = "canary-7b1f"
-CONTROLLER = "process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:22120\n"
+CONTROLLER_PROPERTIES = "process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:22120\n"
 
 
 @pytest.fixture(scope="module")
@@ -35,6 +35,7 @@ def home(kafka_tools):
 
 @pytest.fixture
 def plan(home, monkeypatch):
+    """Disable the planner's own config and log rules, and return a function that plans with Kafka's jars."""
     own_rules = {
         configs.static_configs_are_accepted,
         configs.topic_configs_are_accepted,
@@ -76,7 +77,7 @@ def plan_with_properties(plan, clusters, tmp_path):
         ("listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121,", "the listeners of node 1"),
         ("log.dirs=data,", "the log.dirs of node 1"),
         ("controller.quorum.voters=1@0.0.0.0:22120", "the configs of node 1: Host string (0.0.0.0)"),
-        (f"{CONTROLLER}inter.broker.listener.name=CONTROLLER", "inter.broker.listener.name"),
+        (f"{CONTROLLER_PROPERTIES}inter.broker.listener.name=CONTROLLER", "inter.broker.listener.name"),
         ("log.segment.bytes=100000", "the log.segment.bytes of node 1"),
         ("num.replica.fetchers=0", "the num.replica.fetchers of node 1"),
         ("remote.log.manager.copier.thread.pool.size=-1", "the remote.log.manager.copier.thread.pool.size of node 1"),
@@ -167,7 +168,7 @@ def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
     with InputValidator(kafka_tools("4.4.0").distribution.jars) as kafka:
 
         def replay(*records):
-            values = [encode_metadata_record(SchemaSet.bundled(), record, 0) for record in records]
+            values = [encode_metadata_record(SchemaSet.bundled(), record, version=0) for record in records]
             return [rejection.subject for rejection in kafka.replay(enumerate(values))]
 
         assert replay(begin, invalid, messages.AbortTransactionRecord()) == []

@@ -96,10 +96,10 @@ def check_response(frame, expected):
     if expected is None or frame is None:
         assert frame == expected
         return
-    response = kafkaproto.decode_response(bytes.fromhex(frame), ApiKey.UNREGISTER_CONTROLLER, 0)
+    response = kafkaproto.decode_response(bytes.fromhex(frame), ApiKey.UNREGISTER_CONTROLLER, version=0)
     if response.body.error_code:
         response.body.error_message = expected["value"]["errorMessage"]
-        frame = kafkaproto.encode_response(response.body, 0, correlation_id=response.correlation_id).hex()
+        frame = kafkaproto.encode_response(response.body, version=0, correlation_id=response.correlation_id).hex()
     assert frame == expected["frame"]
 
 

@@ -92,7 +92,7 @@ def test_live_verdict_matches_a_directory_copy_and_kafkas_tool(
 
 def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller: MakeController, capsys: Capture) -> None:
     real = make_real_controller(metadata_version="3.9")
-    make_real_controller("4.2.1", 3001, join=real)
+    make_real_controller("4.2.1", node_id=3001, join=real)
     _, report = explain(capsys, "4.4", "--bootstrap-controller", real.bootstrap)
     assert {(obstacle["nodeId"], obstacle["role"]) for obstacle in report["obstacles"]} == {(3001, "observer")}
 

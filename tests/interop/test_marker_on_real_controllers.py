@@ -57,7 +57,7 @@ def append_tagged_registration(directory: Path) -> None:
         controller_id=TAGGED,
         end_points=[ControllerEndpoint(name="CONTROLLER", host="127.0.0.1", port=1)],
         features=features,
-        unknown_tagged_fields=[UnknownTag(9, b"x")],
+        unknown_tagged_fields=[UnknownTag(tag=9, data=b"x")],
     )
     epoch = [batch.leader_epoch for batch in read_log(directory / METADATA_PARTITION)][-1]
     with LogWriter(directory / METADATA_PARTITION) as log:
@@ -74,8 +74,8 @@ def collect_ranges(record: RegisterControllerRecord) -> set[tuple[str, int, int]
     return {(feature.name, feature.min_supported_version, feature.max_supported_version) for feature in record.features}
 
 
-def assert_ranges_preserved(snapshot: Registrations, written: Registrations) -> None:
-    for controller_id, record in written.items():
+def assert_ranges_preserved(snapshot: Registrations, marked_records: Registrations) -> None:
+    for controller_id, record in marked_records.items():
         assert collect_ranges(snapshot[controller_id]) == collect_ranges(record), controller_id
 
 
@@ -114,27 +114,27 @@ def test_unpatched_controller_preserves_marked_registrations(
         "cluster_id": CLUSTER_ID,
         "metadata_version": "3.9",
     }
-    written = {
+    marked_records = {
         MARKED_BY_4_0: mark(directory, MARKED_BY_4_0, OLD_RANGES, release="4.0", **format_options),
         MARKED_BY_4_2: mark(directory, MARKED_BY_4_2, OLD_RANGES, release="4.2"),
     }
-    assert all((DECOMMISSION_MARKER, 1, 1) in collect_ranges(record) for record in written.values())
+    assert all((DECOMMISSION_MARKER, 1, 1) in collect_ranges(record) for record in marked_records.values())
     append_tagged_registration(directory)
     batches = read_log(directory / METADATA_PARTITION)
     messages = [entry.message for batch in batches for entry in read_entries(batch)]
     (tagged,) = [
         record for record in messages if isinstance(record, RegisterControllerRecord) and record.controller_id == TAGGED
     ]
-    assert tagged.unknown_tagged_fields == (UnknownTag(9, b"x"),)
+    assert tagged.unknown_tagged_fields == (UnknownTag(tag=9, data=b"x"),)
 
     # The real controller's snapshot keeps the markers and drops the tag.
     controller.restart()
-    assert controller.registered().keys() == {3000, *written, TAGGED}
+    assert controller.registered().keys() == {3000, *marked_records, TAGGED}
     wait_until(lambda: len(snapshots(directory / METADATA_PARTITION)) > 0, "the real controller has written a snapshot")
-    kept = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
-    assert_ranges_preserved(kept, written)
-    assert collect_ranges(kept[TAGGED]) == {(name, *ranges) for name, ranges in RANGES_4_4.items()}
-    assert kept[TAGGED].unknown_tagged_fields == ()
+    snapshot_records = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
+    assert_ranges_preserved(snapshot_records, marked_records)
+    assert collect_ranges(snapshot_records[TAGGED]) == {(name, *ranges) for name, ranges in RANGES_4_4.items()}
+    assert snapshot_records[TAGGED].unknown_tagged_fields == ()
 
     # A widened registration blocks only the features that its writer did not know, and 4.4 can delete it.
     passes, output = upgrade("metadata.version=25")
@@ -150,15 +150,17 @@ def test_unpatched_controller_preserves_marked_registrations(
         connection = ("--bootstrap-controller", controller.bootstrap)
         for controller_id in (MARKED_BY_4_0, MARKED_BY_4_2):
             assert tools.cluster("unregister-controller", *connection, "--id", str(controller_id)).returncode == 0
-            written.pop(controller_id)
+            marked_records.pop(controller_id)
         passes, output = upgrade("share.version=1")
         assert passes, output
     controller.stop()
 
     # The mock marks another controller with encoding A, and writes a snapshot.
     release = version.rpartition(".")[0]
-    written[MARKED_NARROW] = mark(directory, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False)
-    assert collect_ranges(written[MARKED_NARROW]) == {("metadata.version", 7, 20), (DECOMMISSION_MARKER, 1, 1)}
+    marked_records[MARKED_NARROW] = mark(
+        directory, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False
+    )
+    assert collect_ranges(marked_records[MARKED_NARROW]) == {("metadata.version", 7, 20), (DECOMMISSION_MARKER, 1, 1)}
     with running(data_dir=directory, release=release) as mock:
         path = mock.snapshot()
     assert path is not None
@@ -166,7 +168,7 @@ def test_unpatched_controller_preserves_marked_registrations(
 
     # Without widened ranges, the registration still blocks an unpatched controller.
     controller.restart()
-    assert controller.registered().keys() == {3000, *written, TAGGED}
+    assert controller.registered().keys() == {3000, *marked_records, TAGGED}
     passes, output = upgrade("group.version=1")
     assert not passes
     assert str(MARKED_NARROW) in output
@@ -174,5 +176,5 @@ def test_unpatched_controller_preserves_marked_registrations(
     wait_until(
         lambda: len(snapshots(directory / METADATA_PARTITION)) > snapshot_count, "it has written another snapshot"
     )
-    kept = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
-    assert_ranges_preserved(kept, written)
+    snapshot_records = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
+    assert_ranges_preserved(snapshot_records, marked_records)

@@ -20,6 +20,9 @@ from tests.unit.mock_broker.process import poll_until, run, running_broker_proce
 
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, wait_until
 
+FENCE = 1
+"""The value of ``fenced`` in a BrokerRegistrationChangeRecord that fences the broker."""
+
 
 def read_log_entries(controller: RealController) -> Iterator[Entry]:
     for batch in read_log(next(controller.folder.rglob("__cluster_metadata-0")), tail=[]):
@@ -33,7 +36,7 @@ def list_broker_states(controller: RealController, broker_id: int) -> list[str]:
         if isinstance(record, RegisterBrokerRecord) and record.broker_id == broker_id:
             states.append("registered")
         elif isinstance(record, BrokerRegistrationChangeRecord) and record.broker_id == broker_id and record.fenced:
-            states.append("fenced" if record.fenced == 1 else "unfenced")
+            states.append("fenced" if record.fenced == FENCE else "unfenced")
     return states
 
 
@@ -47,9 +50,9 @@ def test_broker_registers_and_shuts_down_at_a_real_controller(
         options.append("--stay-fenced")
     states = ["registered"] if fenced else ["registered", "unfenced"]
     with running_broker_process(*options) as process:
-        line = process.ready()
-        assert line.pop("broker_epoch") > 0
-        assert line == {
+        ready = process.ready()
+        assert ready.pop("broker_epoch") > 0
+        assert ready == {
             "event": "ready",
             "state": "registered" if fenced else "unfenced",
             "broker_id": controller_id,
@@ -74,14 +77,20 @@ def summarize_registration(controller: RealController, broker_id: int) -> object
     )
     record = entry.message
     assert isinstance(record, RegisterBrokerRecord)
-    return (
-        entry.version,
-        {feature.name: (feature.min_supported_version, feature.max_supported_version) for feature in record.features},
-        [(endpoint.name, endpoint.host, endpoint.security_protocol) for endpoint in record.end_points],
-        len(record.log_dirs),
-        (record.rack, record.fenced, record.in_controlled_shutdown, record.is_migrating_zk_broker),
-        record.cordoned_log_dirs,
-    )
+    features = {
+        feature.name: (feature.min_supported_version, feature.max_supported_version) for feature in record.features
+    }
+    return {
+        "version": entry.version,
+        "features": features,
+        "endpoints": [(endpoint.name, endpoint.host, endpoint.security_protocol) for endpoint in record.end_points],
+        "log_dir_count": len(record.log_dirs),
+        "rack": record.rack,
+        "fenced": record.fenced,
+        "in_controlled_shutdown": record.in_controlled_shutdown,
+        "is_migrating_zk_broker": record.is_migrating_zk_broker,
+        "cordoned_log_dirs": record.cordoned_log_dirs,
+    }
 
 
 @pytest.mark.parametrize("version", ["4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"])
@@ -91,14 +100,14 @@ def test_registration_matches_a_real_broker_of_each_release(
     release = version.rpartition(".")[0]
     controller = make_real_controller(version)
     with (
-        RealBroker(controller, 1, folder=tmp_path),
+        RealBroker(controller, node_id=1, folder=tmp_path),
         running_broker_process("-C", controller.bootstrap, "--id", "2", "--release", release) as process,
     ):
         ready = process.ready()
         assert ready["state"] == "unfenced"
         assert ready["registration_version"] == 4
-        wait_until(lambda: len(list_broker_states(controller, 2)) == 2, "its records are on the disk")
-        assert summarize_registration(controller, 2) == summarize_registration(controller, 1)
+        wait_until(lambda: len(list_broker_states(controller, broker_id=2)) == 2, "its records are on the disk")
+        assert summarize_registration(controller, broker_id=2) == summarize_registration(controller, broker_id=1)
         assert process.end() == (0, "")
         assert "stopped: controlled shutdown completed" in process.log()
 
@@ -164,14 +173,14 @@ def test_broker_keeps_its_registration_across_a_controller_restart(
         controller.restart()
         assert process.end() == (0, "")
         assert "stopped: controlled shutdown completed" in process.log()
-    wait_until(lambda: list_broker_states(controller, 5)[-1] == "fenced", "it is fenced in the log")
+    wait_until(lambda: list_broker_states(controller, broker_id=5)[-1] == "fenced", "it is fenced in the log")
     epochs = {
         entry.message.broker_epoch
         for entry in read_log_entries(controller)
         if isinstance(entry.message, RegisterBrokerRecord)
     }
-    assert list_broker_states(controller, 5)[0] == "registered"
-    assert list_broker_states(controller, 5).count("registered") == 1
+    assert list_broker_states(controller, broker_id=5)[0] == "registered"
+    assert list_broker_states(controller, broker_id=5).count("registered") == 1
     assert epochs == {epoch}
 
 
@@ -250,7 +259,7 @@ def dump_record_types(controller: RealController) -> list[str]:
 
 def test_config_alone_never_registers_at_a_real_controller_on_loopback(kafka_tools, tmp_path):
     kafka_tools("4.4.0")
-    with RealController("4.4.0", 3000, "dynamic", folder=tmp_path / "node") as real:
+    with RealController("4.4.0", node_id=3000, quorum="dynamic", folder=tmp_path / "node") as real:
         (tmp_path / "server.properties").write_text(f"node.id=5\ncontroller.quorum.voters=3000@{real.host}:{real.port}")
         code, out, error = run("--config", str(tmp_path / "server.properties"))
         assert code == 1

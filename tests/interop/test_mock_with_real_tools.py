@@ -12,13 +12,15 @@ from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
-SELF = 3000
-STALE = 9990
+ACTIVE_ID = 3000
+STALE_ID = 9990
+UNKNOWN_ID = 4711
 MARKER = "__decommissioned_controller"
 
 NOT_REGISTERED = "ControllerIdNotRegisteredException"
 INVALID_REQUEST = "InvalidRequestException"
-UNREGISTER_CONTROLLER_FRAME = bytes.fromhex("00000014005e000000000001000474657374000000270600")
+# Size, API key 94, version, correlation id, client id "test", tags, controller 9990, tags.
+UNREGISTER_CONTROLLER_FRAME = bytes.fromhex("00000014 005e 0000 00000001 000474657374 00 00002706 00")
 
 
 class Tool:
@@ -49,19 +51,19 @@ def test_vanilla_4_4_unregisters_a_stale_controller_and_rejects_other_ids(
     tool = Tool(kafka_tools("4.4.0"), mock)
 
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
-    assert tool.list_ids() == [SELF, STALE]
+    assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
 
-    result = tool.unregister(STALE)
+    result = tool.unregister(STALE_ID)
     assert result.returncode == 0
-    assert result.stdout.strip() == f"Controller {STALE} is no longer registered."
-    assert tool.list_ids() == [SELF]
+    assert result.stdout.strip() == f"Controller {STALE_ID} is no longer registered."
+    assert tool.list_ids() == [ACTIVE_ID]
     assert isinstance(mock.records[-1], UnregisterControllerRecord)
 
-    for controller_id in (STALE, 4711, -1):
+    for controller_id in (STALE_ID, UNKNOWN_ID, -1):
         result = tool.unregister(controller_id)
         assert result.returncode == 1
         assert NOT_REGISTERED in result.stderr
-    result = tool.unregister(SELF)
+    result = tool.unregister(ACTIVE_ID)
     assert result.returncode == 1
     assert INVALID_REQUEST in result.stderr
 
@@ -70,7 +72,7 @@ def test_api_versions_lists_the_controller_apis(mock_controller: MockController,
     """S1: the node must register its real address, or the tool waits for 60 s."""
     result = Tool(kafka_tools("4.4.0"), mock_controller)("api-versions")
     assert result.returncode == 0
-    assert f"{mock_controller.bootstrap} (id: {SELF} rack: null isFenced: false) -> (" in result.stdout
+    assert f"{mock_controller.bootstrap} (id: {ACTIVE_ID} rack: null isFenced: false) -> (" in result.stdout
     assert "UnregisterController(94): 0 [usable: 0]" in result.stdout
     assert "DescribeCluster(60): 0 to 2 [usable: 2]" in result.stdout
 
@@ -81,11 +83,11 @@ def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
     """U5: the tool prints UNSUPPORTED_VERSION on stdout and exits with 0."""
     mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=["9990=4.0"])
     before = len(mock.records)
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert len(mock.records) == before
-    assert STALE in mock.registrations
+    assert STALE_ID in mock.registrations
 
 
 @pytest.mark.parametrize("release", ["4.0", "4.1", "4.2", "4.3"])
@@ -95,18 +97,18 @@ def test_patched_release_marks_the_registration_once(
     """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
     tool = Tool(kafka_tools("4.4.0"), mock)
-    result = tool.unregister(STALE)
+    result = tool.unregister(STALE_ID)
     assert result.returncode == 0, result.stderr
-    assert tool.list_ids() == [SELF, STALE]
+    assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
     record = mock.records[-1]
     assert isinstance(record, RegisterControllerRecord)
     assert record.features[-1].name == MARKER
 
     before = mock.records
-    assert tool.unregister(STALE).returncode == 0
+    assert tool.unregister(STALE_ID).returncode == 0
     assert mock.records == before
-    assert INVALID_REQUEST in tool.unregister(SELF).stderr
-    assert NOT_REGISTERED in tool.unregister(4711).stderr
+    assert INVALID_REQUEST in tool.unregister(ACTIVE_ID).stderr
+    assert NOT_REGISTERED in tool.unregister(UNKNOWN_ID).stderr
     assert mock.records == before
 
 
@@ -118,21 +120,21 @@ def test_guards_reject_static_and_dynamic_voters(
     options = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
 
     def get_rejection(mock: MockController) -> str:
-        result = Tool(tools, mock).unregister(STALE)
+        result = Tool(tools, mock).unregister(STALE_ID)
         assert result.returncode == 1
         assert INVALID_REQUEST in result.stderr
-        assert MARKER not in str(mock.registrations[STALE])
+        assert MARKER not in str(mock.registrations[STALE_ID])
         return result.stderr
 
-    static_list = get_rejection(make_mock_controller(**options, static_voters=[SELF, STALE]))  # type: ignore[arg-type]
+    static_list = get_rejection(make_mock_controller(**options, static_voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
     assert "controller.quorum.voters" in static_list
-    static_quorum = get_rejection(make_mock_controller(**options, quorum="static", voters=[SELF, STALE]))  # type: ignore[arg-type]
+    static_quorum = get_rejection(make_mock_controller(**options, quorum="static", voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
     assert "controller.quorum.voters" in static_quorum
-    live_voter = get_rejection(make_mock_controller(**options, voters=[SELF, STALE]))  # type: ignore[arg-type]
+    live_voter = get_rejection(make_mock_controller(**options, voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
     assert "remove-controller" in live_voter
     assert "controller.quorum.voters" not in live_voter
     non_voter = make_mock_controller(**options)  # type: ignore[arg-type]
-    assert Tool(tools, non_voter).unregister(STALE).returncode == 0
+    assert Tool(tools, non_voter).unregister(STALE_ID).returncode == 0
 
 
 def test_patched_44_marks_below_33_and_deletes_at_33(
@@ -141,12 +143,12 @@ def test_patched_44_marks_below_33_and_deletes_at_33(
     """D6, D7."""
     tools = kafka_tools("4.4.0")
     at_32 = make_mock_controller(metadata_version=32, register=["9990=4.0"])
-    assert Tool(tools, at_32).unregister(STALE).returncode == 0
-    assert MARKER in str(at_32.registrations[STALE])
+    assert Tool(tools, at_32).unregister(STALE_ID).returncode == 0
+    assert MARKER in str(at_32.registrations[STALE_ID])
     at_33 = make_mock_controller(metadata_version=33, register=["9990=4.0"])
-    assert Tool(tools, at_33).unregister(STALE).returncode == 0
-    assert STALE not in at_33.registrations
-    assert NOT_REGISTERED in Tool(tools, at_33).unregister(STALE).stderr
+    assert Tool(tools, at_33).unregister(STALE_ID).returncode == 0
+    assert STALE_ID not in at_33.registrations
+    assert NOT_REGISTERED in Tool(tools, at_33).unregister(STALE_ID).stderr
 
 
 def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
@@ -154,18 +156,18 @@ def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
 ) -> None:
     """U2."""
     tools = kafka_tools("4.4.0")
-    options = {"voters": [SELF, STALE], "register": ["9990=4.4"]}
+    options = {"voters": [ACTIVE_ID, STALE_ID], "register": ["9990=4.4"]}
     guarded = make_mock_controller(**options)  # type: ignore[arg-type]
-    assert Tool(tools, guarded).unregister(STALE).returncode == 1
+    assert Tool(tools, guarded).unregister(STALE_ID).returncode == 1
     unguarded = make_mock_controller(**options, guards="none")  # type: ignore[arg-type]
-    assert Tool(tools, unguarded).unregister(STALE).returncode == 0
-    assert STALE not in unguarded.registrations
+    assert Tool(tools, unguarded).unregister(STALE_ID).returncode == 0
+    assert STALE_ID not in unguarded.registrations
 
 
 def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     """D16: the tool never sends the request, and the mock closes a connection that does."""
     mock = make_mock_controller(release="4.2", behaviour="vanilla", register=["9990=4.0"])
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE)
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}
@@ -186,7 +188,7 @@ def test_older_tools_work_with_their_own_and_the_newest_release(
         mock = make_mock_controller(release=release, metadata_version="3.9", register=["9990=4.0"])
         tool = Tool(kafka_tools(version), mock)
         assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
-        assert tool.list_ids() == [SELF, STALE]
+        assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
         result = tool("unregister", "--id", "77")
         assert result.returncode == 1
         assert exception in result.stderr

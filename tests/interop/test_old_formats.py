@@ -21,6 +21,7 @@ from .java_programs import run_java
 
 UNKNOWN_RECORD_KEY = b"\x7f\0"
 ESCAPED_CHARACTER = re.compile(r"\\(u....|.)|\x7f")
+"""Matches a JSON escape sequence, or the DEL character."""
 
 
 def dump_with_both(tools, tmp_path, capsys, data, option):
@@ -49,9 +50,8 @@ def draw_printable_message(rng, name, version):
         if type(struct).__name__ == "MemberMetadata":
             message.protocol_type = "consumer"
             struct.assignment = b""
-            struct.subscription = encode_versioned(
-                BUNDLED, draw_printable_message(rng, "ConsumerProtocolSubscription", 3), 3
-            )
+            subscription = draw_printable_message(rng, "ConsumerProtocolSubscription", version=3)
+            struct.subscription = encode_versioned(BUNDLED, subscription, version=3)
     return message
 
 
@@ -61,9 +61,9 @@ def test_dump_of_every_coordinator_record_matches_kafka(kafka_tools, tmp_path, c
     records = [Record(key=UNKNOWN_RECORD_KEY)]
     key_schemas = [schema for record_type in range(100) for schema in coordinator_keys(BUNDLED, topic, record_type)]
     for schema in key_schemas:
-        key = encode_coordinator_key(BUNDLED, draw_printable_message(rng, schema.name, 0))
+        key = encode_coordinator_key(BUNDLED, draw_printable_message(rng, schema.name, version=0))
         name = schema.name.removesuffix("Key") + "Value"
-        records.append(Record(key=key))
+        records.append(Record(key=key))  # a tombstone
         for version in [*BUNDLED.schema(name).valid_versions] * 3:
             value = draw_printable_message(rng, name, version)
             if name == "TransactionLogValue":

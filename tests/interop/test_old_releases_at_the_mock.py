@@ -15,10 +15,10 @@ def test_a_broker_and_a_controller_join(version, kafka_tools):
     with running(
         release="3.9", behaviour="vanilla", quorum="static", voters="3000,3001,3002", metadata_version="3.7"
     ) as mock:
-        with join_mock(mock, "broker", version, 1, {}) as broker:
+        with join_mock(mock, "broker", version, node_id=1, server_properties={}) as broker:
             result = tools.features("--bootstrap-server", broker.bootstrap, "describe")
             assert "FinalizedVersionLevel: 3.7-IV4" in result.stdout
 
-        with join_mock(mock, "controller", version, 3001, {}):
+        with join_mock(mock, "controller", version, node_id=3001, server_properties={}):
             registration = ControllerRegistration.of(mock.registrations[3001])
             assert range_map(registration.features) == registered_features(release_of(version))

@@ -43,7 +43,9 @@ def build_settings(mock, **settings):
 
 def create_topic(settings, name):
     admin = AdminClient(settings)
-    admin.create_topics([NewTopic(name, 1, 1)], request_timeout=TIMEOUT_S)[name].result()
+    admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)], request_timeout=TIMEOUT_S)[
+        name
+    ].result()
 
 
 def produce(settings, topic, values):
@@ -58,7 +60,7 @@ def produce(settings, topic, values):
 
 def consume(settings, topic, count):
     consumer = Consumer({**settings, "group.id": "reader"})
-    consumer.assign([TopicPartition(topic, 0, 0)])
+    consumer.assign([TopicPartition(topic, partition=0, offset=0)])
     values = [message.value() for message in consumer.consume(count, TIMEOUT_S)]
     consumer.close()
     return values
@@ -95,7 +97,7 @@ def test_a_fetch_fault_holds_consumers_but_not_the_metadata_replication(mock):
     assert produce(build_settings(mock), "replicated", [b"a"]) == [None]
     assert fault.hits == 0
     consumer = Consumer(build_settings(mock, **{"group.id": "reader"}))
-    consumer.assign([TopicPartition("replicated", 0, 0)])
+    consumer.assign([TopicPartition("replicated", partition=0, offset=0)])
     fault.wait()
     assert consumer.poll(0) is None
     fault.remove()
@@ -129,7 +131,7 @@ def test_a_rejected_produce_request_stores_nothing(mock):
     assert produce(build_settings(mock), "rejected", [b"lost"]) == ["TOPIC_AUTHORIZATION_FAILED"]
     fault.remove()
     assert produce(build_settings(mock), "rejected", [b"kept"]) == [None]
-    assert consume(build_settings(mock), "rejected", 1) == [b"kept"]
+    assert consume(build_settings(mock), "rejected", count=1) == [b"kept"]
 
 
 def test_the_broker_supplies_its_range_for_an_injected_unsupported_version(mock):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import socket
 import uuid
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -31,19 +31,25 @@ from .real_kafka import CLUSTER_ID, RealController, RealQuorum
 
 UNKNOWN_DIRECTORY = uuid.UUID(int=77)
 ZERO_DIRECTORY = uuid.UUID(int=0)
-METADATA = "__cluster_metadata"
+METADATA_TOPIC = "__cluster_metadata"
+NON_VOTER_ID = 9991
+
+
+class Request(NamedTuple):
+    body: Message
+    version: int
 
 
 def _send(address: str, message: Message, version: int) -> Message:
     host, _, port = address.rpartition(":")
-    key = message.schema().api_key
-    assert key is not None
+    api_key = message.schema().api_key
+    assert api_key is not None
     with socket.create_connection((host, int(port)), timeout=60) as client:
         client.sendall(kafkaproto.encode_request(message, version, correlation_id=1, client_id="test"))
         with client.makefile("rb") as stream:
             length = stream.read(4)
             frame = length + stream.read(int.from_bytes(length, "big"))
-    return kafkaproto.decode_response(frame, key, version).body
+    return kafkaproto.decode_response(frame, api_key, version).body
 
 
 def _build_describe(*topics: tuple[str, list[int]]) -> DescribeQuorumRequest:
@@ -55,22 +61,22 @@ def _build_describe(*topics: tuple[str, list[int]]) -> DescribeQuorumRequest:
 
 
 def _read_leader_and_epoch(address: str) -> tuple[int, int]:
-    response = _send(address, _build_describe((METADATA, [0])), version=2)
+    response = _send(address, _build_describe((METADATA_TOPIC, [0])), version=2)
     assert isinstance(response, DescribeQuorumResponse)
     partition = response.topics[0].partitions[0]
     return partition.leader_id, partition.leader_epoch
 
 
-def _generate_adds(leader: int) -> Iterator[tuple[Message, int]]:
-    def add(version: int = 1, **fields: Any) -> tuple[Message, int]:
+def _generate_adds(leader_id: int) -> Iterator[Request]:
+    def add(version: int = 1, **fields: Any) -> Request:
         defaults = {
             "cluster_id": None,
             "timeout_ms": 1000,
-            "voter_id": 9991,
+            "voter_id": NON_VOTER_ID,
             "voter_directory_id": UNKNOWN_DIRECTORY,
             "listeners": [AddListener(name="CONTROLLER", host="127.0.0.1", port=1)],
         }
-        return AddRaftVoterRequest(**{**defaults, **fields}), version
+        return Request(AddRaftVoterRequest(**{**defaults, **fields}), version)
 
     other_listeners = [AddListener(name="X", host="127.0.0.1", port=1)]
     yield add()
@@ -80,34 +86,33 @@ def _generate_adds(leader: int) -> Iterator[tuple[Message, int]]:
     yield add(listeners=other_listeners)
     yield add(voter_directory_id=ZERO_DIRECTORY)
     yield add(voter_id=-1, listeners=[])
-    yield add(voter_id=leader, listeners=other_listeners)
-    yield add(voter_id=leader)
+    yield add(voter_id=leader_id, listeners=other_listeners)
+    yield add(voter_id=leader_id)
 
 
-def _generate_removes(leader: int) -> Iterator[tuple[Message, int]]:
-    def remove(
-        voter_id: int, directory_id: uuid.UUID = UNKNOWN_DIRECTORY, cluster_id: str | None = None
-    ) -> tuple[Message, int]:
-        return RemoveRaftVoterRequest(cluster_id=cluster_id, voter_id=voter_id, voter_directory_id=directory_id), 0
+def _generate_removes(leader_id: int) -> Iterator[Request]:
+    def remove(voter_id: int, directory_id: uuid.UUID = UNKNOWN_DIRECTORY, cluster_id: str | None = None) -> Request:
+        body = RemoveRaftVoterRequest(cluster_id=cluster_id, voter_id=voter_id, voter_directory_id=directory_id)
+        return Request(body, version=0)
 
-    yield remove(9991)
-    yield remove(9991, ZERO_DIRECTORY)
+    yield remove(NON_VOTER_ID)
+    yield remove(NON_VOTER_ID, ZERO_DIRECTORY)
     yield remove(-1)
-    yield remove(9991, ZERO_DIRECTORY, cluster_id="x")
-    yield remove(leader)
+    yield remove(NON_VOTER_ID, ZERO_DIRECTORY, cluster_id="x")
+    yield remove(leader_id)
 
 
-def _generate_updates(epoch: int) -> Iterator[tuple[Message, int]]:
-    def update(lowest: int = 0, highest: int = 1, **fields: Any) -> tuple[Message, int]:
+def _generate_updates(epoch: int) -> Iterator[Request]:
+    def update(lowest: int = 0, highest: int = 1, **fields: Any) -> Request:
         defaults = {
             "cluster_id": CLUSTER_ID,
             "current_leader_epoch": epoch,
-            "voter_id": 9991,
+            "voter_id": NON_VOTER_ID,
             "voter_directory_id": UNKNOWN_DIRECTORY,
             "listeners": [UpdateListener(name="CONTROLLER", host="127.0.0.1", port=1)],
             "kraft_version_feature": KRaftVersionFeature(min_supported_version=lowest, max_supported_version=highest),
         }
-        return UpdateRaftVoterRequest(**{**defaults, **fields}), 0
+        return Request(UpdateRaftVoterRequest(**{**defaults, **fields}), version=0)
 
     yield update()
     yield update(cluster_id="x", current_leader_epoch=epoch - 1)
@@ -121,20 +126,27 @@ def _generate_updates(epoch: int) -> Iterator[tuple[Message, int]]:
     yield update(lowest=2, highest=3)
 
 
-def _generate_describes() -> Iterator[tuple[Message, int]]:
+def _generate_describes() -> Iterator[Request]:
     for version in range(3):
-        yield _build_describe((METADATA, [0])), version
-    for topics in ([], [("foo", [0])], [(METADATA, [1])], [(METADATA, [0, 1])], [(METADATA, [0]), ("foo", [0])]):
-        yield _build_describe(*topics), 2
+        yield Request(_build_describe((METADATA_TOPIC, [0])), version)
+    # Anything but exactly the metadata partition is invalid.
+    for topics in (
+        [],
+        [("foo", [0])],
+        [(METADATA_TOPIC, [1])],
+        [(METADATA_TOPIC, [0, 1])],
+        [(METADATA_TOPIC, [0]), ("foo", [0])],
+    ):
+        yield Request(_build_describe(*topics), version=2)
 
 
 def _collect_outcomes(address: str, *, leader_address: str) -> list[str]:
     """Send every request to a node, and summarize each response in one line."""
-    leader, epoch = _read_leader_and_epoch(leader_address)
+    leader_id, epoch = _read_leader_and_epoch(leader_address)
     outcomes = []
     for message, version in [
-        *_generate_adds(leader),
-        *_generate_removes(leader),
+        *_generate_adds(leader_id),
+        *_generate_removes(leader_id),
         *_generate_updates(epoch),
         *_generate_describes(),
     ]:

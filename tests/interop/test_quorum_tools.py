@@ -89,25 +89,25 @@ def test_kafkas_tool_removes_and_adds_a_voter(
     cluster = make_mock_cluster(nodes=THREE_NODES)
     tools = kafka_tools(version)
     connection = ("--bootstrap-controller", cluster.bootstrap)
-    directory_id = _find_directory_id(cluster, 3002)
+    directory_id = _find_directory_id(cluster, voter_id=3002)
     result = tools.metadata_quorum(*connection, "remove-controller", "-i", "3002", "-d", directory_id)
     assert result.returncode == 0, result.stderr
     assert _list_voter_ids(cluster) == [3000, 3001]
     assert 3002 in cluster.registrations
-    again = tools.metadata_quorum(*connection, "remove-controller", "-i", "3002", "-d", directory_id)
-    assert again.returncode == 1
-    assert "VoterNotFoundException" in again.stderr
+    second_removal = tools.metadata_quorum(*connection, "remove-controller", "-i", "3002", "-d", directory_id)
+    assert second_removal.returncode == 1
+    assert "VoterNotFoundException" in second_removal.stderr
 
-    config = _write_node_files(tmp_path, 3002, cluster.nodes[3002].bootstrap, directory_id)
+    config = _write_node_files(tmp_path, node_id=3002, address=cluster.nodes[3002].bootstrap, directory_id=directory_id)
     added = tools.metadata_quorum(*connection, "--command-config", str(config), "add-controller")
     assert added.returncode == 0, added.stderr
     assert _list_voter_ids(cluster) == [3000, 3001, 3002]
-    twice = tools.metadata_quorum(*connection, "--command-config", str(config), "add-controller")
-    assert twice.returncode == 1
-    assert "DuplicateVoterException" in twice.stderr
+    second_addition = tools.metadata_quorum(*connection, "--command-config", str(config), "add-controller")
+    assert second_addition.returncode == 1
+    assert "DuplicateVoterException" in second_addition.stderr
 
     # The leader connects to a new voter before it adds it.
-    unreachable_config = _write_node_files(tmp_path, 3009, "127.0.0.1:1", random_uuid())
+    unreachable_config = _write_node_files(tmp_path, node_id=3009, address="127.0.0.1:1", directory_id=random_uuid())
     timed_out = tools.metadata_quorum(*connection, "--command-config", str(unreachable_config), "add-controller")
     assert timed_out.returncode == 1
     assert "TimeoutException" in timed_out.stderr
@@ -136,7 +136,7 @@ def test_both_tools_remove_and_unregister_on_one_connection(
     outputs = []
     for run in (kafka_tools("4.4.0").metadata_quorum, run_our_tool):
         cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003", register=["3003=4.4"], seed=7)
-        command = ("remove-controller", "-i", "3003", "-d", _find_directory_id(cluster, 3003), "--unregister")
+        command = ("remove-controller", "-i", "3003", "-d", _find_directory_id(cluster, voter_id=3003), "--unregister")
         result = run("--bootstrap-controller", cluster.bootstrap, *command)
         assert result.returncode == 0, result.stderr
         outputs.append(result.stdout)
@@ -167,7 +167,7 @@ def test_failure_of_either_step_suggests_unregister_controller(
         assert hint.search(result.stderr)
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in static.nodes[3000].received}
 
-    remove = ("remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, 3001), "--unregister")
+    remove = ("remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, voter_id=3001), "--unregister")
     result = tools.metadata_quorum("--bootstrap-controller", old_cluster.bootstrap, *remove)
     assert result.returncode == 1
     assert result.stdout.startswith("Removed KRaft controller 3001")
@@ -181,7 +181,7 @@ def test_active_controller_removes_itself_but_stays_registered(
     tools = kafka_tools("4.4.0")
     cluster = make_mock_cluster(nodes=THREE_NODES)
     connection = ("--bootstrap-controller", cluster.bootstrap)
-    directory_id = _find_directory_id(cluster, 3000)
+    directory_id = _find_directory_id(cluster, voter_id=3000)
     remove = ("remove-controller", "-i", "3000", "-d", directory_id, "--unregister")
     result = tools.metadata_quorum(*connection, *remove)
     assert result.returncode == 1
@@ -268,7 +268,7 @@ def test_our_tool_adds_describes_and_removes_a_real_voter(
     tools = kafka_tools("4.4.0")
     with RealQuorum("4.4.0", (3000, 3001), "dynamic", folder=tmp_path / "quorum") as quorum:
         active = quorum.active()
-        observer = make_real_controller("4.4.0", 3002, join=active)
+        observer = make_real_controller("4.4.0", node_id=3002, join=active)
         connection = ("--bootstrap-controller", quorum.bootstrap)
         config = str(observer.folder / "server.properties")
         directory_id = _read_directory_id(observer)
@@ -302,11 +302,11 @@ def test_our_tool_adds_describes_and_removes_a_real_voter(
             f"Removed KRaft controller 3002 with directory id {directory_id}\nUnregistered KRaft controller 3002\n"
         )
         wait_until(lambda: 3002 not in active.registered(), "3002 is not registered any more")
-        again = run_our_tool(*remove)
-        assert again.returncode == 1
-        assert again.stdout == ""
-        assert "VOTER_NOT_FOUND (127)" in again.stderr
-        assert "kafka-cluster unregister-controller --id 3002" in again.stderr
+        second_removal = run_our_tool(*remove)
+        assert second_removal.returncode == 1
+        assert second_removal.stdout == ""
+        assert "VOTER_NOT_FOUND (127)" in second_removal.stderr
+        assert "kafka-cluster unregister-controller --id 3002" in second_removal.stderr
 
 
 def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: RealQuorum) -> None:
@@ -325,7 +325,7 @@ def test_mock_adds_a_real_controller_as_voter(
 ) -> None:
     """The mock connects to the real node, and records its kraft.version range."""
     mock = make_mock_controller()
-    real = make_real_controller("4.4.0", 3001)
+    real = make_real_controller("4.4.0", node_id=3001)
     config = str(real.folder / "server.properties")
     result = run_our_tool("--bootstrap-controller", mock.bootstrap, "--command-config", config, "add-controller")
     assert result.returncode == 0

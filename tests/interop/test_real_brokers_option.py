@@ -60,6 +60,7 @@ def test_real_brokers_share_the_mocks_users_and_acls(make_mock_cluster, kafka_to
     }
     admin = AdminClient(alice)
     brokers = admin.list_topics(timeout=TIMEOUT_S).brokers
+    # Brokers get the lowest ids that no controller has.
     assert sorted(brokers) == [3, 5]
     assert {f"{broker.host}:{broker.port}" for broker in brokers.values()} == set(cluster.bootstrap_server.split(","))
 
@@ -75,7 +76,7 @@ def test_real_brokers_share_the_mocks_users_and_acls(make_mock_cluster, kafka_to
     )
     assert bob.list_topics(timeout=TIMEOUT_S).topics == {}
     with pytest.raises(KafkaException) as caught:
-        bob.create_topics([NewTopic("denied", 1, 1)])["denied"].result()
+        bob.create_topics([NewTopic("denied", num_partitions=1, replication_factor=1)])["denied"].result()
     assert caught.value.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
 
     for operation in (cluster.reset, cluster.fork):
@@ -125,6 +126,7 @@ async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
             (coordinator,) = (await connection.request(request, FindCoordinatorResponse)).coordinators
             return coordinator
 
+        # Key type 0 is a group, and 1 a transaction. The first lookup creates the internal topic.
         for key_type, topic in enumerate(["__consumer_offsets", "__transaction_state"]):
             assert (await find_coordinator(key_type)).error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
             await mock.wait_for(lambda topic=topic: mock.cluster.state.committed.topics.find(topic))

@@ -140,8 +140,8 @@ def test_controller_starts_with_the_requested_quorum_and_metadata_version(
 def test_an_observer_joins_and_a_node_comes_back_after_a_crash(
     make_real_controller: Callable[..., RealController],
 ) -> None:
-    first = make_real_controller("4.4.0", 3000)
-    observer = make_real_controller("4.4.0", 3001, join=first)
+    first = make_real_controller("4.4.0", node_id=3000)
+    observer = make_real_controller("4.4.0", node_id=3001, join=first)
     assert set(first.registered()) == {3000, 3001}
     observer.kill()
     # Its registration outlives it: that is what makes a dead controller block upgrades.
@@ -187,4 +187,4 @@ def test_stopped_nodes_are_gone(make_real_controller: Callable[..., RealControll
 def test_voter_has_a_directory_id_and_a_loopback_address() -> None:
     directory_id = random_uuid()
     assert len(directory_id) == 22
-    assert Voter(3000, 19093, directory_id).address == "127.0.0.1:19093"
+    assert Voter(node_id=3000, port=19093, directory_id=directory_id).address == "127.0.0.1:19093"

@@ -23,9 +23,9 @@ from .feature_requests import open_client, try_upgrade
 from .kafka_frames import BROKER_ENDPOINT
 from .real_kafka import CLUSTER_ID, RealNode, describe_cluster, free_port, leads_quorum, wait_until
 
-MOCK = 3000
-REAL = 3001
-BROKER = 1
+MOCK_ID = 3000
+REAL_ID = 3001
+BROKER_ID = 1
 
 
 def test_n1_real_broker_serves_clients_without_logging_warnings(
@@ -38,7 +38,7 @@ def test_n1_real_broker_serves_clients_without_logging_warnings(
     assert "log.retention.ms=1000\n" in properties
     assert "broker.heartbeat.interval.ms=1500\n" in properties
     with BrokerClients("4.4.0", broker.bootstrap) as clients:
-        use_broker(clients, BROKER, share=True)
+        use_broker(clients, BROKER_ID, share=True)
     broker.stop()
     assert collect_log_warnings(broker) == set()
 
@@ -52,7 +52,7 @@ def test_n1_a_broker_starts_again_though_the_mock_lost_its_log(kafka_tools: GetK
         "broker_session_timeout_ms": 2000,
     }
     with running(**options) as mock:
-        broker = join_mock(mock, "broker", "4.4.0", BROKER, {}).start()
+        broker = join_mock(mock, "broker", "4.4.0", BROKER_ID, {}).start()
         broker.stop()
     try:
         with running(**options):
@@ -85,21 +85,21 @@ def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: P
     with ExitStack() as nodes:
         with running(data_dir=tmp_path, broker_listen="127.0.0.1:0") as mock:
             real = nodes.enter_context(
-                JoiningNode("4.4.0", "controller", find_quorum(mock.bootstrap), REAL, properties=auto_join)
+                JoiningNode("4.4.0", "controller", find_quorum(mock.bootstrap), REAL_ID, properties=auto_join)
             )
             wait_until(lambda: len(get_voters_record(mock).voters) == 2, "the real controller is a voter")
-            broker = nodes.enter_context(JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), BROKER))
+            broker = nodes.enter_context(JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), BROKER_ID))
 
             # The mock leaves the voter set, and the broker follows the new leader.
-            mock_voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK)
+            mock_voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK_ID)
             request = RemoveRaftVoterRequest(
-                cluster_id=None, voter_id=MOCK, voter_directory_id=mock_voter.voter_directory_id
+                cluster_id=None, voter_id=MOCK_ID, voter_directory_id=mock_voter.voter_directory_id
             )
             with open_client(mock.host, mock.port) as client:
                 assert client.ask(request, version=0)["errorCode"] == ErrorCode.NONE
             wait_until(lambda: leads_quorum(real.host, real.port), "the real controller leads")
-            wait_until(lambda: BROKER in list_observer_ids(real), "the broker follows it")
-            wait_for_leader(mock, REAL)
+            wait_until(lambda: BROKER_ID in list_observer_ids(real), "the broker follows it")
+            wait_for_leader(mock, REAL_ID)
 
             # The mock's broker listener forwards to the new leader (L1).
             topic = CreatableTopic(name="t", num_partitions=1, replication_factor=1)
@@ -111,10 +111,10 @@ def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: P
         # A restarted mock does not become a second leader, but a mock on a copy leads its own quorum.
         for _ in range(3):
             with running(data_dir=tmp_path) as restarted:
-                wait_for_leader(restarted, REAL)
+                wait_for_leader(restarted, REAL_ID)
                 assert not leads_quorum(restarted.host, restarted.port)
                 assert leads_quorum(real.host, real.port)
-        with running(from_=tmp_path, node_id=REAL) as rehearsal:
+        with running(from_=tmp_path, node_id=REAL_ID) as rehearsal:
             assert leads_quorum(rehearsal.host, rehearsal.port)
         assert leads_quorum(real.host, real.port)
         assert broker.complaints() == []
@@ -126,22 +126,22 @@ def test_d3_a_decommissioned_controller_that_comes_back_counts_again(kafka_tools
     with running(release="4.2", metadata_version="3.9-IV0") as mock, Client(mock.port) as admin:
 
         def is_marked() -> bool:
-            return DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[REAL].features]
+            return DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[REAL_ID].features]
 
         def upgrade() -> str:
-            return try_upgrade(mock, "metadata.version", 29)
+            return try_upgrade(mock, "metadata.version", level=29)
 
-        with JoiningNode("4.0.2", "controller", find_quorum(mock.bootstrap), REAL) as old:
-            first_incarnation = mock.registrations[REAL].incarnation_id
-            assert f"{REAL} " in upgrade()
-            old.stop()
-            assert admin.retire(REAL) == ErrorCode.NONE
+        with JoiningNode("4.0.2", "controller", find_quorum(mock.bootstrap), REAL_ID) as old_controller:
+            first_incarnation = mock.registrations[REAL_ID].incarnation_id
+            assert f"{REAL_ID} " in upgrade()
+            old_controller.stop()
+            assert admin.retire(REAL_ID) == ErrorCode.NONE
             assert is_marked()
-            old.restart()
-            wait_until(lambda: mock.registrations[REAL].incarnation_id != first_incarnation, "it registers again")
+            old_controller.restart()
+            wait_until(lambda: mock.registrations[REAL_ID].incarnation_id != first_incarnation, "it registers again")
             assert not is_marked()
-            assert f"{REAL} " in upgrade()
-        assert admin.retire(REAL) == ErrorCode.NONE
+            assert f"{REAL_ID} " in upgrade()
+        assert admin.retire(REAL_ID) == ErrorCode.NONE
         assert upgrade() == ""
 
 

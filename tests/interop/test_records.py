@@ -49,8 +49,8 @@ from .conftest import NEWEST
 from .real_kafka import CLUSTER_ID, RealController, add_stale_registration
 
 NOW_MS = 1_790_000_000_000
-LOG = "__cluster_metadata-0"
-MARKED = f"{DECOMMISSION_MARKER}: 1-1"
+PARTITION_NAME = "__cluster_metadata-0"
+MARKER_TEXT = f"{DECOMMISSION_MARKER}: 1-1"
 
 
 def run_our_dump(*args: str | Path) -> tuple[int, str]:
@@ -62,10 +62,10 @@ def run_our_dump(*args: str | Path) -> tuple[int, str]:
 
 def copy_complete_log(controller: RealController, directory: Path) -> Path:
     """Copy the metadata partition, and retry if the running node was in the middle of a write."""
-    target = directory / LOG
+    target = directory / PARTITION_NAME
     for _ in range(20):
         shutil.rmtree(target, ignore_errors=True)
-        shutil.copytree(controller.data_folder / LOG, target)
+        shutil.copytree(controller.data_folder / PARTITION_NAME, target)
         tail: list[Recovery] = []
         list(read_log(target, tail=tail))
         if not tail:
@@ -81,16 +81,16 @@ def test_dump_of_a_real_directory_matches_kafkas_tool(
     directory = copy_complete_log(real_controller, tmp_path)
     files = [*snapshots(directory), directory / segment_name(0)]
     assert len(files) >= 2
-    compared = 0
+    record_count = 0
     for file in files:
-        real = kafka_tools(NEWEST).dump_log("--cluster-metadata-decoder", "--files", str(file))
+        kafka_result = kafka_tools(NEWEST).dump_log("--cluster-metadata-decoder", "--files", str(file))
         code, output = run_our_dump(file)
         assert code == 0
-        assert output.splitlines() == real.stdout.splitlines()
+        assert output.splitlines() == kafka_result.stdout.splitlines()
         if file.suffix != ".checkpoint":
             assert f'"controllerId":{controller_id}' in output
-        compared += output.count("| offset: ")
-    assert compared > 15
+        record_count += output.count("| offset: ")
+    assert record_count > 15
 
 
 def test_the_files_of_a_real_controller_are_read(real_controller: RealController, tmp_path: Path) -> None:
@@ -139,12 +139,14 @@ def build_voter_set(node_id: int, port: int) -> VotersRecord:
     return VotersRecord(voters=[voter])
 
 
-METADATA: list[tuple[Message, int]] = [
+# Each record with its version.
+METADATA_RECORDS: list[tuple[Message, int]] = [
     (FeatureLevelRecord(name="metadata.version", feature_level=25), 0),
     (ConfigRecord(resource_type=BROKER_RESOURCE, resource_name="", name="min.insync.replicas", value="1"), 0),
     (build_marked_registration(), 0),
     (NoOpRecord(), 0),
 ]
+UNREGISTRATION = (UnregisterControllerRecord(controller_id=9991), 0)
 
 
 def build_control_batch(*messages: Message) -> bytes:
@@ -158,27 +160,29 @@ def build_metadata_batch(*messages: tuple[Message, int]) -> bytes:
 def write_log(directory: Path, node_id: int = 3000, port: int = 1) -> Path:
     """Write a log with epoch 1 in its first segment, and epoch 2 in a segment that starts at offset 7."""
     leader = LeaderChangeMessage(leader_id=node_id)
-    partition = directory / LOG
+    partition = directory / PARTITION_NAME
     with LogWriter(partition) as log:
-        log.append(build_control_batch(leader, KRaftVersionRecord(kraft_version=1), build_voter_set(node_id, port)), 1)
-        log.append(build_metadata_batch(*METADATA), 1)
+        first_batch = build_control_batch(leader, KRaftVersionRecord(kraft_version=1), build_voter_set(node_id, port))
+        log.append(first_batch, leader_epoch=1)
+        log.append(build_metadata_batch(*METADATA_RECORDS), leader_epoch=1)
         log.roll()
-        log.append(build_control_batch(leader), 2)
-        assert log.append(build_metadata_batch((UnregisterControllerRecord(controller_id=9991), 0)), 2) == 8
+        log.append(build_control_batch(leader), leader_epoch=2)
+        last_offset = log.append(build_metadata_batch(UNREGISTRATION), leader_epoch=2)
+        assert last_offset == 8
     return partition
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
 def test_real_dump_log_reads_a_segment_and_a_snapshot(kafka_tools: GetKafkaTools, tmp_path: Path, version: str) -> None:
     partition = write_log(tmp_path)
-    records = [*METADATA, (UnregisterControllerRecord(controller_id=9991), 0)] if version == "4.4.0" else METADATA
+    records = [*METADATA_RECORDS, UNREGISTRATION] if version == "4.4.0" else METADATA_RECORDS
     with SnapshotWriter(
         partition,
         end_offset=9,
         epoch=2,
         timestamp=NOW_MS,
         kraft_version=KRaftVersionRecord(kraft_version=1),
-        voters=build_voter_set(3000, 1),
+        voters=build_voter_set(node_id=3000, port=1),
     ) as snapshot:
         for message, message_version in records:
             snapshot.append(message, message_version)
@@ -188,15 +192,15 @@ def test_real_dump_log_reads_a_segment_and_a_snapshot(kafka_tools: GetKafkaTools
         files.append(partition / segment_name(7))
 
     for file in files:
-        real = kafka_tools(version).dump_log("--cluster-metadata-decoder", "--files", str(file))
+        kafka_result = kafka_tools(version).dump_log("--cluster-metadata-decoder", "--files", str(file))
         code, output = run_our_dump(file)
-        assert real.returncode == 0, real.stderr
-        assert code == 0, real.stderr
-        assert "Error" not in real.stdout
-        assert "isvalid: false" not in real.stdout
+        assert kafka_result.returncode == 0, kafka_result.stderr
+        assert code == 0, kafka_result.stderr
+        assert "Error" not in kafka_result.stdout
+        assert "isvalid: false" not in kafka_result.stdout
         # Only our tool appends the marker to the line (D13).
-        assert output.replace(f" {MARKED}", "").splitlines() == real.stdout.splitlines()
-        assert (MARKED in output) == ('"controllerId":9990' in output)
+        assert output.replace(f" {MARKER_TEXT}", "").splitlines() == kafka_result.stdout.splitlines()
+        assert (MARKER_TEXT in output) == ('"controllerId":9990' in output)
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
@@ -206,18 +210,18 @@ def test_real_controller_continues_our_log_and_snapshot(
     """S2: it replays the marked registration, and appends after the last complete batch."""
     controller = make_real_controller(version)
     controller.stop()
-    before = copy_complete_log(controller, controller.folder)
-    entries = [entry for batch in read_log(before) for entry in read_entries(batch)]
+    original_log = copy_complete_log(controller, controller.folder)
+    entries = [entry for batch in read_log(original_log) for entry in read_entries(batch)]
 
     # Replace the node's data with files from our writers.
     shutil.rmtree(controller.data_folder)
-    partition = controller.data_folder / LOG
+    partition = controller.data_folder / PARTITION_NAME
     partition.mkdir(parents=True)
     epoch = 5
     meta = MetaProperties(CLUSTER_ID, controller.node_id, DIRECTORY_ID)
     write_meta_properties(controller.data_folder / "meta.properties", meta)
     state = QuorumStateData(leader_id=controller.node_id, leader_epoch=epoch, voted_id=-1)
-    write_quorum_state(partition / "quorum-state", state, 1)
+    write_quorum_state(partition / "quorum-state", state, version=1)
     bootstrap_records = [
         (entry.message, entry.version)
         for entry in entries
@@ -241,8 +245,8 @@ def test_real_controller_continues_our_log_and_snapshot(
 
     # Simulate a crash during a write. Kafka must drop the same bytes as our recovery.
     segment = partition / segment_name(end_offset)
-    written = segment.read_bytes()
-    valid_size = len(written)
+    valid_bytes = segment.read_bytes()
+    valid_size = len(valid_bytes)
     with segment.open("ab") as file:
         file.write(build_metadata_batch((NoOpRecord(), 0))[:-1])
     assert recover_segment(segment, truncate=False).valid_bytes == valid_size
@@ -256,8 +260,8 @@ def test_real_controller_continues_our_log_and_snapshot(
     assert kafka_batch.base_offset == end_offset + 1
     # Kafka may have rolled the segment because of its age, so only its start is compared.
     assert recover_segment(segment, truncate=False).dropped_bytes == 0
-    assert segment.read_bytes()[:valid_size] == written
+    assert segment.read_bytes()[:valid_size] == valid_bytes
     assert kafka_batch.leader_epoch > epoch
     code, output = run_our_dump(partition)
     assert code == 0
-    assert MARKED in output
+    assert MARKER_TEXT in output

@@ -56,7 +56,7 @@ def running_source_cluster(version: str) -> Iterator[Cluster]:
     metadata_version, quorum, combined = TOPOLOGIES.get(version, Topology("4.0"))
     if not combined:
         with (
-            RealController(version, 3000, quorum, metadata_version=metadata_version) as controller,
+            RealController(version, node_id=3000, quorum=quorum, metadata_version=metadata_version) as controller,
             RealBroker(controller) as broker,
         ):
             yield Cluster(controller, broker, broker.bootstrap)
@@ -70,7 +70,7 @@ def running_source_cluster(version: str) -> Iterator[Cluster]:
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
     }
     with RealController(
-        version, 1, quorum, metadata_version=metadata_version, properties=combined_properties, port=port
+        version, node_id=1, quorum=quorum, metadata_version=metadata_version, properties=combined_properties, port=port
     ) as node:
         yield Cluster(node, node, f"127.0.0.1:{broker_port}")
 

@@ -6,6 +6,7 @@ import datetime
 import logging
 from collections.abc import Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 import trustme
@@ -25,6 +26,15 @@ SECRET = "secret-of-alice-5b20"
 USER = f"alice={SECRET}"
 TLS_ERROR = "SslAuthenticationException"
 CLIENT_AUTH = "ssl.client.auth=required"
+
+
+class ClientCase(NamedTuple):
+    """A Java client, its exception or the cluster id that it reads, and the reason that the mock logs."""
+
+    address: str
+    settings: Mapping[str, str]
+    java_result: str
+    logged_reason: str = ""
 
 
 def test_kafkas_tool_authenticates_with_the_generated_client_properties(
@@ -52,8 +62,8 @@ def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
     strangers = Certificates(tmp_path / "strangers", trustme.CA())
     trust = company.write_trust_store()
     tls = {"security.protocol": "SSL"}
-    expired = company.write_key_store("127.0.0.1", not_after=past)
-    valid = company.write_key_store("127.0.0.1")
+    expired_key = company.write_key_store("127.0.0.1", not_after=past)
+    valid_key = company.write_key_store("127.0.0.1")
 
     def start_tls_mock(*extra_overrides: str, **settings: str) -> str:
         """Start a mock with TLS, and return its address."""
@@ -63,40 +73,39 @@ def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
         ).bootstrap
 
     sasl_mock = make_mock_controller(tls="auto", sasl_user=USER)
-    plain = make_mock_controller().bootstrap
+    plaintext_address = make_mock_controller().bootstrap
     invalid_password = {
         **read_properties(Path(sasl_mock.client_properties)),
         **build_sasl_properties("alice", "wrong", ["PLAIN"]),
     }
     # Java keeps retrying if only one side uses TLS.
     short_timeouts = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
-    no_ca = "it doesn't accept this listener's certificate"
-    no_tls = "it does not use TLS, which this listener requires"
-    # The address, the client's settings, Java's result, and the reason in the mock's log.
-    cases: list[tuple[str, Mapping[str, str], str, str]] = [
-        (
+    untrusted_reason = "it doesn't accept this listener's certificate"
+    no_tls_reason = "it does not use TLS, which this listener requires"
+    cases = [
+        ClientCase(
             sasl_mock.bootstrap,
             invalid_password,
             "SaslAuthenticationException",
             "its PLAIN authentication failed: 'alice' sent an invalid",
         ),
-        (start_tls_mock(**valid), tls | strangers.write_trust_store(), TLS_ERROR, no_ca),
-        (start_tls_mock(**expired), tls | trust, TLS_ERROR, no_ca),
-        (
-            start_tls_mock(CLIENT_AUTH, **valid),
-            tls | trust | expired,
+        ClientCase(start_tls_mock(**valid_key), tls | strangers.write_trust_store(), TLS_ERROR, untrusted_reason),
+        ClientCase(start_tls_mock(**expired_key), tls | trust, TLS_ERROR, untrusted_reason),
+        ClientCase(
+            start_tls_mock(CLIENT_AUTH, **valid_key),
+            tls | trust | expired_key,
             TLS_ERROR,
             "its certificate is rejected: certificate has exp",
         ),
-        (
-            start_tls_mock(CLIENT_AUTH, **valid),
+        ClientCase(
+            start_tls_mock(CLIENT_AUTH, **valid_key),
             tls | trust,
             TLS_ERROR,
             "it has no certificate, and this listener requires one",
         ),
-        (start_tls_mock(**valid), short_timeouts, "TimeoutException", no_tls),
-        (
-            plain,
+        ClientCase(start_tls_mock(**valid_key), short_timeouts, "TimeoutException", no_tls_reason),
+        ClientCase(
+            plaintext_address,
             tls | trust | short_timeouts,
             "TimeoutException",
             "it looks like TLS (a ClientHello), and this listener is",
@@ -105,22 +114,23 @@ def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
     tls_mock = make_mock_controller(tls="auto")
     mutual_tls_mock = make_mock_controller(tls="auto", override=CLIENT_AUTH)
     for mock in (tls_mock, mutual_tls_mock):
-        cases.append((mock.bootstrap, read_properties(Path(mock.client_properties)), mock.cluster_id, ""))
+        settings = read_properties(Path(mock.client_properties))
+        cases.append(ClientCase(mock.bootstrap, settings, java_result=mock.cluster_id))
 
     lines = []
-    for number, (address, settings, _, _) in enumerate(cases):
-        file = tmp_path / f"{number}.properties"
-        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in settings.items()))
-        lines.append(f"{address} {file}")
+    for index, case in enumerate(cases):
+        file = tmp_path / f"{index}.properties"
+        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in case.settings.items()))
+        lines.append(f"{case.address} {file}")
     results = run_java(kafka_tools("4.4.0"), "Admins.java", lines)
 
-    assert results == [expected for _, _, expected, _ in cases]
+    assert results == [case.java_result for case in cases]
     principals = {request.principal for request in mutual_tls_mock.received}
     assert principals == {"User:CN=client,OU=mock-controller,O=mock-controller"}
     # Retries repeat a warning, so compare the distinct reasons in order.
     warnings = [record.getMessage() for record in caplog.records if record.levelno > logging.INFO]
     logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in warnings)
-    expected_reasons = dict.fromkeys(reason for *_, reason in cases if reason)
+    expected_reasons = dict.fromkeys(case.logged_reason for case in cases if case.logged_reason)
     for logged_reason, expected_reason in zip(logged_reasons, expected_reasons, strict=True):
         assert expected_reason in logged_reason
     assert SECRET not in caplog.text
@@ -135,16 +145,18 @@ class SecuredBroker(JoiningNode):
         super().__init__(
             version, "broker", Quorum(mock.cluster_id, frozenset({3000}), address, "CONTROLLER", quorum_property)
         )
-        self._client = read_properties(Path(mock.client_properties))
+        self._client_properties = read_properties(Path(mock.client_properties))
 
     def properties(self) -> dict[str, str]:
-        mechanism = self._client["sasl.mechanism"]
+        mechanism = self._client_properties["sasl.mechanism"]
         return {
             **super().properties(),
-            **{name: value for name, value in self._client.items() if name.startswith("ssl.")},
+            **{name: value for name, value in self._client_properties.items() if name.startswith("ssl.")},
             "listener.security.protocol.map": "CONTROLLER:SASL_SSL,PLAINTEXT:PLAINTEXT",
             "sasl.mechanism.controller.protocol": mechanism,
-            f"listener.name.controller.{mechanism.lower()}.sasl.jaas.config": self._client["sasl.jaas.config"],
+            f"listener.name.controller.{mechanism.lower()}.sasl.jaas.config": self._client_properties[
+                "sasl.jaas.config"
+            ],
         }
 
 

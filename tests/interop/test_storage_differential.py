@@ -48,12 +48,12 @@ def run_our_tool(arguments: Sequence[str]) -> Result:
     return int(str(code)), out.getvalue()
 
 
-VERSIONS = (
+RELEASE_ARGUMENTS = (
     "", " 4.0", "-1", "25", "3.0-IV1", "3.2", "3.3", "3.3-IV0", "33", "4", "4.", "4.0", "4.0 ", "4.0-IV", "4.0-IV3 ",
     "4.0-IV3.1", "4.0-iv3", "4.0.", "4.0..", "4.0..1", "4.0.0", "4.0.1", "4.0.1.2", "4.0.x", "4.5", "4.5-IV1",
     "9.9", "abc",
 )  # fmt: skip
-LEVELS = (
+FEATURE_ARGUMENTS = (
     "", "=", "=1", "Group.version=1", "group.version", "group.version=", "group.version=+1", "group.version=01",
     "group.version=1.0", "group.version=1=2", "group.version=99999", " group.version = 1 ", "group.version=x",
     "group.version=\u0661", "nope=0", "nope=1",
@@ -73,9 +73,9 @@ OTHER_ARGUMENTS = (
 def list_lookups() -> list[list[str]]:
     """List the command lines that need no config file, with every valid name and level and some invalid ones."""
     facts = release_facts("4.4")
-    names = [*VERSIONS, *(level.version for level in facts.metadata_versions)]
+    names = [*RELEASE_ARGUMENTS, *(level.version for level in facts.metadata_versions)]
     names += sorted({level.release for level in facts.metadata_versions})
-    levels = [*LEVELS, *(f"metadata.version={level}" for level in range(-1, 37))]
+    levels = [*FEATURE_ARGUMENTS, *(f"metadata.version={level}" for level in range(-1, 37))]
     levels += [f"{name}={level}" for name in facts.features for level in range(-1, 5)]
     return [
         *(["version-mapping", "-r", name] for name in names),
@@ -332,7 +332,7 @@ def dump_snapshots(tools: KafkaTools, directory: Path) -> dict[str, str]:
     }
 
 
-def take_records(directory):
+def read_and_delete_checkpoints(directory):
     """The levels and voter endpoints in the checkpoints below the directory, which are then deleted."""
     records = []
     for path in sorted(directory.rglob("*.checkpoint")):
@@ -349,7 +349,7 @@ def take_records(directory):
 
 def run_cases_with_kafka(tools: KafkaTools, cases: Sequence[Case], directory: Path) -> list[Result]:
     """Run each case in a subdirectory that is named after its index."""
-    return run_kafka_tool(tools, [case.prepare(directory / str(number)) for number, case in enumerate(cases)])
+    return run_kafka_tool(tools, [case.prepare(directory / str(index)) for index, case in enumerate(cases)])
 
 
 def read_tree(directory: Path) -> dict[Path, bytes]:
@@ -362,13 +362,13 @@ def test_format_and_info_match_kafka(kafka_tools: GetKafkaTools, tmp_path: Path)
     assert len(cases) > 200
     kafka_results = run_cases_with_kafka(tools, cases, tmp_path / "kafka")
 
-    for number, (case, kafka_result) in enumerate(zip(cases, kafka_results, strict=True)):
-        our_dir = tmp_path / "ours" / str(number)
-        kafka_dir = tmp_path / "kafka" / str(number)
+    for index, (case, kafka_result) in enumerate(zip(cases, kafka_results, strict=True)):
+        our_dir = tmp_path / "ours" / str(index)
+        kafka_dir = tmp_path / "kafka" / str(index)
         our_result = run_our_tool(case.prepare(our_dir))
         if any(our_dir.rglob("bootstrap.checkpoint")):
             # Below 4.4's levels we write the same records in the layout that older releases read too.
-            assert take_records(our_dir) == take_records(kafka_dir), case
+            assert read_and_delete_checkpoints(our_dir) == read_and_delete_checkpoints(kafka_dir), case
         assert read_outcome(our_dir, our_result) == read_outcome(kafka_dir, kafka_result), case
     assert dump_snapshots(tools, tmp_path / "ours") == dump_snapshots(tools, tmp_path / "kafka")
 
@@ -378,9 +378,9 @@ def test_dry_run_predicts_kafkas_result_and_writes_nothing(kafka_tools: GetKafka
     cases = [case for case in list_cases() if case.arguments[0] == "format"]
     kafka_results = run_cases_with_kafka(kafka_tools(NEWEST), cases, tmp_path / "kafka")
 
-    for number, (case, (kafka_code, kafka_output)) in enumerate(zip(cases, kafka_results, strict=True)):
-        our_dir = tmp_path / "ours" / str(number)
-        kafka_dir = tmp_path / "kafka" / str(number)
+    for index, (case, (kafka_code, kafka_output)) in enumerate(zip(cases, kafka_results, strict=True)):
+        our_dir = tmp_path / "ours" / str(index)
+        kafka_dir = tmp_path / "kafka" / str(index)
         arguments = [*case.prepare(our_dir), "--dry-run"]
         before = read_tree(our_dir)
 

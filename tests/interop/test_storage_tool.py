@@ -50,7 +50,7 @@ def test_real_controller_starts_with_the_formatted_levels(
     quorum: Quorum,
     level: str | None,
 ) -> None:
-    node = make_unstarted_controller(version, 3000, quorum, metadata_version=level, formatted=False)
+    node = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False)
     result = format_with_our_tool(node)
     assert result.returncode == 0
     assert result.stderr == ""
@@ -76,7 +76,7 @@ def test_real_quorum_starts_from_our_format(
     voters = [Voter(3000 + number, free_port(), random_uuid()) for number in range(2)]
     options = {"metadata_version": level, "formatted": False}
     first, second = (make_unstarted_controller(version, voter.node_id, voters=voters, **options) for voter in voters)
-    observer = make_unstarted_controller(version, 3009, join=first, **options)
+    observer = make_unstarted_controller(version, node_id=3009, join=first, **options)
     for node in (first, second, observer):
         result = format_with_our_tool(node)
         assert result.returncode == 0
@@ -95,7 +95,7 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
     level: str | None,
     since: str,
 ) -> None:
-    node = make_unstarted_controller(version, 3000, "dynamic", metadata_version=level, formatted=False)
+    node = make_unstarted_controller(version, node_id=3000, quorum="dynamic", metadata_version=level, formatted=False)
     file = node.folder / "server.properties"
     valid_config = file.read_text().replace("process.roles=controller", "process.roles=broker,controller")
     valid_config = re.sub(
@@ -129,7 +129,9 @@ def test_real_controller_and_separate_broker_start_from_our_format(
     """It also checks the tools where releases differ: SCRAM from the format, group configs and kraft.version."""
     release = version[:3]
     level = min(release, "4.0") if quorum == "static" else release
-    controller = make_unstarted_controller(version, 3000, quorum, metadata_version=level, formatted=False)
+    controller = make_unstarted_controller(
+        version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False
+    )
     module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
     sasl = {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "listener.name.sasl.scram-sha-512.sasl.jaas.config": module}
     broker = RealBroker(controller, folder=tmp_path, listeners={"SASL": "SASL_PLAINTEXT"}, properties=sasl)

@@ -25,7 +25,7 @@ from kafkaproto.uuids import uuid_to_text
 from .real_kafka import RealCombined
 from .standard_authorizer import STANDARD_AUTHORIZER
 
-CHANGES = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
+WRITE_APIS = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
 
 
 def name_errors(results):
@@ -37,28 +37,28 @@ def list_unknown(results):
     return [item for item, result in results.items() if isinstance(result, OutcomeUnknownError)]
 
 
-def assert_results(results, expected, unknown):
+def assert_results(results, expected, unknown_items):
     """``unknown`` lists the items whose outcome must be unknown instead."""
-    assert list_unknown(results) == unknown
-    assert name_errors(results) == expected | {item: results[item] for item in unknown}
+    assert list_unknown(results) == unknown_items
+    assert name_errors(results) == expected | {item: results[item] for item in unknown_items}
 
 
 def lose_first_responses(patch):
     """Lose the first response to each changing API. Returns the APIs that this happened to."""
     request = Connection.request
-    lost = []
+    lost_apis = []
 
     async def send(self, message, *arguments):
         response = await request(self, message, *arguments)
         api = message.NAME.removesuffix("Request")
-        if api in CHANGES and api not in lost:
-            lost.append(api)
+        if api in WRITE_APIS and api not in lost_apis:
+            lost_apis.append(api)
             await self.aclose()
             raise ConnectionLostError(self.address, api, "dropped")
         return response
 
     patch.setattr(Connection, "request", send)
-    return lost
+    return lost_apis
 
 
 async def wait_until(read, is_done):
@@ -72,17 +72,22 @@ async def change_everything(admin, broker, name, *, is_lossy=False):
     """Call every API in CHANGES, leaving the topic ``name`` with three partitions, and one ACL."""
     temporary = f"{name}-gone"
     is_unverifiable = is_lossy and admin is broker
-    topics = [NewTopic(name, 2, 1, {"retention.ms": 60_000}), temporary, "old", NewTopic("wide", 1, 5)]
+    topics = [
+        NewTopic(name, num_partitions=2, replication_factor=1, configs={"retention.ms": 60_000}),
+        temporary,
+        "old",
+        NewTopic("wide", num_partitions=1, replication_factor=5),
+    ]
     errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
-    unknown = [name, temporary, "old"] if is_unverifiable else []
-    assert_results(await admin.create_topics(topics), {name: None, temporary: None, **errors}, unknown)
+    unknown_items = [name, temporary, "old"] if is_unverifiable else []
+    assert_results(await admin.create_topics(topics), {name: None, temporary: None, **errors}, unknown_items)
     await wait_until(broker.list_topics, lambda names: temporary in names)
 
     grown = await admin.create_partitions({name: 3, "old": 1})
     assert_results(grown, {name: None, "old": "INVALID_PARTITIONS"}, [name, "old"] if is_unverifiable else [])
     deleted = await admin.delete_topics([temporary, "none"])
-    unknown = [temporary, "none"] if is_unverifiable else []
-    assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown)
+    unknown_items = [temporary, "none"] if is_unverifiable else []
+    assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown_items)
 
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
@@ -110,9 +115,9 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
             for kind, admin in (("broker", broker), ("controller", controller)):
                 await change_everything(admin, broker, kind)
                 with pytest.MonkeyPatch.context() as patch:
-                    lost = lose_first_responses(patch)
+                    lost_apis = lose_first_responses(patch)
                     await change_everything(admin, broker, f"{kind}-lost", is_lossy=True)
-                assert tuple(lost) == CHANGES
+                assert tuple(lost_apis) == WRITE_APIS
                 names += [kind, f"{kind}-lost"]
 
             with pytest.raises(UnsupportedByServerError, match="only brokers"):

@@ -101,19 +101,21 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
         assert not result.succeeded
         assert str(STALE) in result.output
         assert operator.retire(mock, STALE).returncode == 0
-        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", 29), "the other one blocks as well"
+        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29), "the other one blocks as well"
         rejected = operator.retire(mock, GONE_VOTER)
         assert rejected.returncode == 1
         assert "remove-controller" in rejected.stderr
         assert operator.remove(mock, GONE_VOTER, "-d", find_directory_id(mock, GONE_VOTER)).returncode == 0
-        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", 29), "no voter any more, and still registered"
+        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29), (
+            "no voter any more, and still registered"
+        )
         assert operator.retire(mock, GONE_VOTER).returncode == 0
         assert operator.upgrade(mock, "4.2").succeeded
         assert operator.list_ids(mock) == {3000, STALE, GONE_VOTER}
 
     # The same log blocks a vanilla controller, which ignores the marker.
     with running(from_=tmp_path / "data", release="4.4", behaviour="vanilla") as vanilla:
-        assert str(STALE) in try_upgrade(vanilla, "metadata.version", 30)
+        assert str(STALE) in try_upgrade(vanilla, "metadata.version", level=30)
 
     with running(**options, release="4.4") as mock:
         for level in (30, 31, 32, 33):
@@ -133,13 +135,13 @@ def test_d16_registration_marked_by_4_0_blocks_only_newer_features(operator: Ope
         assert not operator.upgrade(mock, "4.2").succeeded, "all at once"
         assert operator.upgrade(mock, "metadata.version=29").succeeded
         for newer in ("share.version", "streams.version"):
-            assert str(STALE) in try_upgrade(mock, newer, 1)
+            assert str(STALE) in try_upgrade(mock, newer, level=1)
         unsupported = operator.retire(mock, STALE)
         assert unsupported.returncode == 0
         assert "not support" in unsupported.stdout
     with running(**data, release="4.4", behaviour="vanilla") as mock:  # type: ignore[arg-type]
-        assert try_upgrade(mock, "metadata.version", 33) == ""
-        assert str(STALE) in try_upgrade(mock, "share.version", 1)
+        assert try_upgrade(mock, "metadata.version", level=33) == ""
+        assert str(STALE) in try_upgrade(mock, "share.version", level=1)
         assert operator.retire(mock, STALE).returncode == 0
         assert operator.upgrade_by_newest(mock, "4.4").succeeded
 
@@ -178,14 +180,14 @@ def test_d17_marked_static_voter_blocks_only_a_patched_leader_that_lists_it(
         register=[f"{STALE}=4.0"],
     )
     assert operator.retire(cluster, STALE).returncode == 0
-    assert try_upgrade(cluster.active, "metadata.version", 22) == ""
+    assert try_upgrade(cluster.active, "metadata.version", level=22) == ""
 
     cluster.elect(3001)
     missing = f"{STALE} is in controller.quorum.voters and has not registered"
     result = operator.upgrade(cluster, "metadata.version=23")
     assert not result.succeeded
     assert missing in result.output
-    assert missing in try_upgrade(cluster.active, "group.version", 1)
+    assert missing in try_upgrade(cluster.active, "group.version", level=1)
     rejected = operator.retire(cluster, STALE)
     assert rejected.returncode == 1
     assert "controller.quorum.voters" in rejected.stderr
@@ -206,10 +208,10 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     assert "3001" in result.output
     assert operator.retire(cluster, 3001).returncode == 0
     assert operator.upgrade(cluster, "metadata.version=27").succeeded
-    assert is_marked(cluster, 3001), "it sees its own incarnation"
+    assert is_marked(cluster, controller_id=3001), "it sees its own incarnation"
     cluster.kill(3001)
     cluster.start(3001)
-    assert not is_marked(cluster, 3001)
+    assert not is_marked(cluster, controller_id=3001)
     result = operator.upgrade(cluster, "metadata.version=28")
     assert not result.succeeded
     assert "3001" in result.output
@@ -225,13 +227,13 @@ def test_u2_a_dead_static_voter_that_is_unregistered_blocks_every_update(
     for mock in (static, dynamic):
         assert operator.retire(mock, STALE).returncode == 0
         assert set(mock.registrations) == {3000}
-    assert try_upgrade(dynamic, "group.version", 1) == ""
+    assert try_upgrade(dynamic, "group.version", level=1) == ""
     result = operator.upgrade(static, "group.version=1")
     assert not result.succeeded
     assert str(STALE) in result.output
     assert "not registered" in result.output
     register(static, STALE, RANGES_4_4)
-    assert try_upgrade(static, "group.version", 1) == ""
+    assert try_upgrade(static, "group.version", level=1) == ""
 
 
 def test_u3_running_controller_registers_again_with_the_same_incarnation(
@@ -253,10 +255,10 @@ def test_u4_remove_with_unregister_unblocks_the_upgrade(operator: Operator, make
         cluster = make_mock_cluster(
             nodes=f"3000=4.4/{behaviour},3001=4.4/{behaviour}", voters="3000,3001,9991", register=["9991=4.0"]
         )
-        assert "9991" in try_upgrade(cluster.active, "share.version", 2)
+        assert "9991" in try_upgrade(cluster.active, "share.version", level=2)
         directory = find_directory_id(cluster, GONE_VOTER)
         assert operator.remove(cluster, GONE_VOTER, "-d", directory, "--unregister").returncode == 0
-        assert try_upgrade(cluster.active, "share.version", 2) == ""
+        assert try_upgrade(cluster.active, "share.version", level=2) == ""
 
 
 class Explanation(NamedTuple):
@@ -290,7 +292,7 @@ def test_f2_report_and_rehearsal_agree_with_the_real_controller(
     assert str(STALE) in result.output
 
     with running(from_=real.data_folder, release="4.2") as mock:
-        assert str(STALE) in try_upgrade(mock, "metadata.version", 29)
+        assert str(STALE) in try_upgrade(mock, "metadata.version", level=29)
         for controller_id in (STALE, GONE_VOTER):
             assert operator.retire(mock, controller_id).returncode == 0
         assert operator.upgrade(mock, "4.2").succeeded

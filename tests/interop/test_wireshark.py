@@ -44,34 +44,36 @@ REQUESTS = [
 ]
 
 
-class Frames:
+class CaptureBuilder:
     """Frames of one connection, as a capture."""
 
     def __init__(self, server: Address = SERVER) -> None:
         self._file = io.BytesIO()
         self._connection = CaptureWriter(self._file).connection(CLIENT, server, 0)
-        self.explained: list[Explanation] = []
+        self.explanations: list[Explanation] = []
 
-    def add(self, frame: bytes, explained: Explanation, *, by_client: bool) -> None:
-        self._connection.add(frame, len(self.explained) / 1000, by_client=by_client)
-        self.explained.append(explained)
+    def add(self, frame: bytes, explanation: Explanation, *, by_client: bool) -> None:
+        self._connection.add(frame, len(self.explanations) / 1000, by_client=by_client)
+        self.explanations.append(explanation)
 
     def add_request(self, request: Message, version: int, correlation_id: int, client_id: str = "me") -> None:
         frame = kafkaproto.encode_request(request, version, correlation_id=correlation_id, client_id=client_id)
         self.add(frame, kafkaproto.explain_request(frame), by_client=True)
 
-    def add_response(self, response: Message, key: int, version: int, correlation_id: int) -> None:
+    def add_response(self, response: Message, api_key: int, version: int, correlation_id: int) -> None:
         frame = kafkaproto.encode_response(response, version, correlation_id=correlation_id)
-        self.add(frame, kafkaproto.explain_response(frame, key, version), by_client=False)
+        self.add(frame, kafkaproto.explain_response(frame, api_key, version), by_client=False)
 
-    def capture(self) -> bytes:
+    def to_bytes(self) -> bytes:
         return self._file.getvalue()
 
 
-def list_expected_fields(explained: Explanation) -> Iterator[tuple[str, str]]:
+def list_expected_fields(explanation: Explanation) -> Iterator[tuple[str, str]]:
     """Name and bytes of each field that the dissector has to show."""
-    message = snake_case(explained.subject.split(" of ")[1].split(",")[0])
-    for row in explained.rows:
+    _, _, description = explanation.subject.partition(" of ")
+    message_name, _, _ = description.partition(",")
+    message = snake_case(message_name)
+    for row in explanation.rows:
         if row.kind is Kind.FIELD and row.value not in (None, b""):
             part, _, path = row.path.partition(".")
             steps = [step.partition("[")[0] for step in path.split(".")]
@@ -118,60 +120,60 @@ def test_documented_tshark_commands_work(tmp_path: Path) -> None:
 
 def test_random_frames_are_read_as_by_the_codec(tmp_path: Path, seed: int) -> None:
     """Every request and response in every version."""
-    frames = Frames()
+    frames = CaptureBuilder()
     for number in range(ROUNDS):
-        for key, version in REQUESTS:
-            rng = random.Random(f"{seed} wireshark {key} {version} {number}")
-            request = random_message(rng, BUNDLED.request(key).NAME, version)
-            response = random_message(rng, BUNDLED.response(key).NAME, version)
+        for api_key, version in REQUESTS:
+            rng = random.Random(f"{seed} wireshark {api_key} {version} {number}")
+            request = random_message(rng, BUNDLED.request(api_key).NAME, version)
+            response = random_message(rng, BUNDLED.response(api_key).NAME, version)
             if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
                 # This code would switch an ApiVersions response to version 0.
                 response.error_code = 0  # type: ignore[attr-defined]
-            correlation_id = len(frames.explained)
+            correlation_id = len(frames.explanations)
             frames.add_request(request, version, correlation_id, client_id="é")
-            frames.add_response(response, key, version, correlation_id)
-    tshark = Tshark(tmp_path, frames.capture())
+            frames.add_response(response, api_key, version, correlation_id)
+    tshark = Tshark(tmp_path, frames.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []
     messages = list(tshark.messages())
-    for explained, message in zip(frames.explained, messages, strict=True):
-        assert list(list_dissected_fields(message)) == list(list_expected_fields(explained)), explained
+    for explanation, message in zip(frames.explanations, messages, strict=True):
+        assert list(list_dissected_fields(message)) == list(list_expected_fields(explanation)), explanation
 
 
 def test_damaged_frames_break_off_where_the_codec_does(tmp_path: Path, seed: int) -> None:
     """K5: any input yields fields, trailing bytes, or an error with an offset."""
-    frames = Frames()
+    frames = CaptureBuilder()
     for number in range(400 * ROUNDS):
         rng = random.Random(f"{seed} wireshark damage {number}")
-        key, version = rng.choice(REQUESTS)
-        valid = kafkaproto.encode_request(random_message(rng, BUNDLED.request(key).NAME, version), version)
+        api_key, version = rng.choice(REQUESTS)
+        valid = kafkaproto.encode_request(random_message(rng, BUNDLED.request(api_key).NAME, version), version)
         # The header stays, or this would be a request of another kind.
         frame = with_length(valid[HEADER_START:BODY_START] + random_damage(rng, valid[BODY_START:]))
         frames.add(frame, kafkaproto.explain_request(frame), by_client=True)
-    tshark = Tshark(tmp_path, frames.capture())
+    tshark = Tshark(tmp_path, frames.to_bytes())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []
     broken_count = 0
-    for explained, message in zip(frames.explained, tshark.messages(), strict=True):
+    for explanation, message in zip(frames.explanations, tshark.messages(), strict=True):
         broken = message.find(".//field[@name='kafkaproto.broken']")
-        if explained.fault is None:
-            assert broken is None, explained
-        elif re.search(r"\bleft|varint", explained.fault.reason):
+        if explanation.fault is None:
+            assert broken is None, explanation
+        elif re.search(r"\bleft|varint", explanation.fault.reason):
             # The dissector does not check the codec's other rules, on nullability and string length.
-            assert broken is not None, explained
+            assert broken is not None, explanation
             match = re.match(r"broken at offset (\d+): ", broken.get("showname", ""))
             assert match is not None
-            assert int(match[1]) >= explained.fault.offset
+            assert int(match[1]) >= explanation.fault.offset
             broken_count += 1
     assert broken_count > 50 * ROUNDS
 
 
 def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
-    frames = Frames()
+    frames = CaptureBuilder()
     request = UnregisterControllerRequest(controller_id=9990)
     response = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
     frames.add_request(request, version=0, correlation_id=7)
     frames.add_request(MetadataRequest(), version=12, correlation_id=8)
     frames.add_response(response, ApiKey.UNREGISTER_CONTROLLER, version=0, correlation_id=7)
-    tshark = Tshark(tmp_path, frames.capture())
+    tshark = Tshark(tmp_path, frames.to_bytes())
     (request_line,) = tshark.packets("kafkaproto.unregister_controller_request.controller_id == 9990")
     (response_line,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
     header_filter = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
@@ -183,29 +185,29 @@ def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
 
 
 def test_other_port_is_dissected_only_on_request(tmp_path: Path) -> None:
-    elsewhere = Frames(Address("::1", 19093))
+    elsewhere = CaptureBuilder(Address("::1", 19093))
     elsewhere.add_request(UnregisterControllerRequest(controller_id=9990), version=0, correlation_id=7)
-    tshark = Tshark(tmp_path, elsewhere.capture())
+    tshark = Tshark(tmp_path, elsewhere.to_bytes())
     assert tshark.packets("kafkaproto") == []
     assert "UnregisterController v0 request" in tshark.run("-d", "tcp.port==19093,kafkaproto")
 
 
 def test_tls_is_not_dissected(tmp_path: Path) -> None:
-    tls = Frames()
+    tls = CaptureBuilder()
     hello = bytes.fromhex("1603010005 0100000100")
     tls.add(hello, kafkaproto.explain_request(hello), by_client=True)
-    assert Tshark(tmp_path, tls.capture()).packets("kafkaproto") == []
+    assert Tshark(tmp_path, tls.to_bytes()).packets("kafkaproto") == []
 
 
 def test_raw_sasl_tokens_after_handshake_v0_are_recognized(tmp_path: Path) -> None:
-    frames = Frames()
+    frames = CaptureBuilder()
     frames.add_request(SaslHandshakeRequest(mechanism="PLAIN"), version=0, correlation_id=1)
     frames.add_response(SaslHandshakeResponse(mechanisms=["PLAIN"]), ApiKey.SASL_HANDSHAKE, version=0, correlation_id=1)
     for token, by_client in ((b"\0alice\0secret", True), (b"", False)):
         frame = with_length(token)
         frames.add(frame, kafkaproto.explain_request(frame), by_client=by_client)
     frames.add_request(MetadataRequest(), version=12, correlation_id=2)
-    tshark = Tshark(tmp_path, frames.capture())
+    tshark = Tshark(tmp_path, frames.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []
     summaries = tshark.run("-Y", "kafkaproto", "-T", "fields", "-e", "_ws.col.Info").splitlines()
     assert [summary.strip() for summary in summaries] == [

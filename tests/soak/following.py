@@ -61,7 +61,7 @@ def time_failovers(version: str, rounds: int, rng: random.Random) -> list[float]
     durations = []
     with (
         running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster,
-        join_mock(cluster, "broker", version, 1, {}) as broker,
+        join_mock(cluster, "broker", version, node_id=1, server_properties={}) as broker,
     ):
         for _ in range(rounds):
             durations.append(time_until_followed(broker, change_leader(cluster)))
@@ -74,7 +74,7 @@ def time_restarts(version: str, rounds: int, directory: Path) -> list[float]:
     """Restart a mock on the same directory and port in each round, and return the broker's delays in seconds."""
     listen = f"127.0.0.1:{free_port()}"
     with running(data_dir=directory, listen=listen) as mock:
-        broker = join_mock(mock, "broker", version, 1, {}).start()
+        broker = join_mock(mock, "broker", version, node_id=1, server_properties={}).start()
     durations = []
     try:
         for _ in range(rounds):

@@ -28,6 +28,7 @@ MAX_LATENCY_S = 10.0
 """The limit for a valid client. It is generous, since other tests may load the machine."""
 MAX_STALL_S = 3.0
 PLAINTEXT_REQUEST = bytes.fromhex("00000014 005e 0000 00000001 0004 74657374 00 0000270600")
+"""An UnregisterController frame, sent where the mock expects TLS."""
 
 
 def build_client_hello() -> bytes:

@@ -27,7 +27,7 @@ IDS_PER_WRITER = 6
 MIN_KILL_DELAY_S = 0.02
 MAX_KILL_DELAY_S = 0.4
 
-SELF = 3000
+MOCK_NODE_ID = 3000
 UNREGISTERED = None
 
 OPTIONS = (
@@ -86,9 +86,9 @@ class Writer(threading.Thread):
             self.error = repr(error)
 
     def _change(self, client: Client) -> None:
-        code = make_random_change(client, self._expected, self._rng)
-        if code:
-            self.error = f"error code {code}"
+        error_code = make_random_change(client, self._expected, self._rng)
+        if error_code:
+            self.error = f"error code {error_code}"
             raise ConnectionError
         self.acknowledged += 1
 
@@ -100,11 +100,11 @@ def make_random_change(client: Client, expected: dict[int, ExpectedPort], rng: r
     delete = state.acknowledged is not UNREGISTERED and rng.random() < 0.3
     port = UNREGISTERED if delete else rng.randrange(1, 65536)
     state.pending.append(port)
-    code = client.retire(controller_id) if delete else client.register(controller_id, port or 0)
-    if not code:
+    error_code = client.retire(controller_id) if delete else client.register(controller_id, port or 0)
+    if not error_code:
         state.acknowledged = port
         state.pending = []
-    return code
+    return error_code
 
 
 def verify_and_settle(ports: dict[int, int], expected: dict[int, ExpectedPort]) -> None:
@@ -114,20 +114,20 @@ def verify_and_settle(ports: dict[int, int], expected: dict[int, ExpectedPort]) 
         assert port in state.possible, f"controller {controller_id} has {port}, which is none of {state.possible}"
         state.acknowledged = port
         state.pending = []
-    assert set(ports) - set(expected) == {SELF}
+    assert set(ports) - set(expected) == {MOCK_NODE_ID}
 
 
 def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
     """Kill and restart a mock ``rounds`` times. Raises ``AssertionError`` if a change is lost."""
     rng = random.Random(seed)
     expected = {100 + number: ExpectedPort() for number in range(WRITERS * IDS_PER_WRITER)}
-    parts = [dict(list(expected.items())[start::WRITERS]) for start in range(WRITERS)]
+    writer_shares = [dict(list(expected.items())[start::WRITERS]) for start in range(WRITERS)]
     tally = Tally()
     for _ in range(rounds):
         with MockProcess("--data-dir", str(directory), *OPTIONS) as mock:
             with Client(mock.port) as client:
                 verify_and_settle(client.list_controller_ports(), expected)
-            writers = [Writer(mock.port, part, rng.randrange(2**32)) for part in parts]
+            writers = [Writer(mock.port, share, rng.randrange(2**32)) for share in writer_shares]
             for writer in writers:
                 writer.start()
             time.sleep(rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
@@ -140,12 +140,12 @@ def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
             mock.process.wait()
 
         # Check the files before the next start modifies them.
-        loaded = load(MetadataDirectory.of(directory))
-        if loaded.dropped is not None:
+        metadata = load(MetadataDirectory.of(directory))
+        if metadata.dropped is not None:
             tally.torn_logs += 1
-        verify_and_settle(
-            {key: registration.endpoints[0].port for key, registration in loaded.image.registrations.items()}, expected
-        )
+        registrations = metadata.image.registrations
+        stored_ports = {node_id: registration.endpoints[0].port for node_id, registration in registrations.items()}
+        verify_and_settle(stored_ports, expected)
         tally.rounds += 1
     with MockProcess("--data-dir", str(directory), *OPTIONS) as mock, Client(mock.port) as client:
         verify_and_settle(client.list_controller_ports(), expected)

@@ -25,8 +25,8 @@ from tests.soak.kill import UNREGISTERED, ExpectedPort, make_random_change, veri
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import fingerprint_files
 
-STALE = range(9900, 9930)
-CHANGED = range(100, 140)
+STALE_IDS = range(9900, 9930)
+CHANGED_IDS = range(100, 140)
 """Each is written on its own connection, so that one flush spans several pages."""
 PLACEHOLDER_PORT = 1
 """The port of a controller from ``--register``, and of every other node in a copied directory."""
@@ -44,12 +44,12 @@ class Workload:
     def new(cls, rng: random.Random) -> Workload:
         """Create the workload for an empty directory. Its stale registrations are pending until the mock is up."""
         options = MockOptions(
-            register=[f"{node_id}=4.0" for node_id in STALE],
+            register=[f"{node_id}=4.0" for node_id in STALE_IDS],
             metadata_log_segment_bytes=rng.choice([1500, 20_000]),
             metadata_max_retention_bytes=20_000,
         )
-        expected = {node_id: ExpectedPort() for node_id in CHANGED}
-        expected |= {node_id: ExpectedPort(pending=[PLACEHOLDER_PORT]) for node_id in STALE}
+        expected = {node_id: ExpectedPort() for node_id in CHANGED_IDS}
+        expected |= {node_id: ExpectedPort(pending=[PLACEHOLDER_PORT]) for node_id in STALE_IDS}
         return cls(rng, options, expected)
 
     def for_copy(self, directory: Path) -> Workload:
@@ -77,12 +77,12 @@ class Workload:
 
     def run_once(self, options: MockOptions) -> None:
         """Start a mock, change every controller, take a snapshot, and recover from a failed commit."""
-        with running(**options) as controller, ThreadPoolExecutor(len(CHANGED)) as pool:
+        with running(**options) as controller, ThreadPoolExecutor(len(CHANGED_IDS)) as pool:
             verify_and_settle(read_ports(controller), self.expected)
-            list(pool.map(partial(self._change, controller.port), CHANGED))
+            list(pool.map(partial(self._change, controller.port), CHANGED_IDS))
             controller.snapshot()
             controller.fail_commits()
-            self._change(controller.port, self.rng.choice(CHANGED))
+            self._change(controller.port, self.rng.choice(CHANGED_IDS))
 
     def _change(self, port: int, controller_id: int) -> None:
         """Change a controller, and retry until a change is acknowledged."""
@@ -109,7 +109,7 @@ class Workload:
 
 def read_ports(controller: MockController) -> dict[int, int]:
     """Return the port of each registered controller."""
-    return {key: record.end_points[0].port for key, record in controller.registrations.items()}
+    return {node_id: record.end_points[0].port for node_id, record in controller.registrations.items()}
 
 
 def check_every_crash_point(

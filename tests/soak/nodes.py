@@ -28,12 +28,12 @@ from tests.unit.command.process import MockProcess
 
 RELEASES = ("4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
 FIRST_WITH_SHARE_GROUPS = FIRST_WITH_AUTO_JOIN = "4.2"
-TOPICS = 1000
-PARTITIONS = 10
+TOPIC_COUNT = 1000
+PARTITIONS_PER_TOPIC = 10
 MAX_SHARE_OF_REAL = 0.5
 # Positions in /proc/PID/stat, counted after the command name.
-USER_TIME = 11
-SYSTEM_TIME = 12
+USER_TIME_INDEX = 11
+SYSTEM_TIME_INDEX = 12
 
 Figures = Mapping[str, float]
 
@@ -61,52 +61,55 @@ def measure_broker_lifecycle(version: str, leader: Leader, warnings: set[str]) -
     """A broker starts, is used by all kinds of clients, and stops."""
     with JoiningNode(version, "broker", find_quorum(leader.bootstrap)) as broker:
         with BrokerClients(version, broker.bootstrap) as clients:
-            used = time_call(lambda: use_broker(clients, broker.node_id, share=version >= FIRST_WITH_SHARE_GROUPS))
-        stopped = time_call(broker.stop)
+            use_s = time_call(lambda: use_broker(clients, broker.node_id, share=version >= FIRST_WITH_SHARE_GROUPS))
+        stop_s = time_call(broker.stop)
         warnings |= collect_log_warnings(broker)
-    return {"broker unfenced": broker.ready_after_s, "clients served": used, "broker stopped": stopped}
+    return {"broker unfenced": broker.ready_after_s, "clients served": use_s, "broker stopped": stop_s}
 
 
 def measure_controller_join(version: str, leader: Leader, warnings: set[str]) -> Figures:
     """A controller joins the voters automatically. The quorum then loses its majority and regains it."""
-    join = {"controller.quorum.auto.join.enable": "true"}
-    with JoiningNode(version, "controller", find_quorum(leader.bootstrap), 3001, properties=join) as node:
-        waited = time_call(
+    auto_join = {"controller.quorum.auto.join.enable": "true"}
+    with JoiningNode(version, "controller", find_quorum(leader.bootstrap), node_id=3001, properties=auto_join) as node:
+        wait_s = time_call(
             lambda: wait_until(lambda: node.node_id in read_committed_voters(node), f"{node} is a voter")
         )
-        joined = node.ready_after_s + waited
+        join_s = node.ready_after_s + wait_s
         warnings |= collect_log_warnings(node)
         node.kill()
         leader_address = node.quorum.active
-        resigned = time_call(lambda: wait_until(lambda: not leads_quorum(*leader_address), "the leader resigns"))
+        resign_s = time_call(lambda: wait_until(lambda: not leads_quorum(*leader_address), "the leader resigns"))
         node.restart()
         addresses = leader_address, (node.host, node.port)
-        waited = time_call(
+        wait_s = time_call(
             lambda: wait_until(lambda: any(leads_quorum(*address) for address in addresses), "one of them leads")
         )
         # A graceful stop would wait for a majority again.
         node.kill()
     return {
-        "controller is a voter": joined,
-        "it dies, leader resigns": resigned,
-        "it is back, one leads": node.ready_after_s + waited,
+        "controller is a voter": join_s,
+        "it dies, leader resigns": resign_s,
+        "it is back, one leads": node.ready_after_s + wait_s,
     }
 
 
 def measure_failover(version: str, leader: Leader, warnings: set[str]) -> Figures:
     """Of two brokers with a replica each, the one that leads is killed."""
     quorum = find_quorum(leader.bootstrap)
-    with JoiningNode(version, "broker", quorum, 1) as first, JoiningNode(version, "broker", quorum, 2) as second:
+    with (
+        JoiningNode(version, "broker", quorum, node_id=1) as first,
+        JoiningNode(version, "broker", quorum, node_id=2) as second,
+    ):
         with BrokerClients(version, second.bootstrap) as clients:
             clients.ask("create", "t", "1,2")
             clients.ask("produce", "t", "before")
             first.kill()
-            waited = time_call(lambda: clients.ask("produce", "t", "after"))
+            wait_s = time_call(lambda: clients.ask("produce", "t", "after"))
             assert clients.ask("consume", "t", 2) == ["before", "after"]
         # Its warnings about the dead broker vary between runs.
         warnings |= {line for line in collect_log_warnings(second) if not re.search("Fetch|NetworkClient", line)}
         second.stop()
-    return {"writes go on": waited}
+    return {"writes go on": wait_s}
 
 
 def measure_many_topics(version: str, leader: Leader, warnings: set[str]) -> Figures:
@@ -115,7 +118,7 @@ def measure_many_topics(version: str, leader: Leader, warnings: set[str]) -> Fig
     broker.heap_mb = 1024
     with broker:
         with BrokerClients(version, broker.bootstrap) as clients:
-            clients.ask("create-many", "t", TOPICS, PARTITIONS)
+            clients.ask("create-many", "t", TOPIC_COUNT, PARTITIONS_PER_TOPIC)
         broker.terminate()
         wait_until(lambda: "to SHUTTING_DOWN" in broker.log(), f"the controller lets {broker} go")
         warnings |= collect_log_warnings(broker)
@@ -130,7 +133,7 @@ def read_resource_usage(pid: int) -> Figures:
     stat_fields = process.joinpath("stat").read_text().rpartition(")")[2].split()
     peak = re.search(r"VmHWM:\s+(\d+) kB", process.joinpath("status").read_text())
     assert peak is not None
-    processor_s = (int(stat_fields[USER_TIME]) + int(stat_fields[SYSTEM_TIME])) / os.sysconf("SC_CLK_TCK")
+    processor_s = (int(stat_fields[USER_TIME_INDEX]) + int(stat_fields[SYSTEM_TIME_INDEX])) / os.sysconf("SC_CLK_TCK")
     return {"processor time": processor_s, "memory (MB)": int(peak[1]) / 1024}
 
 
@@ -144,13 +147,14 @@ def time_call(action: Callable[[], object]) -> float:
 def read_committed_voters(node: JoiningNode) -> set[int]:
     """Return the voter ids, or none while the leader has uncommitted records, which may add a voter."""
     request = DescribeQuorumRequest(topics=[TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])])
-    response = send_request(node.quorum.active, request, 2, DescribeQuorumResponse)
+    response = send_request(node.quorum.active, request, version=2, answer=DescribeQuorumResponse)
     partition = response.topics[0].partitions[0]
     end_offsets = {voter.replica_id: voter.log_end_offset for voter in partition.current_voters}
     return set(end_offsets) if end_offsets.get(partition.leader_id) == partition.high_watermark else set()
 
 
 Scenario = Callable[[str, Leader, set[str]], Figures]
+"""Runs nodes of a version under a leader, adds their log warnings to the set, and returns its measurements."""
 
 
 def compare(version: str, scenario: Scenario, rounds: int) -> dict[str, tuple[float, float]]:

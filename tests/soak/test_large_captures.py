@@ -2,10 +2,12 @@
 
 import subprocess
 import sys
+from typing import NamedTuple
 
 import pytest
 
 from tests.bench.traffic import (
+    Exchange,
     build_batch,
     build_fetch_exchange,
     build_heartbeat_exchange,
@@ -24,25 +26,32 @@ sys.exit(main(["explain", "-"]))
 """
 
 
+class Traffic(NamedTuple):
+    """The exchanges to repeat, and how many connections share them."""
+
+    exchanges: list[Exchange]
+    connection_count: int = 8
+
+
 def drop_response(exchange):
-    request, _, version = exchange
-    return request, None, version
+    return exchange._replace(response=None)
 
 
-# Each function returns the exchanges to repeat, and the number of connections.
+# Functions, so that the large batches are not built during collection.
 SHAPES = {
-    "50 MB responses": lambda: ([build_fetch_exchange(build_batch(5, 10**5) * 100)], 1),
-    "acks=0": lambda: ([build_produce_exchange(build_batch(500), acks=0)], 8),
-    "one direction": lambda: ([drop_response(build_produce_exchange(build_batch(500)))], 8),
-    "one stalled connection": lambda: (
-        [drop_response(build_heartbeat_exchange()), build_fetch_exchange(build_batch(500))],
-        2,
+    "50 MB responses": lambda: Traffic(
+        [build_fetch_exchange(build_batch(records=5, size=10**5) * 100)], connection_count=1
+    ),
+    "acks=0": lambda: Traffic([build_produce_exchange(build_batch(records=500), acks=0)]),
+    "one direction": lambda: Traffic([drop_response(build_produce_exchange(build_batch(records=500)))]),
+    "one stalled connection": lambda: Traffic(
+        [drop_response(build_heartbeat_exchange()), build_fetch_exchange(build_batch(records=500))], connection_count=2
     ),
 }
 if ROUNDS > 1:
     SHAPES |= {
-        "mixed": lambda: (build_mixed_exchanges(), 8),
-        "many connections": lambda: ([build_fetch_exchange(build_batch(30))], 10**6),
+        "mixed": lambda: Traffic(build_mixed_exchanges()),
+        "many connections": lambda: Traffic([build_fetch_exchange(build_batch(records=30))], connection_count=10**6),
     }
 
 
@@ -53,8 +62,8 @@ def test_memory_is_bounded(shape, tmp_path):
         with subprocess.Popen(
             [sys.executable, "-c", EXPLAIN_WITH_MEMORY_LIMIT], stdin=subprocess.PIPE, stdout=output
         ) as process:
-            requests = write_capture(process.stdin, 600 * 10**6, exchanges, connections)
+            request_count = write_capture(process.stdin, 600 * 10**6, exchanges, connections)
         assert process.returncode == 0
         output.seek(0)
         explained_requests = sum("→" in line and "not captured" not in line for line in output)
-    assert explained_requests == requests
+    assert explained_requests == request_count

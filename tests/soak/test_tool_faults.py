@@ -4,6 +4,8 @@ The short form injects faults only at writes and the first DescribeQuorum. KAFKA
 """
 
 import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from importlib import import_module
 
 import pytest
@@ -16,22 +18,25 @@ from mockcontroller.failure_points.report import Outcome
 from tests.unit.client.broker_registration import register_broker
 from tests.unit.tools.in_process import run
 
-LONG = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
-WRITES = (
+IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
+WRITE_APIS = (
     "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
     "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials",
 )  # fmt: skip
 SHORT_FAULTS = ",".join(
-    f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in (*WRITES, "DescribeQuorum#1")
+    f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in (*WRITE_APIS, "DescribeQuorum#1")
 )
-CLUSTER = {
+BROKER_ID = 7
+UNKNOWN_ID = 8
+STALE_ID = 9
+CLUSTER_OPTIONS = {
     "nodes": "1=4.4,2=4.4,3=4.4",
-    "register": ["9=4.4"],
+    "register": [f"{STALE_ID}=4.4"],
     "topic": ["t"],
     "controller_quorum_fetch_timeout_ms": 20,
 }
 STOCK = {"nodes": "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"}
-ABSENT_VOTER = {"voters": [1, 2, 3, 9]}
+ABSENT_VOTER = {"voters": [1, 2, 3, STALE_ID]}
 OBSERVER = {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4", "voters": [1, 2, 3]}
 CONTROLLER = "--bootstrap-controller"
 BROKER = "--bootstrap-server"
@@ -39,25 +44,51 @@ ALL_ROUTES = (CONTROLLER, BROKER)
 OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
 REREGISTER = "cluster decommission-controller {at} --reregister --id {target}"
 REMOVE_VOTER = "metadata-quorum {at} remove-controller -i 9 -d {target}"
-ADD_AND_DELETE = "configs {at} --alter --user a --add-config %s;configs {at} --alter --user {target} --delete-config %s"
 AT_4_0 = {"metadata_version": "4.0"}
 
-# Commands (only the last one has the target), valid target, invalid target, routes, cluster options.
-COMMANDS = [
-    ("cluster unregister {at} --id {target}", 7, 8, ALL_ROUTES, {}),
-    ("cluster unregister-controller {at} --id {target}", 9, 8, ALL_ROUTES, {}),
-    ("cluster decommission-controller {at} --id {target}", 9, 8, ALL_ROUTES, AT_4_0),
-    (REREGISTER, 9, 3, [CONTROLLER], STOCK),
-    ("cluster decommission-controller {at} --reregister -i {target}", 9, 8, [CONTROLLER], {}),
-    (REMOVE_VOTER, "{directory}", OTHER_DIRECTORY, ALL_ROUTES, ABSENT_VOTER),
-    (f"{REMOVE_VOTER} --unregister", "{directory}", OTHER_DIRECTORY, ALL_ROUTES, ABSENT_VOTER),
-    ("metadata-quorum {at} add-controller", 4, 3, ALL_ROUTES, OBSERVER),
-    ("features {at} upgrade --release-version {target}", 4.4, 3.9, ALL_ROUTES, AT_4_0),
-    ("features {at} downgrade --feature transaction.version={target}", 1, 9, ALL_ROUTES, {}),
-    ("features {at} disable --feature {target}", "group.version", "metadata.version", ALL_ROUTES, {}),
-    ("configs {at} --alter --topic {target} --add-config retention.ms=1", "t", "nosuch", ALL_ROUTES, {}),
-    (ADD_AND_DELETE % ("producer_byte_rate=1", "producer_byte_rate"), "a", "b", [BROKER], {}),
-    (ADD_AND_DELETE % ("SCRAM-SHA-256=[password=x]", "SCRAM-SHA-256"), "a", "b", [BROKER], {}),
+
+@dataclass
+class Scenario:
+    """Semicolon-separated commands, with a valid and an invalid value for the ``{target}`` of the last one.
+
+    ``{at}`` stands for the connection options. ``options`` extend CLUSTER_OPTIONS.
+    """
+
+    commands: str
+    valid: object
+    invalid: object
+    routes: Sequence[str] = ALL_ROUTES
+    options: Mapping[str, object] = field(default_factory=dict)
+
+
+def build_user_scenario(config_name, value):
+    """Add a config to user a, and then delete it from that user or from one that lacks it."""
+    add = f"configs {{at}} --alter --user a --add-config {config_name}={value}"
+    delete = f"configs {{at}} --alter --user {{target}} --delete-config {config_name}"
+    return Scenario(f"{add};{delete}", valid="a", invalid="b", routes=[BROKER])
+
+
+SCENARIOS = [
+    Scenario("cluster unregister {at} --id {target}", valid=BROKER_ID, invalid=UNKNOWN_ID),
+    Scenario("cluster unregister-controller {at} --id {target}", valid=STALE_ID, invalid=UNKNOWN_ID),
+    Scenario("cluster decommission-controller {at} --id {target}", valid=STALE_ID, invalid=UNKNOWN_ID, options=AT_4_0),
+    # Node 3 is a voter, so it can be neither decommissioned nor added.
+    Scenario(REREGISTER, valid=STALE_ID, invalid=3, routes=[CONTROLLER], options=STOCK),
+    Scenario(
+        "cluster decommission-controller {at} --reregister -i {target}",
+        valid=STALE_ID,
+        invalid=UNKNOWN_ID,
+        routes=[CONTROLLER],
+    ),
+    Scenario(REMOVE_VOTER, valid="{directory}", invalid=OTHER_DIRECTORY, options=ABSENT_VOTER),
+    Scenario(f"{REMOVE_VOTER} --unregister", valid="{directory}", invalid=OTHER_DIRECTORY, options=ABSENT_VOTER),
+    Scenario("metadata-quorum {at} add-controller", valid=4, invalid=3, options=OBSERVER),
+    Scenario("features {at} upgrade --release-version {target}", valid=4.4, invalid=3.9, options=AT_4_0),
+    Scenario("features {at} downgrade --feature transaction.version={target}", valid=1, invalid=9),
+    Scenario("features {at} disable --feature {target}", valid="group.version", invalid="metadata.version"),
+    Scenario("configs {at} --alter --topic {target} --add-config retention.ms=1", valid="t", invalid="nosuch"),
+    build_user_scenario("producer_byte_rate", value="1"),
+    build_user_scenario("SCRAM-SHA-256", value="[password=x]"),
 ]
 
 
@@ -75,13 +106,13 @@ def run_commands(commands, mock, route, target, directory):
     """Prepare what the semicolon-separated commands need, and yield each one's exit code, stdout and stderr."""
     settings = "retry.backoff.ms=5\n"
     if "cluster unregister " in commands:
-        register_broker(mock, 7)
+        register_broker(mock, BROKER_ID)
     if "add-controller" in commands:
         (directory / "meta.properties").write_text(f"directory.id={read_directory_id(mock, target)}")
         settings += f"node.id={target}\nprocess.roles=controller\nlog.dirs={directory}\n"
         settings += f"controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://{mock.node(target).bootstrap}"
     if target == "{directory}":
-        target = read_directory_id(mock, 9)
+        target = read_directory_id(mock, STALE_ID)
     (directory / "settings").write_text(settings)
     address = mock.bootstrap if route == CONTROLLER else mock.bootstrap_server
     connection = f"{route} {address} --command-config {directory / 'settings'}"
@@ -93,10 +124,10 @@ def run_commands(commands, mock, route, target, directory):
 
 def list_cases():
     cases = []
-    for commands, valid_target, invalid_target, routes, options in COMMANDS:
-        for route in routes:
-            cases.append((commands, valid_target, True, route, options))
-            cases.append((commands, invalid_target, False, route, options))
+    for scenario in SCENARIOS:
+        for route in scenario.routes:
+            for target, is_valid in ((scenario.valid, True), (scenario.invalid, False)):
+                cases.append(pytest.param(scenario.commands, target, is_valid, route, scenario.options))
     return cases
 
 
@@ -107,16 +138,16 @@ def test_command_never_reports_a_false_success(tmp_path, commands, target, valid
         assert all(setup_code == 0 for setup_code, _, _ in setup), setup
         assert code == (0 if valid else 1), out + err
 
-    options = CLUSTER | options
+    options = CLUSTER_OPTIONS | options
     if route == BROKER:
         options["broker_listen"] = "127.0.0.1:0"
     # The tools redirect stdout, so they can't share the process.
-    report = every_fault(client, jobs=1, faults=DEFAULT_FAULTS if LONG else SHORT_FAULTS, **options)
+    report = every_fault(client, jobs=1, faults=DEFAULT_FAULTS if IS_LONG_RUN else SHORT_FAULTS, **options)
     print(f"\n{len(report.results)} cases, {len(report.wrong)} with an unknown outcome")
     # A broker does not show controller registrations.
-    unreadable = valid and route == BROKER and ("unregister-controller" in commands or "--unregister" in commands)
+    is_unverifiable = valid and route == BROKER and ("unregister-controller" in commands or "--unregister" in commands)
     for result in report.wrong:
-        assert unreadable, (result.name, result.outcome, result.difference, result.output)
+        assert is_unverifiable, (result.name, result.outcome, result.difference, result.output)
         assert result.outcome is Outcome.FALSE_FAILURE
         assert "the outcome is unknown" in result.output
 
@@ -125,9 +156,9 @@ def test_command_never_reports_a_false_success(tmp_path, commands, target, valid
 @pytest.mark.parametrize("skip", range(4))
 def test_reregister_survives_faults_at_fetches(tmp_path, fault, skip):
     """every-fault does not cover these, because it treats fetches as polling."""
-    with running_cluster(**CLUSTER | STOCK) as mock:
+    with running_cluster(**CLUSTER_OPTIONS | STOCK) as mock:
         injected = mock.fault(f"Fetch {fault} skip={skip}")
-        [(code, _, err)] = run_commands(REREGISTER, mock, CONTROLLER, target=9, directory=tmp_path)
+        [(code, _, err)] = run_commands(REREGISTER, mock, CONTROLLER, target=STALE_ID, directory=tmp_path)
         assert code == 0, err
         assert injected.hits == 1, err
-        assert mock.registrations[9].features[-1].name == "__decommissioned_controller"
+        assert mock.registrations[STALE_ID].features[-1].name == "__decommissioned_controller"

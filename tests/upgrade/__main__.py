@@ -13,7 +13,9 @@ from .runner import list_checks, read_attempts, run_checks
 
 
 def parse_arguments():
-    parser = argparse.ArgumentParser(description=__doc__, epilog=f"names: {', '.join(list_checks(0, 1))}")
+    """Parse the options, and add ``names``, the checks that match the patterns."""
+    example_names = ", ".join(list_checks(seed=0, random_count=1))
+    parser = argparse.ArgumentParser(description=__doc__, epilog=f"names: {example_names}")
     parser.add_argument("patterns", nargs="*", default=["*"], metavar="NAME", help="names or glob patterns")
     parser.add_argument("--resume", action="store_true", help="keep the seed and the results; skip what has passed")
     parser.add_argument("--jobs", type=int, default=1, help="how many clusters run at a time (default: 1)")
@@ -25,7 +27,7 @@ def parse_arguments():
         parser.error("--resume keeps the seed of the earlier run, so it cannot be combined with --seed")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
-    names = list_checks(0, options.random)
+    names = list_checks(seed=0, random_count=options.random)
     for pattern in options.patterns:
         if not any(fnmatch(name, pattern) for name in names):
             parser.error(f"no name matches {pattern}")
@@ -33,8 +35,8 @@ def parse_arguments():
     return options
 
 
-def choose_seed(options):
-    """The seed is kept beside the results of its random clusters, and replaced only together with them."""
+def load_or_replace_seed(options):
+    """Return the stored seed, or store a new one and delete the results of the old one's random clusters."""
     path = options.output / "seed"
     repeats_random = not options.resume and any(name.startswith("random-") for name in options.names)
     if path.exists() and not repeats_random:
@@ -48,10 +50,12 @@ def choose_seed(options):
 
 
 def summarize(histories, seed):
+    """Format the table rows and the totals, given each check's attempts."""
     rows = [attempts[-1]["row"] for attempts in histories if attempts[-1]["row"]]
-    passed = sum(attempts[-1]["passed"] for attempts in histories)
-    passed_first = sum(attempts[0]["passed"] for attempts in histories)
-    return "\n".join([*rows, f"{passed} of {len(histories)} passed, {passed_first} at the first attempt (seed {seed})"])
+    passed_count = sum(attempts[-1]["passed"] for attempts in histories)
+    first_try_count = sum(attempts[0]["passed"] for attempts in histories)
+    totals = f"{passed_count} of {len(histories)} passed, {first_try_count} at the first attempt (seed {seed})"
+    return "\n".join([*rows, totals])
 
 
 def has_passed(directory):
@@ -59,8 +63,9 @@ def has_passed(directory):
 
 
 def main():
+    """Run the selected checks, write the summary, and return the exit code."""
     options = parse_arguments()
-    seed = choose_seed(options)
+    seed = load_or_replace_seed(options)
     print(f"seed {seed}", flush=True)
     directories = [options.output.resolve() / name for name in options.names]
     if not options.resume:

@@ -41,7 +41,7 @@ class CaseTable(dict):
 
 
 def format_row(name, description, goal, report, observer):
-    """The last two columns count the stops of nodes, and those with an announced outage."""
+    """Format a case's row. The last two columns count the stops of nodes, and those with an announced outage."""
     cells = [f"`{name}`", description, goal, report["outcome"], len(report["plan"])]
     cells += [observer.stops, observer.stops_with_outage]
     return f"| {' | '.join(map(str, cells))} |"

@@ -135,7 +135,7 @@ def stale_observer(cluster):
     """4.2 at 4.0-IV3, dynamic, a stopped 4.0 observer"""
     cluster.boot("4.2", dynamic=True, level="4.0")
     cluster.start(cluster.add(2, "4.0", CONTROLLER))
-    eventually(lambda: 2 in cluster.read().loaded.image.registrations, "it is registered")
+    eventually(lambda: 2 in cluster.read_metadata().loaded.image.registrations, "it is registered")
     cluster.destroy(2)
     cluster.wait_until_down(2)
 
@@ -218,7 +218,7 @@ def small_segments(cluster):
     for name in ("a", "b", "c", "-d"):
         cluster.topics.create(name, {"segment.bytes": "10000"})
     cluster.topics.create("-e", {"segment.bytes": "10000", "message.timestamp.difference.max.ms": "86400000"})
-    cluster.alter("--entity-type brokers --entity-default", "log.segment.bytes=20000")
+    cluster.alter_configs("--entity-type brokers --entity-default", "log.segment.bytes=20000")
 
 
 @case("4.1")
@@ -257,7 +257,7 @@ def min_isr_dynamic(cluster):
     """4.4 at 4.0-IV3; min.insync.replicas is 3 (dynamic) over 2 (static), and 1 on the controller"""
     cluster.boot("4.4", (CONTROLLER, BROKER), dynamic=True, level="4.0", settings={2: {MIN_ISR: "2"}})
     cluster.topics.create("orders")
-    cluster.alter("--broker 2", f"{MIN_ISR}=3")
+    cluster.alter_configs("--broker 2", f"{MIN_ISR}=3")
     eventually(lambda: cluster.topics.read_config("orders", MIN_ISR) == {2: "3"}, "the broker applies it")
 
 
@@ -379,5 +379,7 @@ def static_stand_in(cluster):
 def _replace_registration(cluster, node):
     cluster.register(STALE_ID, "3.7")
     cluster.start(node)
-    eventually(lambda: len(cluster.read().loaded.image.registrations[STALE_ID].features) > 1, "it has registered")
+    eventually(
+        lambda: len(cluster.read_metadata().loaded.image.registrations[STALE_ID].features) > 1, "it has registered"
+    )
     cluster.destroy(STALE_ID)

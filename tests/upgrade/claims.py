@@ -18,26 +18,27 @@ from .node import BOOTSTRAP_SERVERS, CONTROLLER, STALE_ID, VOTERS
 from .planner import check_with_binaries, explain
 from .polling import eventually
 
-_VALIDATOR = "org.apache.kafka.common.security.oauthbearer.{}OAuthBearerValidatorCallbackHandler"
+_VALIDATOR = "org.apache.kafka.common.security.oauthbearer.{package}OAuthBearerValidatorCallbackHandler"
 
 
 def _get_previous_release(release):
     return REGISTERING_RELEASES[REGISTERING_RELEASES.index(release) - 1]
 
 
-def _check_fatal(cluster, release, logged, *, binaries_know=True):
+def _check_fatal(cluster, release, log_text, *, binaries_detect_it=True):
     """Check that the reports predict a failed start on this release, and that the node fails with this log text."""
     causes = {obstacle["cause"] for obstacle in explain(cluster, release)["obstacles"]}
     assert causes & {"config", "level-floor"}
-    if binaries_know:
+    if binaries_detect_it:
         status, _ = check_with_binaries(cluster, release)
         assert status == "failed"
     with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
-    assert logged in cluster.nodes[1].log()
+    assert log_text in cluster.nodes[1].log()
 
 
 def check_bound(name, cluster):
+    """A value below a config's new minimum prevents the start on the release that introduced it."""
     rule = BOUNDS[name]
     value = str(-1 if rule.replacement else rule.lowest - 1)
     old_release = _get_previous_release(rule.release)
@@ -50,13 +51,15 @@ def check_bound(name, cluster):
 
 
 def check_empty_entry(name, cluster):
+    """A trailing comma in a list config prevents the start on 4.2."""
     cluster.boot("4.1")
     cluster.restart(1, changes={name: f"{cluster.nodes[1].settings[name]},"})
     _check_fatal(cluster, "4.2", f"'{name}' values must not be empty")
 
 
 def check_wildcard_voter(cluster):
-    """Below 3.7-IV0 the controller does not register, which it could not do at that address."""
+    """A voter at 0.0.0.0 prevents the start on 3.8."""
+    # Below 3.7-IV0 the controller does not register, which it could not do at that address.
     (node,) = cluster.define("3.7", [CONTROLLER], level="3.6")
     node.settings[VOTERS] = f"1@0.0.0.0:{node.port}"
     cluster.start_all()
@@ -64,11 +67,13 @@ def check_wildcard_voter(cluster):
 
 
 def check_inter_broker_listener(cluster):
+    """Using the controller listener between brokers prevents the start on 4.0."""
     cluster.boot("3.9", [CONTROLLER], settings={1: {"inter.broker.listener.name": cluster.listener}})
     _check_fatal(cluster, "4.0", "inter.broker.listener.name")
 
 
 def check_old_record(cluster):
+    """A log that still has the record of 3.3-IV2 prevents the start on 4.0."""
     cluster.boot("3.9", level="3.3-IV2")
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
     _check_fatal(cluster, "4.0", "featureLevel=6")
@@ -87,32 +92,32 @@ def check_missing_metadata_version(cluster):
     assert "the log has no metadata.version" in report["notChecked"][0]
 
 
-def check_oauth(release, package, logged, cluster, *, allow_url=True):
+def check_oauth(release, package, log_text, cluster, *, allow_url=True):
     """An OAuth listener that works on the previous release prevents the start on this one."""
-    keys = cluster.directory / "jwks.json"
-    keys.write_text('{"keys": []}')
+    jwks_file = cluster.directory / "jwks.json"
+    jwks_file.write_text('{"keys": []}')
     prefix = "listener.name.oauth.oauthbearer."
     cluster.boot(_get_previous_release(release))
     node = cluster.nodes[1]
     if allow_url:
-        node.jvm_options = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys.as_uri()}"]
+        node.jvm_options = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={jwks_file.as_uri()}"]
     settings = {
         "listeners": f"{node.settings['listeners']},OAUTH://{node.host}:0",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,CLIENT:PLAINTEXT,OAUTH:SASL_PLAINTEXT",
         "sasl.enabled.mechanisms": "OAUTHBEARER",
-        f"{prefix}sasl.jaas.config": format_jaas_config("oauthbearer.OAuthBearer", ""),
-        f"{prefix}sasl.server.callback.handler.class": _VALIDATOR.format(package),
-        changes.JWKS_URL: keys.as_uri(),
+        f"{prefix}sasl.jaas.config": format_jaas_config("oauthbearer.OAuthBearer", options=""),
+        f"{prefix}sasl.server.callback.handler.class": _VALIDATOR.format(package=package),
+        changes.JWKS_URL: jwks_file.as_uri(),
     }
     cluster.restart(1, changes=settings)
     if allow_url:
         # The expected claims are checked only when the listener starts.
-        _check_fatal(cluster, release, logged, binaries_know=bool(package))
+        _check_fatal(cluster, release, log_text, binaries_detect_it=bool(package))
         return
-    assert any(logged in warning for warning in explain(cluster, release)["warnings"])
+    assert any(log_text in warning for warning in explain(cluster, release)["warnings"])
     with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
-    assert logged in node.log()
+    assert log_text in node.log()
 
 
 def check_static_voter_edit(cluster):
@@ -129,27 +134,27 @@ def _run_quorum_tool(cluster, arguments):
 
 
 def _read_directory_ids(cluster):
-    return {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read().quorum.voters}
+    return {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read_metadata().quorum.voters}
 
 
 def check_dynamic_quorum_pages(release, cluster):
     """Follow the pages changed-disk, scaling-up, scaling-down and lost-majority."""
     cluster.boot(release, [CONTROLLER] * 3, dynamic=True)
     node = cluster.nodes[cluster.follower_id()]
-    remove = f"remove-controller --controller-id {node.node_id} --controller-directory-id="
-    old_disk = _read_directory_ids(cluster)[node.node_id]
+    remove_command = f"remove-controller --controller-id {node.node_id} --controller-directory-id="
+    old_directory_id = _read_directory_ids(cluster)[node.node_id]
     node.kill()
     shutil.rmtree(node.data_folder)
-    assert _run_quorum_tool(cluster, remove + old_disk).returncode == 0
-    assert "VOTER_NOT_FOUND" in _run_quorum_tool(cluster, remove + old_disk).stderr
+    assert _run_quorum_tool(cluster, remove_command + old_directory_id).returncode == 0
+    assert "VOTER_NOT_FOUND" in _run_quorum_tool(cluster, remove_command + old_directory_id).stderr
 
     node.storage_options = ["--no-initial-controllers"]
     node.format_data()
-    add = f"--command-config {node.properties_file} add-controller"
-    assert "REQUEST_TIMED_OUT" in _run_quorum_tool(cluster, add).stderr
+    add_command = f"--command-config {node.properties_file} add-controller"
+    assert "REQUEST_TIMED_OUT" in _run_quorum_tool(cluster, add_command).stderr
     cluster.start(node)
-    eventually(lambda: _run_quorum_tool(cluster, add).returncode == 0, "it has caught up, and is added")
-    assert _read_directory_ids(cluster)[node.node_id] != old_disk
+    eventually(lambda: _run_quorum_tool(cluster, add_command).returncode == 0, "it has caught up, and is added")
+    assert _read_directory_ids(cluster)[node.node_id] != old_directory_id
 
     for node_id in (2, 3):
         cluster.nodes[node_id].kill()
@@ -159,17 +164,18 @@ def check_dynamic_quorum_pages(release, cluster):
 
 
 def check_static_to_dynamic_page(release, cluster):
+    """A static quorum can remove a voter only on a release that can make it dynamic."""
     cluster.boot(release, [CONTROLLER] * 3)
-    remove = "remove-controller --controller-id 3 --controller-directory-id="
+    remove_command = "remove-controller --controller-id 3 --controller-directory-id="
     cluster.wait_for_voters()
     cluster.run_at_controllers("kafka-features", "upgrade --feature kraft.version=1")
     if not is_since(release, changes.KRAFT_VERSION_UPGRADE):
-        assert "UNSUPPORTED_VERSION" in _run_quorum_tool(cluster, remove + "AAAAAAAAAAAAAAAAAAAAAQ").stderr
+        assert "UNSUPPORTED_VERSION" in _run_quorum_tool(cluster, remove_command + "AAAAAAAAAAAAAAAAAAAAAQ").stderr
         return
     endpoints = ",".join(node.endpoint for node in cluster.nodes.values())
     for node_id in cluster.nodes:
         cluster.restart(node_id, changes={VOTERS: None, BOOTSTRAP_SERVERS: endpoints})
-    assert _run_quorum_tool(cluster, remove + _read_directory_ids(cluster)[3]).returncode == 0
+    assert _run_quorum_tool(cluster, remove_command + _read_directory_ids(cluster)[3]).returncode == 0
 
 
 CLAIMS = {

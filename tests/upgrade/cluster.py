@@ -91,14 +91,15 @@ class Cluster(ExitStack):
         self.start_all()
 
     def start_all(self):
+        """Start all nodes, and wait until the controllers have registered."""
         self.start(*self.nodes.values())
 
         def has_registered():
-            image = self.read().loaded.image
+            image = self.read_metadata().loaded.image
             level = image.features.metadata_version
             if level and level < _FIRST_REGISTERING_LEVEL:
                 return True
-            return all(node.node_id in image.registrations for node in self.running(CONTROLLER))
+            return all(node.node_id in image.registrations for node in self.list_running(CONTROLLER))
 
         eventually(has_registered, "the controllers have registered")
 
@@ -106,7 +107,7 @@ class Cluster(ExitStack):
         for node in nodes:
             node.prepare()
         for node in nodes:
-            self.note(f"start node {node.node_id} with {node.release}")
+            self.log(f"start node {node.node_id} with {node.release}")
             node.launch()
         for node in nodes:
             node.wait_until_ready()
@@ -128,23 +129,24 @@ class Cluster(ExitStack):
             node.storage_options[-2:] = ["--no-initial-controllers"]
         self.start(node)
 
-    def running(self, role):
+    def list_running(self, role):
         return [node for node in self.nodes.values() if node.alive and role in node.roles]
 
     @property
     def controllers(self):
-        return ",".join(node.bootstrap for node in self.running(CONTROLLER))
+        return ",".join(node.bootstrap for node in self.list_running(CONTROLLER))
 
     @property
     def brokers(self):
-        return ",".join(node.broker_address for node in self.running(BROKER))
+        return ",".join(node.broker_address for node in self.list_running(BROKER))
 
     @property
     def mappings(self):
         """The options by which a command reaches the nodes' host names."""
         return [f"--connect-to={advertised}={local}" for advertised, local in self.network.connect_to.items()]
 
-    def read(self):
+    def read_metadata(self):
+        """Read the cluster's metadata and quorum from the running controllers."""
         config = replace(self.controller_config, connect_to=self.network.connect_to)
         return read_cluster(self.controllers, config=config)
 
@@ -167,7 +169,7 @@ class Cluster(ExitStack):
 
     def find_quorum(self):
         """The quorum as described by a node that considers itself the leader, or ``None``."""
-        for node in self.running(CONTROLLER):
+        for node in self.list_running(CONTROLLER):
             with suppress(ClientError):
                 return self._call(node, read_quorum)
         return None
@@ -183,18 +185,19 @@ class Cluster(ExitStack):
         leader = self.nodes[self.leader_id()]
         return self._call(leader, lambda connection, deadline: connection.request(request, response_type, deadline))
 
-    def level(self, feature):
-        image = self.read().loaded.image
+    def read_level(self, feature):
+        """Read a feature's finalized level."""
+        image = self.read_metadata().loaded.image
         return image.quorum.kraft_version if feature == "kraft.version" else image.features.get(feature, 0)
 
     def read_partitions(self):
         """The only partition of each topic."""
-        topics = self.read().loaded.image.topics
+        topics = self.read_metadata().loaded.image.topics
         return {name: topics.partitions(topic_id)[0] for topic_id, name in topics.items()}
 
     def wait_until_down(self, *node_ids):
         def is_down():
-            live = self.read()
+            live = self.read_metadata()
             brokers = live.loaded.image.brokers
             unfenced = [node_id for node_id in node_ids if node_id in brokers and not brokers[node_id].fenced]
             return not unfenced and not any(map(live.runs, node_ids))
@@ -203,7 +206,7 @@ class Cluster(ExitStack):
 
     def wait_until_in_sync(self):
         def is_in_sync():
-            brokers = {node.node_id for node in self.running(BROKER)}
+            brokers = {node.node_id for node in self.list_running(BROKER)}
             partitions = self.read_partitions().values()
             return all(brokers & set(partition.replicas) <= set(partition.isr) for partition in partitions)
 
@@ -255,14 +258,14 @@ class Cluster(ExitStack):
         path.write_text(dumps(properties))
         return str(path)
 
-    def note(self, text):
+    def log(self, text):
         with (self.directory / "commands.log").open("a") as log:
             print(time.strftime("%T"), text, file=log)
 
-    def shell(self, command):
+    def run_shell(self, command):
         """Run a command line as an operator would paste it."""
         path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-        self.note(f"$ {command}")
+        self.log(f"$ {command}")
         result = subprocess.run(
             ["sh", "-c", command],
             env=os.environ | {"PATH": path},
@@ -271,20 +274,20 @@ class Cluster(ExitStack):
             timeout=_COMMAND_TIMEOUT_S,
             check=False,
         )
-        self.note(f"exit code {result.returncode}\n{result.stdout}{result.stderr}")
+        self.log(f"exit code {result.returncode}\n{result.stdout}{result.stderr}")
         return result
 
     def run_at_brokers(self, tool, arguments):
         connection = shlex.join(["--bootstrap-server", self.brokers, *self.broker_credentials])
-        return self.shell(f"{tool} {connection} {arguments}")
+        return self.run_shell(f"{tool} {connection} {arguments}")
 
     def run_at_controllers(self, tool, arguments):
         connection = shlex.join(["--bootstrap-controller", self.controllers, *self.mappings])
-        return self.shell(f"{tool} {connection} {arguments}")
+        return self.run_shell(f"{tool} {connection} {arguments}")
 
     def run_features(self, arguments):
         return self.run_at_brokers("kafka-features", arguments)
 
-    def alter(self, entity, configs):
+    def alter_configs(self, entity, configs):
         result = self.run_at_brokers("kafka-configs", f"--alter {entity} --add-config {configs}")
         assert result.returncode == 0, result.stderr

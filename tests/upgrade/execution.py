@@ -24,6 +24,7 @@ class Executor:
         self.observer = observer
 
     def execute_plan(self, report):
+        """Execute each step, and check that only the announced outages occur."""
         actions = {
             "command": self._run_command,
             "restart": self._restart_nodes,
@@ -34,7 +35,7 @@ class Executor:
         for step in report["plan"]:
             assert step["done"], step
             assert step["kind"] in actions, step
-            self._cluster.note(f"step: {step['about']}")
+            self._cluster.log(f"step: {step['about']}")
             actions[step["kind"]](step)
             time.sleep(step["pauseSeconds"])
             # After a restart this would be a wait that the plan does not have. The next stop checks the same.
@@ -53,8 +54,8 @@ class Executor:
 
     def _run_command(self, step):
         if step["dryRun"] is not None:
-            eventually(lambda: self._cluster.shell(step["dryRun"]).returncode == 0, "the dry run succeeds")
-        result = self._cluster.shell(step["command"])
+            eventually(lambda: self._cluster.run_shell(step["dryRun"]).returncode == 0, "the dry run succeeds")
+        result = self._cluster.run_shell(step["command"])
         assert result.returncode == 0, result.stdout + result.stderr
         if step["feature"] == "metadata.version" and step["to"] > step["from"]:
             self._check_downgrade(step)
@@ -82,27 +83,27 @@ class Executor:
 
     def _run_ok_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
-            result = self._cluster.shell(command)
+            result = self._cluster.run_shell(command)
             assert result.returncode == PASSED, result.stdout + result.stderr
             return
         # The command can never pass, so it cannot tell when the previous node is back. An operator would look.
         assert step["safe"] is False, step
         self._cluster.wait_until_caught_up()
         self._cluster.wait_until_in_sync()
-        assert self._cluster.shell(f"{command} --wait 0").returncode == BLOCKED
+        assert self._cluster.run_shell(f"{command} --wait 0").returncode == BLOCKED
 
     def _stop(self, node, outages):
-        self._cluster.note(f"stop node {node.node_id}")
+        self._cluster.log(f"stop node {node.node_id}")
         node.stop()
         self.observer.check_stopped(node.node_id, outages)
 
     def _start(self, restarts):
         nodes = [self._apply_changes(restart) for restart in restarts]
-        snapshots = [node.find_snapshot_offset() for node in nodes]
+        snapshot_offsets = [node.find_snapshot_offset() for node in nodes]
         self._cluster.start(*nodes)
-        for restart, node, earlier in zip(restarts, nodes, snapshots, strict=True):
+        for restart, node, previous_offset in zip(restarts, nodes, snapshot_offsets, strict=True):
             if restart["waitForSnapshot"]:
-                node.wait_for_snapshot(earlier)
+                node.wait_for_snapshot(previous_offset)
 
     def _apply_changes(self, restart):
         node = self._cluster.nodes[restart["nodeId"]]
@@ -121,16 +122,16 @@ class Executor:
         repair = step["repair"]
         node = cluster.nodes[repair["nodeId"]]
         for instruction in step["instructions"]:
-            result = cluster.shell(f"cd {shlex.quote(str(node.folder))} && {instruction}")
+            result = cluster.run_shell(f"cd {shlex.quote(str(node.folder))} && {instruction}")
             assert result.returncode == 0, result.stdout + result.stderr
-        voters = {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read().quorum.voters}
+        voters = {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read_metadata().quorum.voters}
         assert voters[node.node_id] == repair["newDirectoryId"]
 
     def _reassign(self, step):
         cluster = self._cluster
         reassignment = step["reassignment"]
-        present = self.observer.replicas
-        targets = {topic: _replace_replicas(present[topic], reassignment) for topic in reassignment["topics"]}
+        current_replicas = self.observer.replicas
+        targets = {topic: _replace_replicas(current_replicas[topic], reassignment) for topic in reassignment["topics"]}
         topics = [
             ReassignableTopic(name=topic, partitions=[ReassignablePartition(partition_index=0, replicas=replicas)])
             for topic, replicas in targets.items()

@@ -15,6 +15,7 @@ _LOG_REQUESTS = "-Dorg.slf4j.simpleLogger.log.kafka.request.logger=debug"
 
 
 def check_fallback_writes_nothing(release, cluster):
+    """Check that neither an accepted nor a rejected validation changes the controller's log."""
     # Without no-op records, an idle cluster's log does not grow.
     cluster.settings["metadata.max.idle.interval.ms"] = "0"
     level = "3.7" if is_since(release, "3.8") else "3.3-IV0"
@@ -43,18 +44,18 @@ def _list_updates(controller):
 
 def _check_log_is_unchanged(cluster, controller, target, outcome):
     log = _read_log(controller)
-    earlier = len(_list_updates(controller))
+    earlier_count = len(_list_updates(controller))
 
     # Map the controller to a closed port, so that the planner can only use the broker.
     mappings = cluster.network.connect_to
-    published = mappings[controller.endpoint]
+    real_address = mappings[controller.endpoint]
     mappings[controller.endpoint] = f"127.0.0.1:{cluster.network.reserve_port()}"
     report = request_report(cluster, "check", "--bootstrap-server", cluster.brokers, "--release-version", target)
-    mappings[controller.endpoint] = published
+    mappings[controller.endpoint] = real_address
 
     assert report["outcome"] == outcome, report
     assert report["complete"] is False, report
-    (update,) = eventually(lambda: _list_updates(controller)[earlier:], "the controller logs the update")
+    (update,) = eventually(lambda: _list_updates(controller)[earlier_count:], "the controller logs the update")
     assert '"validateOnly":true' in update
     assert _read_log(controller) == log
 

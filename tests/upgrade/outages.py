@@ -40,7 +40,7 @@ class OutageObserver:
 
     def check_present(self, outages):
         """Check that exactly the announced outages exist before the plan starts."""
-        if self._cluster.level("metadata.version") >= _NO_OP_LEVEL:
+        if self._cluster.read_level("metadata.version") >= _NO_OP_LEVEL:
             assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
         self._check_topics("before the first step", list_topics(outages), excused=set())
 
@@ -81,7 +81,7 @@ class OutageObserver:
         if announced:
             written = poll(lambda: announced & traffic.list_written_after(start), _CONFIRMATION_S)
             assert not written, f"false alarm {when}: {sorted(written)} accept writes"
-        self._cluster.note(f"{when}: available {sorted(expected)}, unavailable {sorted(announced)}")
+        self._cluster.log(f"{when}: available {sorted(expected)}, unavailable {sorted(announced)}")
 
     def _commits_within(self, timeout_s):
         """Watch the high watermark, since a leader that has lost its majority still claims to lead for a while."""

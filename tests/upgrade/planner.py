@@ -15,7 +15,7 @@ def run_planner(cluster, command, *options):
     arguments = list(options)
     if _SOURCES.isdisjoint(options):
         arguments += ["--bootstrap-controller", cluster.controllers]
-    return cluster.shell(f"{command} {shlex.join([*arguments, *cluster.mappings, *cluster.credentials])}")
+    return cluster.run_shell(f"{command} {shlex.join([*arguments, *cluster.mappings, *cluster.credentials])}")
 
 
 def request_report(cluster, subcommand, *options):

@@ -53,6 +53,7 @@ class Layout:
 
 
 def draw_layout(rng):
+    """Draw a cluster that can be upgraded, and a later release as its target."""
     roles = _draw_roles(rng)
     dynamic = rng.random() < 0.5
     sources = [release for release in REGISTERING_RELEASES[:-1] if not dynamic or is_since(release, "3.9")]
@@ -63,7 +64,17 @@ def draw_layout(rng):
     damage = _draw_damage(rng, roles)
     topics = {f"topic-{number}": _draw_topic(rng, roles, damage) for number in range(rng.randint(2, 5))}
     default_min_isr = rng.choice((1, 1, 2))
-    return Layout(roles, release, target, dynamic, convert, upgraded, damage, default_min_isr, topics)
+    return Layout(
+        roles=roles,
+        release=release,
+        target=target,
+        dynamic=dynamic,
+        convert=convert,
+        upgraded=upgraded,
+        damage=damage,
+        default_min_isr=default_min_isr,
+        topics=topics,
+    )
 
 
 def _list_ids(roles, role):
@@ -103,7 +114,8 @@ def _draw_topic(rng, roles, damage):
             return replicas, rng.choice([None, *range(1, len(replicas) + 1)])
 
 
-def build(cluster, layout):
+def build_cluster(cluster, layout):
+    """Start the layout's nodes, create its topics, apply its damage, and set the planner's options."""
     cluster.settings[MIN_ISR] = str(layout.default_min_isr)
     cluster.boot(layout.release, layout.roles, dynamic=layout.dynamic, level=layout.release)
     for topic, (replicas, min_isr) in layout.topics.items():
@@ -130,8 +142,8 @@ def build(cluster, layout):
 
 def _run(name, layout, cluster):
     goal = f"{layout.target}, dynamic" if layout.convert else layout.target
-    cluster.note(f"{layout.describe()}; target {goal}")
-    build(cluster, layout)
+    cluster.log(f"{layout.describe()}; target {goal}")
+    build_cluster(cluster, layout)
     # A static quorum counts a gone voter until the others have restarted without it.
     gone_voters = set(layout.list_damaged(Damage.GONE)).intersection(_list_ids(layout.roles, CONTROLLER))
     report, observer = upgrade(cluster, layout.target, avoidable_outage=bool(gone_voters) and not layout.dynamic)

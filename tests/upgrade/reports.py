@@ -95,7 +95,7 @@ def check_changed_ports(cluster):
         node.launch()
     for node in nodes:
         node.wait_for_log("Awaiting socket connections")
-    assert poll(cluster.find_quorum, 10) is None
+    assert poll(cluster.find_quorum, timeout_s=10) is None
     assert request_report(cluster, "check")["outcome"] == "blocked"
 
     for node in nodes:

@@ -47,6 +47,7 @@ def _unwind_on_sigterm():
 
 
 def _attempt(task):
+    """Run a check in a new attempt directory, store its result, and return a status line."""
     parent, seed, random_count = task
     check = list_checks(seed, random_count)[parent.name]
     directory = parent / f"attempt-{len(read_attempts(parent)) + 1:02}"
@@ -61,4 +62,5 @@ def _attempt(task):
         result = {"passed": False, "row": None}
     result["seconds"] = round(time.monotonic() - started)
     (directory / "result.json").write_text(json.dumps(result))
-    return f"{'passed' if result['passed'] else 'failed'} {directory} ({result['seconds']} s)"
+    status = "passed" if result["passed"] else "failed"
+    return f"{status} {directory} ({result['seconds']} s)"

@@ -88,6 +88,7 @@ def strimzi(cluster):
 def replicas_on_a_gone_broker(cluster):
     """3.9, three combined nodes, a gone broker with an only copy, six replica layouts"""
     cluster.boot("3.9", (COMBINED, COMBINED, COMBINED, BROKER))
+    # Each topic's replicas and min.insync.replicas.
     layouts = {
         "single": ([2], 1),
         "needs-all": ([1, 2, 3], 3),
@@ -189,15 +190,15 @@ def snapshot_on_the_leader_only(cluster):
     )
     _start_with_leader_1(cluster)
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
-    raised_by = cluster.find_quorum().high_watermark
-    eventually(lambda: leader.find_snapshot_offset() > raised_by, "the leader has a snapshot of the new level")
+    upgrade_offset = cluster.find_quorum().high_watermark
+    eventually(lambda: leader.find_snapshot_offset() > upgrade_offset, "the leader has a snapshot of the new level")
     assert not standby.find_snapshot_offset()
     report = request_plan(cluster, "4.4")
     assert not report["complete"]
     assert any("snapshots" in text for text in report["notChecked"])
     # The operator follows that advice.
     cluster.restart(2, changes={SNAPSHOT_BYTES: "1024"})
-    standby.wait_for_snapshot(raised_by)
+    standby.wait_for_snapshot(upgrade_offset)
     cluster.wait_until_caught_up()
 
 
@@ -228,14 +229,14 @@ def rollback(cluster):
     assert "--unsafe" not in json.dumps(report["plan"])
     with under_load(cluster) as executor:
         executor.execute_plan(report)
-        assert cluster.level("metadata.version") == 20
+        assert cluster.read_level("metadata.version") == 20
 
         # The old binaries may only start once every node has a snapshot at the lower level.
         assert _warns_of_snapshots(cluster)
-        downgraded_by = cluster.find_quorum().high_watermark
+        downgrade_offset = cluster.find_quorum().high_watermark
         executor.restart_each_node(properties={SNAPSHOT_BYTES: "1024"})
         for node in cluster.nodes.values():
-            node.wait_for_snapshot(downgraded_by)
+            node.wait_for_snapshot(downgrade_offset)
         assert not _warns_of_snapshots(cluster)
         executor.restart_each_node("3.8", {SNAPSHOT_BYTES: None})
     return format_row("rollback", rollback.__doc__, "3.8", report, executor.observer)

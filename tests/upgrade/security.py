@@ -18,7 +18,7 @@ _SCRAM = "SCRAM-SHA-256"
 def allow(cluster, user, *arguments):
     """Add ACLs with Kafka's own tool."""
     connection = ["--bootstrap-server", cluster.brokers, *cluster.broker_credentials]
-    broker = cluster.running(BROKER)[0]
+    broker = cluster.list_running(BROKER)[0]
     result = broker.tools.acls(*connection, "--add", "--allow-principal", f"User:{user}", *arguments)
     assert result.returncode == 0, result.stdout + result.stderr
 

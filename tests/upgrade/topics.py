@@ -10,7 +10,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 from .node import BROKER
 from .polling import TIMEOUT_S, eventually
 
-_FIRST_RECORDS = 20
+_INITIAL_RECORD_COUNT = 20
 _QUICK_RECOVERY = {
     "reconnect.backoff.max.ms": 500,
     "retry.backoff.max.ms": 300,
@@ -19,7 +19,10 @@ _QUICK_RECOVERY = {
 
 
 def _try_to_create(admin, topic):
-    """librdkafka fails a request to a broker that its next metadata omits, as that of a new cluster may."""
+    """Request a topic, and return whether it now exists.
+
+    librdkafka fails a request to a broker that its next metadata omits, as that of a new cluster may.
+    """
     try:
         admin.create_topics([topic])[topic.topic].result()
     except confluent_kafka.KafkaException as failure:
@@ -55,13 +58,13 @@ class Topics:
     def create(self, name, config=(), replicas=None):
         """Create a topic on these brokers, or on all, and produce some records."""
         assert name not in self.acknowledged, "a retried creation would take the existing topic for its own"
-        replicas = replicas or [node.node_id for node in self._cluster.running(BROKER)]
+        replicas = replicas or [node.node_id for node in self._cluster.list_running(BROKER)]
         admin = self.make_admin()
         eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
-        topic = NewTopic(name, 1, replica_assignment=[replicas], config=dict(config))
+        topic = NewTopic(name, num_partitions=1, replica_assignment=[replicas], config=dict(config))
         eventually(lambda: _try_to_create(admin, topic), f"topic {name} exists")
         producer = confluent_kafka.Producer(self.make_client_config())
-        values = [f"record {number}".encode() for number in range(_FIRST_RECORDS)]
+        values = [f"record {number}".encode() for number in range(_INITIAL_RECORD_COUNT)]
         errors = []
         for value in values:
             producer.produce(name, value, on_delivery=lambda error, _: errors.append(error))
@@ -78,7 +81,7 @@ class Topics:
         """The value that each running broker applies, by id."""
         admin = self.make_admin()
         values = {}
-        for node in self._cluster.running(BROKER):
+        for node in self._cluster.list_running(BROKER):
             (future,) = admin.describe_configs([ConfigResource("topic", topic)], broker=node.node_id).values()
             values[node.node_id] = future.result()[name].value
         return values
@@ -89,9 +92,9 @@ class Topics:
         consumer = confluent_kafka.Consumer({**self.make_client_config(), "group.id": "g", "enable.auto.commit": False})
         deadline = time.monotonic() + TIMEOUT_S
         try:
-            consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0) for topic in missing])
+            consumer.assign([confluent_kafka.TopicPartition(topic, partition=0, offset=0) for topic in missing])
             while any(missing.values()) and time.monotonic() < deadline:
-                for message in consumer.consume(10_000, 0.2):
+                for message in consumer.consume(num_messages=10_000, timeout=0.2):
                     if message.error() is None:
                         missing[message.topic()].discard(message.value())
         finally:

@@ -20,7 +20,7 @@ DYNAMIC_QUORUM = "--dynamic-quorum"
 
 
 def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False):
-    """Return the report of ``kafka-upgrade plan``, and the observer with its counts.
+    """Plan and execute an upgrade. Returns the report of ``kafka-upgrade plan``, and the observer with its counts.
 
     ``causes`` are the kinds of blockers that ``explain-upgrade`` must find, and ``omitted`` the features that the plan
     must leave out. Unless ``avoidable_outage`` is set, no step may be unsafe.
@@ -36,7 +36,7 @@ def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False)
         levels[KRAFT] = 1 if is_dynamic else 0
     with under_load(cluster) as executor:
         executor.execute_plan(report)
-        eventually(lambda: {name: cluster.level(name) for name in levels} == levels, f"the levels are {levels}")
+        eventually(lambda: {name: cluster.read_level(name) for name in levels} == levels, f"the levels are {levels}")
     _check_nothing_remains(cluster, target)
     return report, executor.observer
 
@@ -61,13 +61,14 @@ def under_load(cluster):
 
 def _check_prediction(cluster, target, causes):
     """Compare ``explain-upgrade`` with Kafka's dry run."""
-    if any(is_since(node.release, "4.1") for node in cluster.running(CONTROLLER)):
+    if any(is_since(node.release, "4.1") for node in cluster.list_running(CONTROLLER)):
         cluster.wait_for_voters()
     report = explain(cluster, target, *cluster.options)
     if causes is not None:
         assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
     dry_run = cluster.run_features(f"upgrade --release-version {target} --dry-run")
     assert bool(dry_run.returncode) == report["blocked"], dry_run.stdout + dry_run.stderr
+    # Kafka names a blocking node as in "Controller 3 only supports versions 1-19".
     blocking_ids = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", dry_run.stdout)
     assert set(map(int, blocking_ids)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
     for row in report["nodes"]:
@@ -77,20 +78,20 @@ def _check_prediction(cluster, target, causes):
             assert row["release"] == node.release, row
 
 
-def _check_binaries_agree(cluster, target, planned):
+def _check_binaries_agree(cluster, target, plan_report):
     """``--kafka-home`` raises no alarm, and leaves nothing unchecked, where the planner's own rules do not."""
     status, report = check_with_binaries(cluster, target, *cluster.options)
-    cluster.note(f"--kafka-home: {status}")
-    if {"config", "level-floor"}.isdisjoint(obstacle["cause"] for obstacle in planned["obstacles"]):
+    cluster.log(f"--kafka-home: {status}")
+    if {"config", "level-floor"}.isdisjoint(obstacle["cause"] for obstacle in plan_report["obstacles"]):
         assert status != "failed", report["blockers"]
-        assert report["complete"] == planned["complete"], report["notChecked"]
+        assert report["complete"] == plan_report["complete"], report["notChecked"]
 
 
 def _check_nothing_remains(cluster, target):
-    after = request_plan(cluster, target)
-    assert after["blocked"] is False, after
-    assert after["plan"] == [], after
-    assert after["outages"] == [], after
+    report = request_plan(cluster, target)
+    assert report["blocked"] is False, report
+    assert report["plan"] == [], report
+    assert report["outages"] == [], report
     if target == "4.4":
-        assert {node["nodeId"] for node in after["nodes"]} == cluster.nodes.keys()
-        assert "decommissioned" not in {node["state"] for node in after["nodes"]}
+        assert {node["nodeId"] for node in report["nodes"]} == cluster.nodes.keys()
+        assert "decommissioned" not in {node["state"] for node in report["nodes"]}

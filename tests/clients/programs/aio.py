@@ -24,14 +24,14 @@ def with_admin(operation: Callable[[AIOKafkaAdminClient], Awaitable[object]]) ->
         admin = AIOKafkaAdminClient(**settings)
         await admin.start()
         try:
-            check(await operation(admin))
+            raise_for_errors(await operation(admin))
         finally:
             await admin.close()
 
     return lambda: asyncio.run(call())
 
 
-def check(result: Any) -> None:
+def raise_for_errors(result: Any) -> None:
     """Raise for error codes, which aiokafka only returns in its responses."""
     responses = result if isinstance(result, list) else [result]
     for response in responses:
@@ -50,7 +50,7 @@ def build_resources(configs: dict[str, str] | None = None) -> list[ConfigResourc
 
 run(
     topics=with_admin(lambda admin: admin.list_topics()),
-    create=with_admin(lambda admin: admin.create_topics([NewTopic(TOPIC, 1, 1)])),
+    create=with_admin(lambda admin: admin.create_topics([NewTopic(TOPIC, num_partitions=1, replication_factor=1)])),
     cluster=with_admin(lambda admin: admin.describe_cluster()),
     configs=with_admin(lambda admin: admin.describe_configs(build_resources())),
     alter=with_admin(lambda admin: admin.alter_configs(build_resources(dict([CONFIG])))),

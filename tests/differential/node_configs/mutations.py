@@ -53,7 +53,9 @@ def _set_list_config(rng, configs):
 
 def _override_for_listener(rng, configs):
     key = rng.choice([key for key in _list_keys() if key.name.startswith(("ssl.", "sasl.", "max.connection"))])
-    configs[f"listener.name.{_draw_listener_name(rng, configs).lower()}.{key.name}"] = _draw_value(rng, key)
+    value = _draw_value(rng, key)
+    listener = _draw_listener_name(rng, configs).lower()
+    configs[f"listener.name.{listener}.{key.name}"] = value
 
 
 def _draw_value(rng, key):
@@ -61,6 +63,7 @@ def _draw_value(rng, key):
     if rng.random() < 0.05:
         return rng.choice(["", f" {default} ", default.swapcase(), "many"])
     if key.type in (ConfigType.INT, ConfigType.LONG, ConfigType.SHORT):
+        # Usually within a factor of 100 of the default, otherwise of any magnitude or near zero.
         scaled = int(int(default or 1000) * 10 ** rng.uniform(-2, 2))
         return str(rng.choice([scaled, scaled, scaled, int(2 ** rng.uniform(0, 33)), rng.randint(-2, 2)]))
     if key.type is ConfigType.DOUBLE:
@@ -104,8 +107,10 @@ def _remove_config(rng, configs):
 
 
 def _draw_listener_name(rng, configs):
-    listed = re.findall(r"([\w-]+)://", configs.get("listeners", ""))
-    return rng.choice([*listed, *listed, *configs.get("controller.listener.names", "").split(","), "EXTRA", "SSL"])
+    listener_names = re.findall(r"([\w-]+)://", configs.get("listeners", ""))
+    return rng.choice(
+        [*listener_names, *listener_names, *configs.get("controller.listener.names", "").split(","), "EXTRA", "SSL"]
+    )
 
 
 def _edit_entry(rng, configs, names, pattern, replacement):
@@ -148,11 +153,12 @@ def _name_a_listener(rng, configs):
 
 
 def _rename_listener(rng, configs):
-    old = _draw_listener_name(rng, configs)
-    new = rng.choice(["PLAINTEXT", "SSL", "Internal", "controller", "OTHER", "A.B"])
+    old_name = _draw_listener_name(rng, configs)
+    new_name = rng.choice(["PLAINTEXT", "SSL", "Internal", "controller", "OTHER", "A.B"])
     for name in _TOPOLOGY_CONFIGS:
-        if name in configs and old:
-            configs[name] = re.sub(rf"(?<![\w:-]){re.escape(old)}(?![\w-])", new, configs[name])
+        if name in configs and old_name:
+            # Match whole names only, and not the protocol after the colon in NAME:PROTOCOL.
+            configs[name] = re.sub(rf"(?<![\w:-]){re.escape(old_name)}(?![\w-])", new_name, configs[name])
 
 
 def _set_inter_broker_protocol(rng, configs):

@@ -3,14 +3,15 @@
 BROKER = "broker"
 CONTROLLER = "controller"
 COMBINED = "broker,controller"
-_PROVIDER = "org.apache.kafka.common.config.provider."
+_PROVIDER_PACKAGE = "org.apache.kafka.common.config.provider."
 
 
 def draw_config(rng):
+    """Draw a node's roles, id and kind of deployment, and return its configs. Nodes 0 to 2 are the voters."""
     roles = rng.choice([BROKER, CONTROLLER, COMBINED])
     node_id = rng.randint(3, 9) if roles == BROKER else rng.randint(0, 2)
-    shape = rng.choice([_build_strimzi, _build_bitnami, _build_apache_image, _build_confluent_image])
-    return {"process.roles": roles, "node.id": str(node_id), **shape(rng, roles, node_id)}
+    build_configs = rng.choice([_build_strimzi, _build_bitnami, _build_apache_image, _build_confluent_image])
+    return {"process.roles": roles, "node.id": str(node_id), **build_configs(rng, roles, node_id)}
 
 
 def _join_for_roles(roles, *, broker=(), controller=()):
@@ -23,22 +24,22 @@ def _join_for_roles(roles, *, broker=(), controller=()):
     return ",".join(listeners)
 
 
-def _draw_quorum_config(rng, host, port, *, may_be_dynamic=True):
+def _draw_quorum_config(rng, host_template, port, *, may_be_dynamic=True):
+    addresses = [f"{host_template.format(voter_id)}:{port}" for voter_id in range(3)]
     if may_be_dynamic and rng.random() < 0.25:
-        return {
-            "controller.quorum.bootstrap.servers": ",".join(f"{host.format(voter_id)}:{port}" for voter_id in range(3))
-        }
-    return {"controller.quorum.voters": ",".join(f"{voter_id}@{host.format(voter_id)}:{port}" for voter_id in range(3))}
+        return {"controller.quorum.bootstrap.servers": ",".join(addresses)}
+    voters = [f"{voter_id}@{address}" for voter_id, address in enumerate(addresses)]
+    return {"controller.quorum.voters": ",".join(voters)}
 
 
 def _build_strimzi(rng, roles, node_id):
-    host = "my-cluster-pool-{}.my-cluster-kafka-brokers.kafka.svc"
-    node_host = host.format(node_id)
+    host_template = "my-cluster-pool-{}.my-cluster-kafka-brokers.kafka.svc"
+    node_host = host_template.format(node_id)
     ports = {"REPLICATION-9091": 9091, "PLAIN-9092": 9092, "TLS-9093": 9093}
     configs = {
         "broker.id": str(node_id),
         "controller.listener.names": "CONTROLPLANE-9090",
-        **_draw_quorum_config(rng, host, 9090, may_be_dynamic=False),
+        **_draw_quorum_config(rng, host_template, port=9090, may_be_dynamic=False),
         "listeners": _join_for_roles(
             roles,
             controller=["CONTROLPLANE-9090://0.0.0.0:9090"],
@@ -55,8 +56,8 @@ def _build_strimzi(rng, roles, node_id):
         "sasl.enabled.mechanisms": "",
         "ssl.endpoint.identification.algorithm": "HTTPS",
         "config.providers": "strimzienv,strimzifile",
-        "config.providers.strimzienv.class": f"{_PROVIDER}EnvVarConfigProvider",
-        "config.providers.strimzifile.class": f"{_PROVIDER}FileConfigProvider",
+        "config.providers.strimzienv.class": f"{_PROVIDER_PACKAGE}EnvVarConfigProvider",
+        "config.providers.strimzifile.class": f"{_PROVIDER_PACKAGE}FileConfigProvider",
         "default.replication.factor": "3",
         "min.insync.replicas": "2",
     }
@@ -71,10 +72,10 @@ def _build_strimzi(rng, roles, node_id):
 
 
 def _build_bitnami(rng, roles, node_id):
-    host = "kafka-controller-{}.kafka-controller-headless.default.svc.cluster.local"
+    host_template = "kafka-controller-{}.kafka-controller-headless.default.svc.cluster.local"
     configs = {
         "controller.listener.names": "CONTROLLER",
-        **_draw_quorum_config(rng, host, 9093),
+        **_draw_quorum_config(rng, host_template, port=9093),
         "listeners": _join_for_roles(
             roles, controller=["CONTROLLER://:9093"], broker=["CLIENT://:9092", "INTERNAL://:9094"]
         ),
@@ -91,7 +92,7 @@ def _build_bitnami(rng, roles, node_id):
         "num.io.threads": "8",
     }
     if BROKER in roles:
-        node_host = host.format(node_id)
+        node_host = host_template.format(node_id)
         configs["advertised.listeners"] = f"CLIENT://{node_host}:9092,INTERNAL://{node_host}:9094"
     return configs
 
@@ -99,7 +100,7 @@ def _build_bitnami(rng, roles, node_id):
 def _build_apache_image(rng, roles, node_id):
     configs = {
         "controller.listener.names": "CONTROLLER",
-        **_draw_quorum_config(rng, "kafka-{}", 9093),
+        **_draw_quorum_config(rng, "kafka-{}", port=9093),
         "listeners": _join_for_roles(roles, controller=["CONTROLLER://:9093"], broker=["PLAINTEXT://:9092"]),
         "log.dirs": "/tmp/kraft-combined-logs",
         "offsets.topic.replication.factor": "1",
@@ -118,7 +119,7 @@ def _build_confluent_image(rng, roles, node_id):
     clients = [f"PLAINTEXT://{node_host}:29092", "PLAINTEXT_HOST://0.0.0.0:9092"]
     configs = {
         "controller.listener.names": "CONTROLLER",
-        **_draw_quorum_config(rng, "broker-{}", 29093),
+        **_draw_quorum_config(rng, "broker-{}", port=29093),
         "listeners": _join_for_roles(roles, controller=[f"CONTROLLER://{node_host}:29093"], broker=clients),
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
         "log.dirs": "/var/lib/kafka/data",
