@@ -139,6 +139,7 @@ def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]
 
     # A value may be a prefix of another, so the longest is hidden first.
     for secret in sorted(secrets, key=len, reverse=True):
+        # Only whole words are hidden, since a short value may also be part of an unrelated word.
         text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", HIDDEN, text)
     return text
 

@@ -64,13 +64,14 @@ async def open_connection(
     the other, and the errors of `Connection.handshake`.
     """
     if not isinstance(config.tls, ClientContext):
-        return await _open_once(connect, address, config, make, deadline)
+        return await _open_once(connect, address, config, make_connection=make, deadline=deadline)
 
     rejections = []
     for context in config.tls.list_candidates(address):
+        key_config = amend_config(config, tls=context)
         try:
             # An attempt includes ApiVersions, because TLS 1.3 delivers the rejection after the TLS handshake.
-            connection = await _open_once(connect, address, amend_config(config, tls=context), make, deadline)
+            connection = await _open_once(connect, address, key_config, make_connection=make, deadline=deadline)
         except KeyRejectedError as error:
             # Only an alert leads to the next key: a lost connection must not change the client's principal.
             rejections.append(error)
@@ -81,11 +82,16 @@ async def open_connection(
 
 
 async def _open_once(
-    connect: Connector, address: Address, config: ClientConfig, make: Callable[[trio.abc.Stream], C], deadline: float
+    connect: Connector,
+    address: Address,
+    config: ClientConfig,
+    make_connection: Callable[[trio.abc.Stream], C],
+    deadline: float,
 ) -> C:
+    """Dial and complete the handshake, with only the config's own key."""
     setup_deadline = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
     stream = await _dial(connect, address, config, setup_deadline)
-    connection = make(stream)
+    connection = make_connection(stream)
     try:
         await connection.handshake(deadline)
     except BaseException:

@@ -54,6 +54,7 @@ _SOFTWARE_FIELDS_FIRST_VERSION = 3
 # The first bytes that other protocols send, at the position where Kafka has the response length.
 _OTHER_PROTOCOLS = ((b"HTTP", "HTTP"), (b"SSH-", "SSH"))
 _TLS_PREFIXES = (b"\x15\x03", b"\x16\x03")
+"""The record type, alert or handshake, followed by the major version of TLS."""
 
 _REAUTHENTICATION_FRACTION = 0.85
 """The fraction of the session lifetime after which Kafka's clients reauthenticate at the earliest."""
@@ -116,7 +117,7 @@ class Connection:
 
         if response.error_code:
             await self.aclose()
-            raise AdminError("ApiVersions", response.error_code, None, self.address)
+            raise AdminError("ApiVersions", response.error_code, server_message=None, address=self.address)
         return NodeApiVersions.of(response)
 
     async def _send_api_versions(self, version: int, deadline: float) -> ApiVersionsResponse:
@@ -238,7 +239,9 @@ class Connection:
             request_deadline = trio.current_time() + self._config.request_timeout_ms / 1000
             with trio.fail_at(min(deadline, request_deadline)):
                 response_frame = await self._send_and_receive(request_frame, api)
-            return self._decode(response_frame, api_key, version, correlation_id, api, response_class)
+            return self._decode(
+                response_frame, api_key, version, correlation_id=correlation_id, api=api, response_class=response_class
+            )
         except BaseException as error:
             await self.aclose()
             if isinstance(error, trio.TooSlowError):

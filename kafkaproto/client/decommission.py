@@ -46,6 +46,8 @@ READ_BACK_S = 4.0
 
 _MAX_LEVEL = 2**15 - 1
 """The highest feature level that the int16 field of a registration can hold."""
+_MARKER_RANGE = (1, 1)
+"""The lowest and highest level with which the decommission marker is registered."""
 
 
 def open_registration(old: RegisterControllerRecord, cluster_features: set[str]) -> RegisterControllerRecord:
@@ -59,7 +61,7 @@ def open_registration(old: RegisterControllerRecord, cluster_features: set[str])
 
     # The marker is the last feature, even if it was already among the others.
     ranges.pop(DECOMMISSION_MARKER, None)
-    ranges[DECOMMISSION_MARKER] = (1, 1)
+    ranges[DECOMMISSION_MARKER] = _MARKER_RANGE
 
     return RegisterControllerRecord(
         controller_id=old.controller_id,

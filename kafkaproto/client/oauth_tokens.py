@@ -14,7 +14,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import SplitResult, quote_plus, unquote, urlencode, urlsplit
 
 from kafkaproto.client.sasl_mechanisms import SaslError, TokenCredentials
@@ -40,13 +40,20 @@ _MAX_RESPONSE_BYTES = 1_000_000
 _TOKEN = re.compile(r"[-\w.]+", re.ASCII)
 _EXTENSION_NAME = re.compile(r"[A-Za-z]+")
 _EXTENSION_VALUE = re.compile(r"[\x21-\x7E \t\r\n]+")
+"""Visible ASCII characters and whitespace (RFC 7628)."""
 
 # Kafka's timeouts default to none. A command must end, so here they default to the timeout of an admin call.
 _DEFAULT_TIMEOUT_MS = 60_000
 _DEFAULT_BACKOFF_MS = 100
 _DEFAULT_BACKOFF_MAX_MS = 10_000
 
-_FINAL_STATUSES = frozenset({*range(400, 408), *range(409, 416), 501, 505})
+_FINAL_STATUSES = frozenset(
+    {
+        *range(HTTPStatus.BAD_REQUEST, HTTPStatus.UNSUPPORTED_MEDIA_TYPE + 1),
+        HTTPStatus.NOT_IMPLEMENTED,
+        HTTPStatus.HTTP_VERSION_NOT_SUPPORTED,
+    }
+) - {HTTPStatus.REQUEST_TIMEOUT}
 """The HTTP statuses that Kafka does not retry."""
 
 
@@ -153,6 +160,12 @@ class _TokenFile:
             raise SaslError(f"there is no token: {self.path} is not a text file") from None
 
 
+class _HttpResponse(NamedTuple):
+    status: int
+    phrase: str
+    body: bytes
+
+
 @dataclass(frozen=True, slots=True)
 class _TokenEndpoint:
     """Fetches a token from an HTTP endpoint when called, with retries for up to ``retry_for_s``.
@@ -194,8 +207,8 @@ class _TokenEndpoint:
             time.sleep(wait)
             backoff *= 2
 
-    def _post(self) -> tuple[int, str, bytes]:
-        """Request a token once, and return the response's status, reason phrase and body."""
+    def _post(self) -> _HttpResponse:
+        """Request a token once."""
         from http.client import HTTPConnection, HTTPSConnection
 
         host = self.url.hostname or ""
@@ -224,7 +237,7 @@ class _TokenEndpoint:
             connection.sock.settimeout(read_timeout)
             connection.request("POST", target, urlencode(form), headers)
             with connection.getresponse() as response:
-                return response.status, response.reason, response.read(_MAX_RESPONSE_BYTES)
+                return _HttpResponse(response.status, response.reason, body=response.read(_MAX_RESPONSE_BYTES))
 
 
 def _parse_token(body: bytes, source: str) -> str:

@@ -35,7 +35,7 @@ class ConnectionPool:
         self._bootstrap = bootstrap
         self._address_map = AddressMap.parse(config.connect_to)
         self._connections: dict[Address, Connection] = {}
-        self._connecting: defaultdict[Address, trio.Lock] = defaultdict(trio.Lock)
+        self._connect_locks: defaultdict[Address, trio.Lock] = defaultdict(trio.Lock)
 
     async def aclose(self) -> None:
         """Close all connections. The pool can be used again."""
@@ -76,7 +76,7 @@ class ConnectionPool:
             return Connection(stream, address, self.config, self._schema_set)
 
         # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
-        async with self._connecting[address]:
+        async with self._connect_locks[address]:
             connection = self._connections.get(address)
             if connection is not None:
                 await connection.close_if_stale()

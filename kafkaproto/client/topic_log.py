@@ -62,13 +62,17 @@ class _TopicConsumer:
         self._names = names
         self._offset = offset
         self._schema_set = schema_set
-        self.reset()
-
-    def reset(self) -> None:
+        self._names_by_id: dict[uuid.UUID, str] = {}
         self.topics: dict[str, TopicState] = {}
         self.topics_before: dict[str, TopicState] | None = None
+        """The states before ``offset``, or ``None`` until the log has been read that far."""
         self.snapshot_end_offset = 0
-        self._names_by_id: dict[uuid.UUID, str] = {}
+
+    def reset(self) -> None:
+        self._names_by_id = {}
+        self.topics = {}
+        self.topics_before = None
+        self.snapshot_end_offset = 0
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
         self.snapshot_end_offset = snapshot.end_offset

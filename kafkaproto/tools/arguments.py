@@ -28,6 +28,10 @@ USAGE = 2
 _ADDRESSES = "HOST:PORT,..."
 
 _OPTION_PATTERN = r"--[a-z][a-z0-9-]*|-[A-Za-z]"
+"""A long option such as ``--dry-run``, or a short option such as ``-C``."""
+
+_COMMAND_PATTERN = r"\w[\w-]*"
+"""A word that may have dashes, such as ``add-controller``."""
 
 _SUGGESTION_CUTOFF = 0.75
 """The lowest ``difflib`` similarity at which a command or option is suggested for a misspelled one."""
@@ -185,7 +189,7 @@ class DiscreetParser(argparse.ArgumentParser):
         # argparse mistakes the value of an unknown option for the command. The intended command then comes later.
         if preceding and preceding[-1].startswith("-"):
             candidates += self._current_arguments[len(preceding) + 1 :]
-        return [candidate for candidate in candidates if re.fullmatch(r"\w[\w-]*", candidate)]
+        return [candidate for candidate in candidates if re.fullmatch(_COMMAND_PATTERN, candidate)]
 
     def error(self, message: str) -> NoReturn:
         """Exit with a misplaced or unknown option as the cause, or else with the redacted message."""

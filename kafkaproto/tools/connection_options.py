@@ -21,6 +21,9 @@ _FALLBACK_OPTIONS = ("--bootstrap-server", "--bootstrap-controller", "--command-
 _DASHED_CLUSTER_ID = r"-\w[\w-]{20}"
 """A cluster id is 22 characters of URL-safe base64, so it may begin with a dash."""
 
+_INCOMPLETE_FALLBACK = f"{FALLBACK}(=--[a-z-]+)?"
+"""``--fallback`` alone, or joined to an option whose value has yet to follow."""
+
 
 class _AppendMapping(argparse.Action):
     """Appends a ``--connect-to`` mapping, after validating it together with the earlier ones."""
@@ -95,7 +98,7 @@ def attach_values(arguments: Sequence[str]) -> list[str]:
     attached: list[str] = []
     for argument in arguments:
         previous = attached[-1] if attached else ""
-        is_in_fallback = re.fullmatch(f"{FALLBACK}(=--[a-z-]+)?", previous)
+        is_in_fallback = re.fullmatch(_INCOMPLETE_FALLBACK, previous)
         is_cluster_id = previous == EXPECT_CLUSTER_ID and re.fullmatch(_DASHED_CLUSTER_ID, argument)
         if is_in_fallback or is_cluster_id:
             attached[-1] += f"={argument}"

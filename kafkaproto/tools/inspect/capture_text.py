@@ -43,13 +43,17 @@ def capture_lines(
     for connection, exchange in capture.exchanges:
         if begin is None:
             begin, _ = exchange.begin
-        yield exchange_line(exchange.number, begin, connection, exchange, teller, width)
+        yield exchange_line(exchange.number, begin, dialogue=connection, exchange=exchange, teller=teller, width=width)
 
 
 def _describe_connection(connection: CapturedConnection) -> str:
-    proxy = "" if connection.proxy is None else f" via {connection.proxy}"
-    tunnel = f" in {connection.tunnel}" if connection.tunnel else ""
-    return f"{connection.client}{proxy} to {connection.server}{tunnel}"
+    description = str(connection.client)
+    if connection.proxy is not None:
+        description += f" via {connection.proxy}"
+    description += f" to {connection.server}"
+    if connection.tunnel:
+        description += f" in {connection.tunnel}"
+    return description
 
 
 def exchange_line(
@@ -144,13 +148,15 @@ class OutdatedClients:
             return
 
         client_id = _truncate(exchange.client_id or "", self._MAX_CLIENT_ID_LENGTH)
-        host = "" if connection.client is None else f" at {connection.client.host}"
-        client = f"client id {client_id!r}{host}"
+        client = f"client id {client_id!r}"
+        if connection.client is not None:
+            client += f" at {connection.client.host}"
         if client not in self._counts and len(self._counts) >= self._MAX_CLIENTS:
             client = "other clients"
 
+        api_version = f"{self._formatter.api(exchange)} {exchange.version}"
         counts = self._counts.setdefault(client, Counter())
-        counts[f"{self._formatter.api(exchange)} {exchange.version}"] += 1
+        counts[api_version] += 1
 
     def summary(self) -> Iterator[str]:
         """Yield a heading and a line per outdated client, or nothing if there is no such client."""

@@ -81,7 +81,7 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--records", action="store_true", help="the input is record batches, however damaged")
     parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture in full, with its response")
     parser.add_argument("--full", action="store_true", help="do not truncate long values")
-    add_format(parser, "the rows with full values, or an object per line for a capture")
+    add_format(parser, json_is="the rows with full values, or an object per line for a capture")
     add_show_secrets(parser)
     parser.set_defaults(command=_explain)
 
@@ -155,7 +155,7 @@ def _show_explanation(arguments: argparse.Namespace, explanation: Explanation) -
         print_json(_stream_json(arguments, explanation))
     else:
         print_lines(_iter_text_lines(arguments, [explanation]))
-    return _finish(arguments, [explanation])
+    return _report_outcome(arguments, [explanation])
 
 
 def _stream_json(arguments: argparse.Namespace, explanation: Explanation | None) -> Members | None:
@@ -173,7 +173,7 @@ def _iter_text_lines(arguments: argparse.Namespace, explanations: Sequence[Expla
         yield from lines(explanation, full=arguments.full, show_secrets=arguments.show_secrets, width=width)
 
 
-def _finish(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> int:
+def _report_outcome(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> int:
     """Report the number of hidden values, and return the exit code."""
     if not arguments.show_secrets:
         report_hidden(TOOL, sum(explanation.hidden for explanation in explanations))
@@ -188,10 +188,10 @@ def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iter
     """List the requests of a capture, or show one in full if it is the only one or ``--open`` selects it."""
     formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
     outdated = OutdatedClients(formatter)
-    start = _read_start(parts)
-    all_parts = _inspect_parts(chain([start], parts), outdated)
+    first_part = _merge_first_parts(parts)
+    all_parts = _report_and_count_parts(chain([first_part], parts), outdated)
 
-    if arguments.open is not None or len(start.exchanges) == 1:
+    if arguments.open is not None or len(first_part.exchanges) == 1:
         number = 1 if arguments.open is None else arguments.open
         exchange = _find_exchange(all_parts, number, formatter)
         return _show_exchange(arguments, schemas, formatter, exchange)
@@ -203,7 +203,7 @@ def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iter
             print_error(TOOL, line)
     else:
         width = None if arguments.full else terminal_width()
-        _, first_exchange = start.exchanges[0]
+        _, first_exchange = first_part.exchanges[0]
         start_time, _ = first_exchange.begin
         listing = chain.from_iterable(capture_lines(part, formatter, width, start_time) for part in all_parts)
         # The summary is evaluated lazily, after the listing has counted all requests.
@@ -213,28 +213,28 @@ def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iter
     return SUCCESS
 
 
-def _read_start(parts: Iterator[Capture]) -> Capture:
+def _merge_first_parts(parts: Iterator[Capture]) -> Capture:
     """Merge the first parts of a capture, until they have two exchanges or the capture ends.
 
     Raises ``InputError`` if the capture has no exchange.
     """
-    start = Capture()
+    merged = Capture()
     omitted_count = 0
     for part in parts:
-        start.extend(part)
-        if len(start.exchanges) > 1:
+        merged.extend(part)
+        if len(merged.exchanges) > 1:
             break
-        omitted_count += len(start.notes[_MAX_NOTES:])
-        del start.notes[_MAX_NOTES:]
+        omitted_count += len(merged.notes[_MAX_NOTES:])
+        del merged.notes[_MAX_NOTES:]
 
     if omitted_count:
-        start.notes.append(f"{omitted_count} more notes omitted")
-    if not start.exchanges:
-        raise InputError("; ".join(["found no Kafka request or response", *start.notes]))
-    return start
+        merged.notes.append(f"{omitted_count} more notes omitted")
+    if not merged.exchanges:
+        raise InputError("; ".join(["found no Kafka request or response", *merged.notes]))
+    return merged
 
 
-def _inspect_parts(parts: Iterator[Capture], outdated: OutdatedClients) -> Iterator[Capture]:
+def _report_and_count_parts(parts: Iterator[Capture], outdated: OutdatedClients) -> Iterator[Capture]:
     """Yield each part, after printing its notes and counting its outdated requests."""
     for part in parts:
         for note in part.notes:
@@ -276,7 +276,7 @@ def _show_exchange(
         print_json({"request": _stream_json(arguments, request), "answer": _stream_json(arguments, response)})
     else:
         print_lines(_iter_text_lines(arguments, explanations))
-    return _finish(arguments, explanations)
+    return _report_outcome(arguments, explanations)
 
 
 # -- Responses whose requests are unknown

@@ -32,6 +32,8 @@ _FILE_BUFFER_BYTES = 2**17
 _MAGIC_BYTES = 4
 """The number of leading bytes that identify a capture or a compressed file."""
 
+_PRINTABLE_ASCII_RUN = "[ -~]{6}"
+
 _GZIP_MAGIC = b"\x1f\x8b\x08"
 _UNSUPPORTED_COMPRESSIONS = {
     b"\x28\xb5\x2f\xfd": "zstd",
@@ -153,7 +155,7 @@ def _decode_if_text(data: bytes) -> str | None:
     except TextFileError:
         return None
     # A short binary message can look like UTF-16, so the text must have a run of printable ASCII characters.
-    if not re.search("[ -~]{6}", text):
+    if not re.search(_PRINTABLE_ASCII_RUN, text):
         return None
     return text_in(text.encode())
 

@@ -7,6 +7,7 @@ import base64
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form
 from kafkaproto.jsonform import JsonValue
@@ -66,6 +67,12 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
 # -- decode
 
 
+class _DecodedFrame(NamedTuple):
+    frame: Request | Response
+    api_key: int
+    version: int
+
+
 class _JsonConverter:
     """Converts messages to Kafka's JSON form, and counts the secrets that it hides."""
 
@@ -107,20 +114,20 @@ def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     _print_form(arguments, form, converter.hidden_count)
 
 
-def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[Request | Response, int, int]:
-    """Decode the input as a frame. Returns the frame, its API key and its version."""
+def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> _DecodedFrame:
+    """Decode the input as the kind of frame that the options select."""
     inline_data = data_word(arguments.words)
     if arguments.request_frame:
         data = read_bytes(arguments, inline_data)
         check_length(data)
         api_key, version = peek(data)
         request = schemas_for(schemas, api_key, version).decode_request(data)
-        return request, api_key, version
+        return _DecodedFrame(request, api_key, version)
 
     api_key, version = read_response(arguments, schemas)
     data = read_bytes(arguments, inline_data)
     response = schemas_for(schemas, api_key, version).decode_response(data, api_key, version)
-    return response, api_key, version
+    return _DecodedFrame(response, api_key, version)
 
 
 def _print_message(arguments: argparse.Namespace, schemas: SchemaSet) -> None:

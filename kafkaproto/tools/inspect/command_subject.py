@@ -5,19 +5,28 @@ from __future__ import annotations
 import argparse
 import re
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from kafkaproto.removed_versions import is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import UsageError
 
-_NAME = re.compile(r"[A-Za-z]\w{0,63}")
-_HEX = re.compile(r"[0-9a-fA-F]+")
+_MESSAGE_NAME = re.compile(r"[A-Za-z]\w{0,63}")
+_HEX_DIGITS = re.compile(r"[0-9a-fA-F]+")
 
 _MAX_QUOTED_VERSION_LENGTH = 8
 """An invalid VERSION that is longer than this may be data with a secret, so the error does not quote it."""
 
 _USAGE_INDENT = " " * len("usage: ")
+
+
+class MessageSelection(NamedTuple):
+    """The positional arguments NAME VERSION [DATA]."""
+
+    name: str
+    version: int
+    inline_data: str | None
 
 
 def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
@@ -41,8 +50,8 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
     )
 
 
-def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
-    """Return the message name, the version, and the inline data if there is any. Raises ``UsageError``."""
+def read_subject(arguments: argparse.Namespace) -> MessageSelection:
+    """Parse the positional arguments that select a message. Raises ``UsageError``."""
     positionals: list[str] = arguments.words
     if len(positionals) < 2:
         detail = "; only one argument is given" if positionals else ""
@@ -50,7 +59,7 @@ def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
 
     name, version_text, *data_arguments = positionals
     _check_name(name, metavar="NAME")
-    return name, _parse_version(version_text), data_word(data_arguments)
+    return MessageSelection(name, version=_parse_version(version_text), inline_data=data_word(data_arguments))
 
 
 def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
@@ -63,7 +72,7 @@ def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
 
 def _may_be_name(argument: str) -> bool:
     """Return whether the argument has the form of a message name, and is not hexadecimal data."""
-    return _NAME.fullmatch(argument) is not None and _HEX.fullmatch(argument) is None
+    return _MESSAGE_NAME.fullmatch(argument) is not None and _HEX_DIGITS.fullmatch(argument) is None
 
 
 def _check_name(argument: str, *, metavar: str) -> None:

@@ -44,7 +44,7 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--to", required=True, metavar="HOST:PORT", help="a broker or controller of the cluster")
     add_connection_options(parser)
     parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture")
-    add_format(parser, "an object per line, with the complete messages")
+    add_format(parser, json_is="an object per line, with the complete messages")
     add_show_secrets(parser)
     parser.set_defaults(command=_run_tap)
 
@@ -145,11 +145,19 @@ class _TrafficPrinter:
             print(f"listening on {address}", flush=True)
 
     def print_exchange(self, number: int, connection: CapturedConnection, exchange: Exchange) -> None:
+        """Print an exchange, and count it for `print_summary` if its API version was removed."""
         self._outdated.add(connection, exchange)
         if self._is_json:
             print(json_text(exchange_object(number, connection, exchange, self._formatter)))
         else:
-            line = exchange_line(number, self._start_time, connection, exchange, self._formatter, terminal_width())
+            line = exchange_line(
+                number,
+                begin=self._start_time,
+                dialogue=connection,
+                exchange=exchange,
+                teller=self._formatter,
+                width=terminal_width(),
+            )
             print_lines([line], in_pages=False)
         sys.stdout.flush()
 

@@ -55,7 +55,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--files", action="append", default=[], metavar="FILE,...", help="the same, as kafka-dump-log takes them"
     )
-    add_format(parser, "one object a line")
+    add_format(parser, json_is="one object a line")
 
     decoders = parser.add_mutually_exclusive_group()
     for flag, topic in _TOPIC_DECODERS.items():
@@ -234,6 +234,7 @@ class _BatchFileDumper:
             # In the message formats 0 and 1, each record is a message with its own checksum.
             legacy_messages = batch.messages() if isinstance(batch, LegacyBatch) else (None,)
             for message in legacy_messages:
+                # A batch of the current format has no legacy message, and holds its records itself.
                 for index, record in enumerate(message or batch):
                     rendered = self._renderer.render(batch, index, record, contents=self._shows_contents)
                     rendered.message = message

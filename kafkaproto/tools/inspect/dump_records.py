@@ -168,10 +168,11 @@ class Renderer:
 
         message = decoded.message
         version = decoded.version
-        self._account_for_omissions(message, form)
+        self._hide_and_count_omissions(message, form)
         type_name = snake_case(message.NAME).upper()
 
-        # The fast path needs a prefix of fixed size, and never shows the marker that a registration may have.
+        # The fast path needs a prefix of fixed size, which it has if no varint in it has a continuation bit.
+        # It never shows the marker that a registration may have.
         prefix = value[:_PREFIX_BYTES]
         if prefix.isascii() and not isinstance(message, RegisterControllerRecord):
             codec = codec_of(message.schema(), version)
@@ -190,6 +191,7 @@ class Renderer:
         have a marker.
         """
         fast_path = self._fast_path_by_prefix
+        # An ordinary batch has the current format, no producer, and no attribute such as compression.
         if not fast_path or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
             return []
 
@@ -226,7 +228,7 @@ class Renderer:
         from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 
         try:
-            decoded = decode_coordinator_record(schemas, topic, record, hide=self._account_for_omissions)
+            decoded = decode_coordinator_record(schemas, topic, record, hide=self._hide_and_count_omissions)
         except KafkaProtoError as error:
             text = f"Error at offset {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, key=text, error=str(error))
@@ -241,7 +243,7 @@ class Renderer:
         data: JsonValue = {"key": decoded.key, "value": decoded.value}
         return RenderedRecord(record, sequence, key=_encode_json(decoded.key), payload=payload, data=data)
 
-    def _account_for_omissions(self, message: Message, form: dict[str, JsonValue]) -> None:
+    def _hide_and_count_omissions(self, message: Message, form: dict[str, JsonValue]) -> None:
         """Hide the secrets in the JSON form, and count them and the unknown tagged fields that the form lacks."""
         self._hide_secrets(message, form)
         self.unknown_tags += count_unknown_tags(message)

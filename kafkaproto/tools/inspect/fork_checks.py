@@ -228,7 +228,7 @@ class ForkChecks:
         supported = (await self._probe.read_versions()).supported_features
         finalized = (await self._probe.read_log()).finalized
         self._supported_ranges = supported
-        self._upgrade = await self._find_possible_upgrade(supported, finalized)
+        await self._choose_upgrade(supported, finalized)
 
         stale_ranges = {}
         for feature, level in finalized.items():
@@ -238,10 +238,8 @@ class ForkChecks:
         await self._register()
         return f"registered controller {self._test_id}, which supports no higher levels than the finalized ones"
 
-    async def _find_possible_upgrade(
-        self, supported: Mapping[str, tuple[int, int]], finalized: Mapping[str, int]
-    ) -> FeatureUpdate | None:
-        """Return an upgrade by one level that the cluster would accept, or ``None`` after storing the first obstacle.
+    async def _choose_upgrade(self, supported: Mapping[str, tuple[int, int]], finalized: Mapping[str, int]) -> None:
+        """Store an upgrade by one level that the cluster would accept, and the first obstacle to any other.
 
         kraft.version is left out, since registrations do not decide it.
         """
@@ -250,13 +248,14 @@ class ForkChecks:
             update = FeatureUpdate(feature, finalized.get(feature, 0) + 1)
             error_code, message = await self._probe.upgrade(update, validate_only=True)
             if error_code == ErrorCode.NONE:
-                return update
+                self._upgrade = update
+                return
             if error_code != ErrorCode.INVALID_UPDATE_VERSION:
                 error_text = _format_error_code(error_code)
                 raise _MismatchError(f"validating {_format_upgrade(update)} gave {error_text}: {message}")
             if not self._upgrade_obstacle:
                 self._upgrade_obstacle = f"{_format_upgrade(update)} was rejected with: {message}"
-        return None
+        self._upgrade = None
 
     async def _register(self) -> None:
         error_code = await self._probe.register(self._test_id, self._stale_ranges)

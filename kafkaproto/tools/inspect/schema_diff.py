@@ -156,8 +156,10 @@ def _describe_fields(layout: Layout) -> dict[str, str]:
     """Return the type, tag and default of each field as text, by path."""
     descriptions = {}
     for path, field, tag in fields_of(layout):
-        tag_note = "" if tag is None else f", tag {tag}"
-        descriptions[path] = f"{type_name(field.node)}{tag_note}{default_note(field.default)}"
+        description = type_name(field.node)
+        if tag is not None:
+            description += f", tag {tag}"
+        descriptions[path] = description + default_note(field.default)
     return descriptions
 
 
@@ -179,8 +181,11 @@ def diff_lines(diff: SetDiff) -> Iterator[Line]:
 
 
 def _summarize_message(schema: MessageSchema) -> str:
-    api_key = "" if schema.api_key is None else f", api key {schema.api_key}"
-    return f"{schema.kind.value}{api_key}, {_format_versions(tuple(schema.valid_versions))}"
+    parts = [schema.kind.value]
+    if schema.api_key is not None:
+        parts.append(f"api key {schema.api_key}")
+    parts.append(_format_versions(tuple(schema.valid_versions)))
+    return ", ".join(parts)
 
 
 def _format_field_change(field: FieldChange) -> Line:

@@ -48,6 +48,10 @@ _NAME_OPTIONS = {
 _DEFAULT_OPTIONS = {"client-defaults": CLIENTS, "user-defaults": USERS, "broker-defaults": BROKERS, "ip-defaults": IPS}
 
 _MAX_NODE_ID = 2**31 - 1
+_NODE_ID_PATTERN = "[0-9]{1,10}"
+"""At most as many digits as the largest node id has."""
+_TOPIC_NAME_PATTERN = r"[A-Za-z0-9._-]{1,249}"
+"""The characters and the length that Kafka allows."""
 
 
 class _StoreOnce(argparse.Action):
@@ -209,11 +213,11 @@ def _check_entity(parser: ToolParser, arguments: argparse.Namespace, entity_type
 
 
 def _is_node_id(name: str) -> bool:
-    return re.fullmatch("[0-9]{1,10}", name) is not None and int(name) <= _MAX_NODE_ID
+    return re.fullmatch(_NODE_ID_PATTERN, name) is not None and int(name) <= _MAX_NODE_ID
 
 
 def _is_topic_name(name: str) -> bool:
-    return name not in (".", "..") and re.fullmatch(r"[A-Za-z0-9._-]{1,249}", name) is not None
+    return name not in (".", "..") and re.fullmatch(_TOPIC_NAME_PATTERN, name) is not None
 
 
 def _check_changes(parser: ToolParser, arguments: argparse.Namespace) -> None:

@@ -23,6 +23,7 @@ _CLIENT_QUOTAS = ("consumer_byte_rate", "controller_mutation_rate", "producer_by
 _IP_QUOTAS = ("connection_creation_rate",)
 
 _CREDENTIAL = re.compile(r"(?:iterations=(?P<iterations>-?[0-9]{1,9}),)?password=(?P<password>.*)")
+"""Matches ``password=TEXT``, which may be preceded by ``iterations=N,``."""
 _DEFAULT_ITERATIONS = "-1"
 """The iteration count that selects the default, as if none were given."""
 

@@ -41,7 +41,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    if arguments.lookup is not None:
+    is_offline_command = arguments.lookup is not None
+    if is_offline_command:
         return run_tool(TOOL, lambda: _run_offline(arguments))
 
     apply_fallback(parser, arguments)
@@ -51,8 +52,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         from kafkaproto.client.features import FeaturesAdmin
 
         # Invalid levels are reported before anything is read or sent.
-        if arguments.check is not None:
-            arguments.levels = arguments.check(arguments)
+        select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.check
+        if select_levels is not None:
+            arguments.levels = select_levels(arguments)
         config = load_config(arguments, TOOL)
         async with FeaturesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
@@ -71,6 +73,8 @@ def build_parser() -> ToolParser:
 
     def add_command(name: str, summary: str, epilog: str | None = None) -> ToolParser:
         subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
+        # An offline subcommand sets ``lookup``, and any other sets ``command``. An update also sets ``check``, which
+        # validates its options and returns the requested levels.
         subparser.set_defaults(command=None, lookup=None, check=None)
         return subparser
 

@@ -103,7 +103,7 @@ def build_parser() -> ToolParser:
     )
     remove.add_argument("--dry-run", action="store_true", help="show the change without making it")
     remove.add_argument("--unregister", action="store_true", help="delete the controller's registration afterwards")
-    remove.set_defaults(command=_remove_controller, check=_check_remove_arguments)
+    remove.set_defaults(command=_remove_controller, check=_parse_remove_arguments)
     return parser
 
 
@@ -166,7 +166,7 @@ async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> 
 # -- remove-controller
 
 
-def _check_remove_arguments(arguments: argparse.Namespace) -> None:
+def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
     """Validate the ids, and store the parsed directory id in ``arguments.directory_id``."""
     from kafkaproto.uuids import uuid_from_text
 

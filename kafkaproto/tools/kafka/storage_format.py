@@ -47,6 +47,7 @@ _SNAPSHOT_LEVEL = metadata_version("4.4-IV0").level
 """The first metadata.version at which the bootstrap records are written to a snapshot."""
 
 _VOTER = re.compile(r"(?P<id>[0-9]+)@(?P<host>\[[^\]]+\]|[^:\[\]]+):(?P<port>[0-9]{1,5}):(?P<directory>[A-Za-z0-9_-]+)")
+"""Matches ``id@host:port:directory``, where an IPv6 host is in square brackets."""
 
 _MAX_NODE_ID = 2**31 - 1
 _MAX_PORT = 2**16 - 1
@@ -230,7 +231,9 @@ def _plan_quorum(
             raise ToolError("--standalone is for controllers, and process.roles has no controller")
         directory_id = random_uuid(source)
         endpoint = properties.controller_endpoint()
-        voter = first_voter(properties.node_id, directory_id, endpoint.listener, endpoint.host, endpoint.port)
+        voter = first_voter(
+            properties.node_id, directory_id, listener=endpoint.listener, host=endpoint.host, port=endpoint.port
+        )
         return directory_id, [voter]
 
     if arguments.initial_controllers is not None:
@@ -279,7 +282,7 @@ def _parse_voter(entry: str, listener: str) -> Voter:
         raise ToolError(f"--initial-controllers: {entry}: the id or port is out of range")
 
     host = _normalize_host(match["host"])
-    return first_voter(voter_id, directory_id, listener, host, port)
+    return first_voter(voter_id, directory_id, listener=listener, host=host, port=port)
 
 
 def _normalize_host(text: str) -> str:

@@ -11,6 +11,7 @@ from kafkaproto.protocol.scram import ITERATIONS, MECHANISMS, ScramKeys, salt_pa
 from kafkaproto.tools.runner import ToolError
 
 _CREDENTIAL = re.compile(r"(?P<mechanism>[^=]*)=\[(?P<entries>.*)\]", re.DOTALL)
+"""Matches ``MECHANISM=[ENTRIES]``."""
 _QUOTED_VALUE = re.compile(r'"(.*)"', re.DOTALL)
 
 _KEYS = ("name", "password", "iterations", "salt", "saltedpassword")

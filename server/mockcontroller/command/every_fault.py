@@ -80,10 +80,12 @@ def main(argv: Sequence[str]) -> int:
     wants_help = "-h" in own_arguments or "--help" in own_arguments
     # Without a command the arguments are not parsed, so that the error is about the missing command.
     arguments_to_parse = own_arguments if command or wants_help else []
-    values = vars(parser.parse_args(arguments_to_parse))
+    option_values = vars(parser.parse_args(arguments_to_parse))
     if not command:
         parser.error("expected a command after two dashes: every-fault -- COMMAND {bootstrap_controller}")
-    report_options = {name: values.pop(name) for name in ("form", "junit_xml", "html")}
+
+    # The options of the reports, the cases and the setup are removed in turn, which leaves those of the mock.
+    report_options = {name: option_values.pop(name) for name in ("form", "junit_xml", "html")}
 
     # Imported late, since --help does not need them.
     from mockcontroller.failure_points.client_under_test import Command
@@ -91,14 +93,14 @@ def main(argv: Sequence[str]) -> int:
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
 
-    settings = Settings(**{name: values.pop(name) for name in SETTINGS})
+    settings = Settings(**{name: option_values.pop(name) for name in SETTINGS})
     try:
-        subject = Command(command, keeps_stdout=settings.compare_output)
-        setup = _parse_setup(values.pop("setup"))
-        clients = [subject] if setup is None else [subject, setup]
+        client_under_test = Command(command, keeps_stdout=settings.compare_output)
+        setup = _parse_setup(option_values.pop("setup"))
+        clients = [client_under_test] if setup is None else [client_under_test, setup]
         if any(client.wants_broker for client in clients):
-            values = {"broker_listen": "127.0.0.1:0", **values}
-        options = mock_options(values)
+            option_values = {"broker_listen": "127.0.0.1:0", **option_values}
+        options = mock_options(option_values)
         check(options)
         redactor = Redactor(options, _collect_arguments(clients))
     except ValueError as error:
@@ -106,7 +108,9 @@ def main(argv: Sequence[str]) -> int:
 
     try:
         with _show_progress(settings.repeat, settings.pairs) as on_progress:
-            report = _run_until_signal(lambda: run_every_fault(subject, options, settings, on_progress, setup))
+            report = _run_until_signal(
+                lambda: run_every_fault(client_under_test, options, settings, on_progress, setup)
+            )
     except BaselineFailedError as error:
         print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE

@@ -29,6 +29,7 @@ PROGRAM = "mock-broker"
 EXIT_FAILED = 1
 
 _INT32_MAX = 2**31 - 1
+_HIGHEST_REGISTRATION_VERSION = 6
 
 _COMMAND_OPTIONS = frozenset(
     {"shutdown_timeout", "log_format", "log_level", "command_config", "connect_to", "expect_cluster_id"}
@@ -147,7 +148,7 @@ def _add_registration_options(parser: argparse.ArgumentParser) -> None:
         "--max-version",
         metavar="N",
         type=_parse_non_negative_int32,
-        default=6,
+        default=_HIGHEST_REGISTRATION_VERSION,
         help="highest version of BrokerRegistration, 0 to 6; default: %(default)s, or the highest "
         "that the controller has",
     )

@@ -129,23 +129,24 @@ class Process:
             has_real_brokers = plan is not None and plan.real_brokers is not None
             if exit_code is None and has_real_brokers:
                 # Do not wait for a download, or for brokers that are still starting.
-                outer.cancel_scope.cancel()
+                process_nursery.cancel_scope.cancel()
 
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-            async with trio.open_nursery() as outer:
-                outer.start_soon(_stop_on_signal, signals, stop, outer.cancel_scope)
+            async with trio.open_nursery() as process_nursery:
+                process_nursery.start_soon(_stop_on_signal, signals, stop, process_nursery.cancel_scope)
                 if self._options["end_with_stdin"]:
-                    outer.start_soon(_stop_with_stdin, stop)
-                async with trio.open_nursery() as inner:
+                    process_nursery.start_soon(_stop_with_stdin, stop)
+                async with trio.open_nursery() as service_nursery:
                     try:
-                        await service.start_in(inner)
+                        await service.start_in(service_nursery)
                     except (ListenError, RealBrokerError) as error:
                         exit_code = fail(str(error))
-                        outer.cancel_scope.cancel()
+                        process_nursery.cancel_scope.cancel()
                     else:
                         exit_code = 0
+                        _enable_garbage_collection()
                         _print_ready(service)
-                outer.cancel_scope.cancel()
+                process_nursery.cancel_scope.cancel()
 
             if exit_code:
                 return exit_code
@@ -194,14 +195,17 @@ async def _stop_with_stdin(stop: Callable[[], None]) -> None:
     stop()
 
 
-def _print_ready(service: Service) -> None:
-    """Turn the garbage collector on for serving, and print the ready line."""
-    import json
-
+def _enable_garbage_collection() -> None:
+    """Turn on the garbage collector, which is off during the startup."""
     # Everything loaded so far lasts as long as the process, so the garbage collector can skip it.
     gc.freeze()
     gc.enable()
     gc.callbacks.append(_freeze_if_large)
+
+
+def _print_ready(service: Service) -> None:
+    import json
+
     stdio.print_line(json.dumps({"event": "ready", **service.ready_facts}))
 
 

@@ -186,7 +186,9 @@ async def _ask_brokers(
             try:
                 connection = await discovery.connect(probe.address, deadline)
                 led_topics = sorted(topics_by_leader.get(node_id, ()))
-                views[node_id] = await _read_view(connection, node_id, led_topics, sample_topics, deadline)
+                views[node_id] = await _read_view(
+                    connection, node_id, led_topics=led_topics, sample_topics=sample_topics, deadline=deadline
+                )
             except ClientError as error:
                 views[node_id] = explain_failure(BROKER, error)
 

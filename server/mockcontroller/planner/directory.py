@@ -50,7 +50,7 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
     unknown_records = inputs.make_unknown_records()
     directory = MetadataDirectory.find(path)
     _check_cluster_id(directory, inputs.config.expect_cluster_id)
-    loaded = load(
+    log = load(
         directory,
         codec=inputs.make_codec(),
         report=inputs.on_progress,
@@ -59,21 +59,21 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
     )
 
     facts = describe_log(
-        loaded,
+        log,
         unknown_records,
-        voter_ids=voters_of(directory, loaded),
-        leader_id=_find_leader_id(directory, loaded),
+        voter_ids=voters_of(directory, log),
+        leader_id=_find_leader_id(directory, log),
         inputs=inputs,
     )
     facts = replace(
         facts,
-        gaps=(*_find_missing_records(directory, loaded), *facts.gaps),
+        gaps=(*_find_missing_records(directory, log), *facts.gaps),
         identities=tuple(file_facts.read_stored_identities(files)),
         assumptions=(_COPY_IS_CURRENT_ASSUMPTION,),
     )
     if directory.meta is not None:
         facts = replace(facts, cluster_id=directory.meta.cluster_id)
-    if loaded.image.features.metadata_version is None:
+    if log.image.features.metadata_version is None:
         facts = supply_levels(
             facts, {METADATA_VERSION: _read_formatted_level(directory)}, source="bootstrap.checkpoint"
         )
@@ -84,7 +84,7 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
     facts = add_patch_state(facts, inputs.patched, probes={})
 
     controllers = choose_registered_addresses(_iter_voter_endpoints(facts, inputs), inputs.for_controllers)
-    broker_endpoints = [broker.endpoints for broker in loaded.image.brokers.values()]
+    broker_endpoints = [broker.endpoints for broker in log.image.brokers.values()]
     brokers = choose_registered_addresses(broker_endpoints, inputs.for_brokers)
     return add_connection(facts, inputs, controllers=controllers, brokers=brokers)
 
@@ -96,12 +96,12 @@ def _check_cluster_id(directory: MetadataDirectory, expected: str | None) -> Non
         raise DirectoryError(directory.root, f"{problem}, but {EXPECT_CLUSTER_ID} is {expected}")
 
 
-def _find_leader_id(directory: MetadataDirectory, loaded: LoadResult) -> int:
+def _find_leader_id(directory: MetadataDirectory, log: LoadResult) -> int:
     """Return the leader in the quorum-state file, or else the last leader in the log."""
     state = directory.quorum_state
     if state is not None and state.leader_id >= 0:
         return state.leader_id
-    return loaded.image.quorum.leader_id
+    return log.image.quorum.leader_id
 
 
 def _read_formatted_level(directory: MetadataDirectory) -> int:
@@ -113,18 +113,18 @@ def _read_formatted_level(directory: MetadataDirectory) -> int:
     return level
 
 
-def _find_missing_records(directory: MetadataDirectory, loaded: LoadResult) -> Iterator[Gap]:
+def _find_missing_records(directory: MetadataDirectory, log: LoadResult) -> Iterator[Gap]:
     """Yield a gap if there is a sign that the copy ends before the cluster's log does."""
     state = directory.quorum_state
-    if loaded.dropped is not None:
-        reason = f"the log is truncated (dropped {loaded.dropped.dropped_bytes} bytes); copy it again"
-    elif state is not None and state.leader_id >= 0 and state.leader_epoch > loaded.epoch:
-        reason = f"the log ends in epoch {loaded.epoch}, but the quorum reached {state.leader_epoch}"
-    elif not loaded.log_bytes:
+    if log.dropped is not None:
+        reason = f"the log is truncated (dropped {log.dropped.dropped_bytes} bytes); copy it again"
+    elif state is not None and state.leader_id >= 0 and state.leader_epoch > log.epoch:
+        reason = f"the log ends in epoch {log.epoch}, but the quorum reached {state.leader_epoch}"
+    elif not log.log_bytes:
         reason = "there is a snapshot, but no log after it"
     else:
         return
-    yield Gap(f"records from offset {loaded.end_offset} on", Unknown(reason))
+    yield Gap(f"records from offset {log.end_offset} on", Unknown(reason))
 
 
 def _collect_listed_addresses(facts: ClusterFacts, inputs: Inputs) -> dict[int, Address]:

@@ -15,14 +15,14 @@ from mockcontroller.upgrade.unknown import Unknown
 
 
 def describe_log(
-    loaded: LoadResult, unknown_records: UnknownRecords, voter_ids: Iterable[int], leader_id: int, inputs: Inputs
+    load_result: LoadResult, unknown_records: UnknownRecords, voter_ids: Iterable[int], leader_id: int, inputs: Inputs
 ) -> ClusterFacts:
     """Build the facts of a replayed log.
 
     ``voter_ids`` are the voters of a static quorum, unless the operator has declared others. ``leader_id`` is -1 if
     the leader is unknown.
     """
-    image = loaded.image
+    image = load_result.image
     # A new leader aborts a transaction that the last one left open.
     image.abort_transaction()
     inputs.on_image(image)
@@ -37,10 +37,10 @@ def describe_log(
     assert isinstance(facts.log, LogFacts)
     log = replace(
         facts.log,
-        highest_level=loaded.highest_level,
+        highest_level=load_result.highest_level,
         # The snapshot that formatting writes ends at offset 0, and hides no history.
-        begins_with_snapshot=loaded.snapshot is not None and loaded.snapshot.end_offset > 0,
-        unreplayable=tuple(map(_describe_conflict, loaded.conflicts)),
+        begins_with_snapshot=load_result.snapshot is not None and load_result.snapshot.end_offset > 0,
+        unreplayable=tuple(map(_describe_conflict, load_result.conflicts)),
     )
     gaps = tuple(Gap("unknown records", Unknown(line)) for line in unknown_records.lines())
     quorum = replace(facts.quorum, declared_voter_ids=declared_ids)

@@ -74,24 +74,24 @@ class LogInspection:
             unknown=unknown_records,
             copy=inputs.record_copy,
         )
-        loaded = await consumer.catch_up(observer)
+        log = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
-        controllers, brokers = await self._ask_nodes(loaded.image, quorum)
+        controllers, brokers = await self._ask_nodes(log.image, quorum)
 
         activity: FetchActivity | Unknown = NEEDS_DESCRIBE
-        voter_ids = loaded.announced_voters
+        voter_ids = log.announced_voters
         if quorum is not None:
             activity = await watch_fetches(quorum, observer.describe_metadata_quorum)
             voter_ids = tuple(voter.replica_id for voter in activity.after.voters)
 
         # Reading and probing may have taken a while, and the ISRs must be current.
-        loaded = await consumer.catch_up(observer)
-        facts = describe_log(loaded, unknown_records, voter_ids=voter_ids, leader_id=observer.leader_id, inputs=inputs)
+        log = await consumer.catch_up(observer)
+        facts = describe_log(log, unknown_records, voter_ids=voter_ids, leader_id=observer.leader_id, inputs=inputs)
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))
         facts = self._add_cluster_identity(facts)
         if quorum is not None:
             facts = compare_declared_voters(facts, voter_ids)
-        if loaded.image.features.metadata_version is None:
+        if log.image.features.metadata_version is None:
             facts = supply_levels(facts, self._get_leader_levels(controllers), source="the active controller")
 
         facts, needed_files = self._add_node_facts(facts, activity, controllers, brokers)
@@ -102,7 +102,7 @@ class LogInspection:
             facts,
             inputs,
             controllers=[probe.address for probe in controllers.probes.values()],
-            brokers=self._list_broker_addresses(loaded.image, brokers),
+            brokers=self._list_broker_addresses(log.image, brokers),
             needed_files=needed_files,
         )
 

@@ -107,6 +107,7 @@ class PartialInspection:
         if isinstance(quorum, QuorumInfo):
             controllers = await self._ask_voters(quorum)
         elif quorum is not NEEDS_DESCRIBE:
+            # The quorum is unknown for lack of a leader, not of permission, so the voters are asked directly.
             survey = await self._survey_voters(brokers, quorum)
             if survey is not None:
                 facts = self._add_survey(facts, survey)

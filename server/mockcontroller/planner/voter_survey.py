@@ -147,9 +147,10 @@ async def _ask_seed(discovery: Discovery, address: Address, possible_ids: Collec
         node_ids.add(leader.node_id)
         knows_leader = True
 
-    static = await _read_static_configs(connection, node_ids, deadline)
-    node_id = _identify_node(address, static, registered)
-    return _Responder(Probe(address, connection.versions, static), node_id, registered, knows_leader)
+    static_configs = await _read_static_configs(connection, node_ids, deadline)
+    node_id = _identify_node(address, static_configs, registered)
+    probe = Probe(address, connection.versions, static_configs)
+    return _Responder(probe, node_id=node_id, registered=registered, knows_leader=knows_leader)
 
 
 async def _read_static_configs(
@@ -163,10 +164,12 @@ async def _read_static_configs(
     return select_source(configs, ConfigSource.STATIC_BROKER_CONFIG)
 
 
-def _identify_node(address: Address, static: Mapping[str, str | None] | None, registered: Sequence[Node]) -> int | None:
+def _identify_node(
+    address: Address, static_configs: Mapping[str, str | None] | None, registered: Sequence[Node]
+) -> int | None:
     """Return the node's own ``node.id``, or else the id of the only controller that registered this address."""
-    if static is not None:
-        node_id = whole_number(static.get("node.id") or "", bits=32)
+    if static_configs is not None:
+        node_id = whole_number(static_configs.get("node.id") or "", bits=32)
         if node_id is not None:
             return node_id
     matching_ids = [node.id for node in registered if node.address == address]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
+from typing import NamedTuple
 
 from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.upgrade.facts import Broker, ClusterFacts
@@ -15,8 +16,12 @@ from mockcontroller.upgrade.unknown import Unknown
 
 _LOWEST_MIN_ISR = 1
 
-_OutageKey = tuple[OutageKind, bool]
-"""The kind of an outage, and whether the outage is unavoidable."""
+
+class _OutageKey(NamedTuple):
+    """The properties by which layouts are grouped into one `Outage`."""
+
+    kind: OutageKind
+    unavoidable: bool
 
 
 def find_dynamic_min_isr(facts: ClusterFacts, owner_name: str) -> int | Unknown | None:
@@ -145,7 +150,7 @@ class Availability:
         is_stop = self._stopped_id is not None
         if not layout.has_leader:
             # A partition that is offline already is not an outage that the stop causes.
-            return None if is_stop else (OutageKind.OFFLINE, False)
+            return None if is_stop else _OutageKey(OutageKind.OFFLINE, unavoidable=False)
 
         survivor_ids = layout.isr - absent_ids
         unplaced_count = layout.unplaced
@@ -159,7 +164,7 @@ class Availability:
             return None
         # The outage is unavoidable if it would also occur with every other replica in sync.
         is_unavoidable = is_stop and kind is _classify_outage(layout.size - 1, required_count)
-        return kind, is_unavoidable
+        return _OutageKey(kind, unavoidable=is_unavoidable)
 
     def _count_required(self, layout: Layout, survivor_ids: frozenset[int], *, has_unplaced: bool) -> int:
         """Return how many in-sync replicas the layout needs for a write with acks=all."""

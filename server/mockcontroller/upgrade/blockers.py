@@ -257,11 +257,10 @@ class Report:
 
     def _format_heading(self, group_count: int) -> str:
         levels = ", ".join(f"{update.feature}={update.level}" for update in self.updates)
-        verdict = "not blocked"
-        if group_count:
-            plural = "" if group_count == 1 and not self.or_more else "s"
-            verdict = f"blocked by {group_count}{self.or_more} obstacle{plural}"
-        return f"update of {levels}: {verdict}"
+        if not group_count:
+            return f"update of {levels}: not blocked"
+        noun = "obstacle" if group_count == 1 and not self.or_more else "obstacles"
+        return f"update of {levels}: blocked by {group_count}{self.or_more} {noun}"
 
     def _iter_notes(self) -> Iterator[str]:
         """Yield a line for each controller that was skipped and for each broker that was not audited."""

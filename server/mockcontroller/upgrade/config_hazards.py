@@ -277,7 +277,13 @@ def _check_removed_topic_configs(situation: Situation, configs: DynamicConfigs, 
         may_be_shadowed = may_shadow_topics(configs, situation.broker_members, name, removal)
         for topic in _list_topics_with(configs, name):
             yield _build_removal_hazard(
-                situation, topic, configs[topic], name, removal, static=False, may_be_shadowed=may_be_shadowed
+                situation,
+                topic,
+                configs[topic],
+                name=name,
+                removal=removal,
+                static=False,
+                may_be_shadowed=may_be_shadowed,
             )
 
 
@@ -293,7 +299,7 @@ def _check_broker_configs(
                 dynamic_configs = _get_dynamic_configs(situation)
                 may_be_shadowed = may_shadow_broker(dynamic_configs, situation.broker_members, owner, removal)
             yield _build_removal_hazard(
-                situation, owner, configs, name, removal, static=static, may_be_shadowed=may_be_shadowed
+                situation, owner, configs, name=name, removal=removal, static=static, may_be_shadowed=may_be_shadowed
             )
         elif not isinstance(value, Unknown):
             yield from _check_removed_class(owner, name, value.strip(), release, static=static)
@@ -311,9 +317,9 @@ def _build_removal_hazard(
     situation: Situation,
     owner: Resource,
     configs: Properties,
+    *,
     name: str,
     removal: changes.Removal,
-    *,
     static: bool,
     may_be_shadowed: bool,
 ) -> Hazard:

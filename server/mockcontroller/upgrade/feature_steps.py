@@ -44,7 +44,7 @@ def _is_whole_release(situation: Situation, version: str, updates: Sequence[Upda
     """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
     release_levels = upgrade_levels(version)
     changed_levels = {name: level for name, level in release_levels.items() if level != situation.get_level(name)}
-    return changed_levels == _map_levels(updates)
+    return changed_levels == _get_levels_by_feature(updates)
 
 
 def plan_raise(situation: Situation, updates: Sequence[Update], about: str, phase: Phase) -> Step:
@@ -65,7 +65,7 @@ def plan_raise(situation: Situation, updates: Sequence[Update], about: str, phas
             effect = effect or f"cannot be downgraded to {format_level(update.feature, current_level)}"
         effects.append(f"{_format_update(update)} {effect}".strip())
 
-    command = remedies.upgrade_features(_map_levels(updates), situation.connection)
+    command = remedies.upgrade_features(_get_levels_by_feature(updates), situation.connection)
     step = _build_step(situation, command, about, updates)
     return replace(step, phase=phase, has_way_back=is_reversible, effects=tuple(effects))
 
@@ -81,7 +81,7 @@ def _is_reversible(update: Update, current_level: int) -> bool:
 def plan_downgrade(situation: Situation) -> Step:
     """Plan the step that lowers the feature levels to those of the target."""
     updates = select_downgrades(situation)
-    command = remedies.downgrade_features(_map_levels(updates), situation.connection)
+    command = remedies.downgrade_features(_get_levels_by_feature(updates), situation.connection)
     about = "Downgrade the features. The nodes keep their binaries; read the warnings before installing older ones."
     step = _build_step(situation, command, about, updates)
     return replace(step, effects=tuple(map(_format_update, updates)))
@@ -99,7 +99,7 @@ def _build_step(situation: Situation, command: str, about: str, updates: Sequenc
     )
 
 
-def _map_levels(updates: Sequence[Update]) -> dict[str, int]:
+def _get_levels_by_feature(updates: Sequence[Update]) -> dict[str, int]:
     return {update.feature: update.level for update in updates}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
+from typing import NamedTuple
 
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade import transitions
@@ -14,6 +15,16 @@ from mockcontroller.upgrade.rules.quorum import majority_is_caught_up
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Restart
 from mockcontroller.upgrade.unknown import Unknown
+
+
+class _Rank(NamedTuple):
+    """The sort key of a restart. False sorts before True, so each condition moves a node towards the end."""
+
+    is_running: bool
+    runs_all_roles: bool
+    is_broker_only: bool
+    is_leader: bool
+    is_in_sync: bool
 
 
 def order_restarts(situation: Situation, restarts: Iterable[Restart]) -> list[Restart]:
@@ -40,16 +51,15 @@ def _sort_by_preference(situation: Situation, restarts: Iterable[Restart]) -> li
     """
     lagging_ids = find_lagging_brokers(situation).keys()
 
-    def rank(restart: Restart) -> tuple[bool, ...]:
-        # False sorts before True, so each condition moves a node towards the end.
+    def rank(restart: Restart) -> _Rank:
         member = situation.members[restart.node_id]
-        return (
-            not member.is_down,
-            not member.has_down_role,
-            member.controller is None,
-            member.node_id == situation.facts.quorum.leader_id,
+        return _Rank(
+            is_running=not member.is_down,
+            runs_all_roles=not member.has_down_role,
+            is_broker_only=member.controller is None,
+            is_leader=member.node_id == situation.facts.quorum.leader_id,
             # Stopping a broker that is out of sync costs nothing, and the restart may let it catch up.
-            member.node_id not in lagging_ids,
+            is_in_sync=member.node_id not in lagging_ids,
         )
 
     return sorted(restarts, key=rank)

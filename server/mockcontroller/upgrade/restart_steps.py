@@ -226,7 +226,8 @@ def _describe_restarts(situation: Situation, restarts: Sequence[Restart]) -> str
     order = _describe_order(situation, restarts)
     ids_by_changes: dict[str, list[int]] = {}
     for restart in restarts:
-        ids_by_changes.setdefault(_describe_changes(restart), []).append(restart.node_id)
+        changes = _describe_changes(restart)
+        ids_by_changes.setdefault(changes, []).append(restart.node_id)
     if len(ids_by_changes) == 1:
         common_changes = next(iter(ids_by_changes))
         return f"{order}: {common_changes}."
@@ -245,9 +246,10 @@ def _describe_order(situation: Situation, restarts: Sequence[Restart]) -> str:
     actions = []
     if down_ids:
         actions.append(f"start {_format_all_nodes(down_ids)}")
-    if running_ids:
-        manner = " one at a time in this order" if len(running_ids) > 1 else ""
-        actions.append(f"restart {_format_all_nodes(running_ids)}{manner}")
+    if len(running_ids) > 1:
+        actions.append(f"restart {_format_all_nodes(running_ids)} one at a time in this order")
+    elif running_ids:
+        actions.append(f"restart {_format_all_nodes(running_ids)}")
     if not actions:
         return "Restart each node"
     return ", then ".join(actions).capitalize()

@@ -81,7 +81,8 @@ class Simulation:
             node_id = restart.node_id
             had_down_role = self.situation.members[node_id].has_down_role
             stop_findings = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=node_id))
-            checked_restarts.append(replace(restart, ok_to_stop=self._format_stop_check(node_id, stop_findings)))
+            stop_command = self._format_stop_check(node_id, stop_findings)
+            checked_restarts.append(replace(restart, ok_to_stop=stop_command))
             findings += stop_findings
             findings += self._start(restart)
             if had_down_role:

@@ -14,7 +14,7 @@ from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.static_validation import is_whole_file
 from mockcontroller.upgrade.unknown import Unknown
 
-_LAST_WITH_BOTH = "3.9"
+_LAST_RELEASE_BEFORE_REMOVAL = "3.9"
 """The last release that defines both the removed topic configs and their successors."""
 
 
@@ -46,7 +46,9 @@ def may_shadow_topics(configs: DynamicConfigs, brokers: Collection[Member], name
         dynamic_configs.append(configs.get(owner, {}))
 
     topic_config_names = (name, *removal.successors)
-    synonyms = [broker_synonym(topic_config, release=_LAST_WITH_BOTH) for topic_config in topic_config_names]
+    synonyms = [
+        broker_synonym(topic_config, release=_LAST_RELEASE_BEFORE_REMOVAL) for topic_config in topic_config_names
+    ]
     broker_config_names = [synonym for synonym in synonyms if synonym]
     return _may_set_any(broker_config_names, dynamic_configs=dynamic_configs, brokers=brokers)
 

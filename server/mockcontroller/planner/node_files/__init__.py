@@ -104,6 +104,7 @@ def _is_container_environment(environment: Environment) -> bool:
 
 
 def _read_properties(path: Path, explicit_id: int | None, lines: Sequence[Entry], other_format: str | None) -> NodeFile:
+    """Interpret the lines of a properties file. ``other_format`` is the result of `identify_other_format`."""
     values = {line.key: line.value for line in lines}
     declared_id = _find_node_id(values)
     node_id = explicit_id
@@ -113,22 +114,31 @@ def _read_properties(path: Path, explicit_id: int | None, lines: Sequence[Entry]
 
     problem = other_format or identify_other_content(values)
     if problem is not None:
-        no_configs = _reject_file(path, problem)
+        no_configs = _explain_unusable_file(path, problem)
         if other_format is None and is_meta_properties(values):
             # A meta.properties is a valid input, so its kind does not explain a missing id.
             node_id = _require_id(node_id, configs={})
             cluster_id = values.get("cluster.id")
-            return NodeFile(path, node_id, no_configs, declared_id, cluster_id, is_meta_properties=True)
-        return NodeFile(path, _require_id(node_id, no_configs), no_configs, declared_id)
+            return NodeFile(
+                path,
+                node_id,
+                properties=no_configs,
+                declared_node_id=declared_id,
+                cluster_id=cluster_id,
+                is_meta_properties=True,
+            )
+        node_id = _require_id(node_id, no_configs)
+        return NodeFile(path, node_id, properties=no_configs, declared_node_id=declared_id)
 
     configs = {name: interpret_value(path, name, text) for name, text in values.items() if is_config_name(name)}
     node_id = _require_id(node_id, configs)
     _check_voters(values)
     skipped = tuple(find_skipped_lines(path, lines))
-    return NodeFile(path, node_id, MappingProxyType(configs), declared_id, not_understood=skipped)
+    return NodeFile(path, node_id, MappingProxyType(configs), declared_node_id=declared_id, not_understood=skipped)
 
 
 def _read_environment(path: Path, explicit_id: int | None, environment: Environment) -> NodeFile:
+    """Derive the node's configs and ids from the variables of a container."""
     variables = environment.variables
     configs = containers.derive_configs(path, variables)
     for name, value in configs.items():
@@ -152,8 +162,10 @@ def _read_environment(path: Path, explicit_id: int | None, environment: Environm
 
     properties: Mapping[str, str | Unknown] | Unknown = MappingProxyType(configs)
     if all(find_definition(name) is None for name in configs):
-        properties = _reject_file(path, "sets no config of a Kafka node")
-    return NodeFile(path, node_id, properties, declared_id, cluster_id, not_understood=tuple(skipped))
+        properties = _explain_unusable_file(path, "sets no config of a Kafka node")
+    return NodeFile(
+        path, node_id, properties, declared_node_id=declared_id, cluster_id=cluster_id, not_understood=tuple(skipped)
+    )
 
 
 def _mask_unknowns(configs: Mapping[str, str | Unknown]) -> dict[str, str]:
@@ -164,7 +176,7 @@ def _mask_unknowns(configs: Mapping[str, str | Unknown]) -> dict[str, str]:
     return texts
 
 
-def _reject_file(path: Path, problem: str) -> Unknown:
+def _explain_unusable_file(path: Path, problem: str) -> Unknown:
     return Unknown(f"{path} {problem}; pass the node's server.properties or environment file")
 
 

@@ -6,6 +6,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.releases import METADATA_VERSION, known_metadata_versions
@@ -24,37 +25,45 @@ from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 
 
+class _Fact(NamedTuple):
+    """A value that may be unknown, with its subject in a report and the nodes that it concerns."""
+
+    subject: str
+    value: object
+    node_ids: tuple[int, ...] = ()
+
+
 @rule(source="The inspect stage")
 def facts_were_readable(situation: Situation) -> Iterator[Finding]:
     """A fact that the source should have shown may hide any hazard."""
     for gap in situation.facts.gaps:
         yield report_unknown(gap.subject, gap.unknown, hazard_depends=False)
-    for subject, fact, node_ids in _iter_facts(situation):
-        if isinstance(fact, Unknown) and not fact.inherent:
-            yield report_unknown(subject, fact, *node_ids)
+    for fact in _iter_facts(situation):
+        if isinstance(fact.value, Unknown) and not fact.value.inherent:
+            yield report_unknown(fact.subject, fact.value, *fact.node_ids)
 
 
-def _iter_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, ...]]]:
-    """Yield each fact that may be unknown, as its subject in a report, its value, and the ids of its nodes."""
+def _iter_facts(situation: Situation) -> Iterator[_Fact]:
+    """Yield each fact that may be unknown."""
     facts = situation.facts
-    yield "the cluster id", facts.cluster_id, ()
-    yield "the finalized levels", facts.levels, ()
-    yield "the metadata log", facts.log, ()
-    yield "the partitions", facts.partitions, ()
-    yield "the dynamic configs", facts.dynamic_configs, ()
-    yield "which controllers are voters", facts.quorum.voters, ()
-    yield "whether the quorum is dynamic", facts.quorum.is_dynamic, ()
-    yield "whether the quorum has a leader", facts.quorum.has_leader, ()
+    yield _Fact("the cluster id", facts.cluster_id)
+    yield _Fact("the finalized levels", facts.levels)
+    yield _Fact("the metadata log", facts.log)
+    yield _Fact("the partitions", facts.partitions)
+    yield _Fact("the dynamic configs", facts.dynamic_configs)
+    yield _Fact("which controllers are voters", facts.quorum.voters)
+    yield _Fact("whether the quorum is dynamic", facts.quorum.is_dynamic)
+    yield _Fact("whether the quorum has a leader", facts.quorum.has_leader)
 
     for node_id, controller in facts.controllers.items():
-        yield "the registration", controller.registered, (node_id,)
-        yield "the state", controller.running, (node_id,)
+        yield _Fact("the registration", controller.registered, node_ids=(node_id,))
+        yield _Fact("the state", controller.running, node_ids=(node_id,))
     for node_id, broker in facts.brokers.items():
-        yield "the release", broker.ranges, (node_id,)
-        yield "the state", broker.running, (node_id,)
+        yield _Fact("the release", broker.ranges, node_ids=(node_id,))
+        yield _Fact("the state", broker.running, node_ids=(node_id,))
     for member in situation.members.values():
-        for subject, fact in _iter_member_facts(member):
-            yield subject, fact, (member.node_id,)
+        for subject, value in _iter_member_facts(member):
+            yield _Fact(subject, value, node_ids=(member.node_id,))
 
 
 def _iter_member_facts(member: Member) -> Iterator[tuple[str, object]]:

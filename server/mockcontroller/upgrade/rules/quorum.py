@@ -328,5 +328,7 @@ def static_voter_lists_agree(situation: Situation) -> Iterator[Finding]:
 
     descriptions = []
     for voter_ids, node_ids in nodes_by_list.items():
-        descriptions.append(f"{format_names('id', sorted(voter_ids))} on {format_names('node', node_ids)}")
+        voters = format_names("id", sorted(voter_ids))
+        nodes = format_names("node", node_ids)
+        descriptions.append(f"{voters} on {nodes}")
     yield Finding(Severity.WARNING, f"{STATIC_VOTERS} differs: {'; '.join(descriptions)}.")
