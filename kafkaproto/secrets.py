@@ -98,6 +98,7 @@ _NAME = ("name",)
 _KEY = ("key",)
 _NAME_AND_TYPE = ("name", "resource_type")
 
+# The columns are those of `Secret`: message, struct, field, the deciding fields, and the predicate on their values.
 SECRETS: Final = (
     # Values of configs. The synonyms of a topic's config are the config itself and configs of brokers.
     Secret("AlterConfigsRequest", "AlterableConfig", "value", _NAME_AND_TYPE, is_open),

@@ -14,7 +14,8 @@ from typing import Any
 
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
-_LINK_TO_A_FILE = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)]+)\)")
+_LINK_TO_A_FILE = re.compile(r"\[(?P<label>[^\]]+)\]\((?!https?:)(?P<path>[^)]+)\)")
+"""A Markdown link whose target is a path in the repository."""
 
 
 class IndexHook(MetadataHookInterface):
@@ -25,7 +26,7 @@ class IndexHook(MetadataHookInterface):
         url = os.environ.get("KAFKAPROTO_URL")
         files_url = f"{url}/blob/v{metadata['version']}"
         text = Path(self.root, "README.md").read_text("utf-8")
-        replacement = rf"[\1]({files_url}/\2)" if url else r"\1"
+        replacement = rf"[\g<label>]({files_url}/\g<path>)" if url else r"\g<label>"
         text = _LINK_TO_A_FILE.sub(replacement, text)
         metadata["readme"] = {"content-type": "text/markdown", "text": text}
         if url:

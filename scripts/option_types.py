@@ -43,9 +43,7 @@ class FaultOptions(TypedDict, total=False):
 
 '''
 
-_OPTION_LIST_HEADING = (
-    "    The options, which ``docs/options.md`` describes (``make generate`` writes this list):\n\n"
-)
+_OPTION_LIST_HEADING = "    The options, which ``docs/options.md`` describes (``make generate`` writes this list):\n\n"
 
 
 def _select_options(scope: Scope) -> list[Option]:
@@ -67,26 +65,34 @@ _OPTIONS_BY_FUNCTION = {
 def render_option_types() -> str:
     """Return the module with the TypedDicts of the options."""
     classes = [
-        _render_class("ServerOptions", "TypedDict", "The listeners and limits of a mock", _SERVER_OPTIONS),
-        _render_class("SharedOptions", "TypedDict", "The options that all nodes share", _SHARED_OPTIONS),
-        _render_class("NodeOptions", "SharedOptions", "The options of one node", _NODE_OPTIONS),
         _render_class(
-            "MockOptions", "ServerOptions, NodeOptions", "The options of `mockcontroller.running`", _STORAGE_OPTIONS
+            "ServerOptions", _SERVER_OPTIONS, bases="TypedDict", summary="The listeners and limits of a mock"
+        ),
+        _render_class("SharedOptions", _SHARED_OPTIONS, bases="TypedDict", summary="The options that all nodes share"),
+        _render_class("NodeOptions", _NODE_OPTIONS, bases="SharedOptions", summary="The options of one node"),
+        _render_class(
+            "MockOptions",
+            _STORAGE_OPTIONS,
+            bases="ServerOptions, NodeOptions",
+            summary="The options of `mockcontroller.running`",
         ),
         _render_class(
             "ClusterOptions",
-            "ServerOptions, SharedOptions",
-            "The options of `mockcontroller.running_cluster`",
             _MULTI_NODE_OPTIONS,
+            bases="ServerOptions, SharedOptions",
+            summary="The options of `mockcontroller.running_cluster`",
         ),
         _render_class(
-            "AnyOptions", "MockOptions", "The options of a mock with one or several nodes", [OPTIONS["nodes"]]
+            "AnyOptions",
+            [OPTIONS["nodes"]],
+            bases="MockOptions",
+            summary="The options of a mock with one or several nodes",
         ),
     ]
     return _format_with_ruff(_OPTION_TYPES_HEADER + "\n\n".join(classes), OPTION_TYPES)
 
 
-def _render_class(name: str, bases: str, summary: str, options: Iterable[Option]) -> str:
+def _render_class(name: str, options: Iterable[Option], *, bases: str, summary: str) -> str:
     lines = [f"class {name}({bases}, total=False):", f'    """{summary}, which ``docs/options.md`` describes."""', ""]
     lines += [f"    {option.name}: {option.type.annotation}" for option in options]
     return "\n".join(lines) + "\n"

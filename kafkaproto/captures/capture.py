@@ -21,7 +21,7 @@ from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, re
 from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.response_detection import detect_responses
-from kafkaproto.captures.tcp_reassembly import ConnectionTable, Piece
+from kafkaproto.captures.tcp_reassembly import Connection, ConnectionTable, Piece
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
@@ -146,10 +146,10 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
     conversation = Conversation(schemas, from_begin=True)
     exchanges: list[Exchange] = []
     for piece in client_pieces:
-        exchanges += conversation.asked(piece)
+        exchanges += conversation.add_client_piece(piece)
     for piece in server_pieces:
         # An exchange with a request is already in the list.
-        exchanges += [exchange for exchange in conversation.answered(piece) if not exchange.request]
+        exchanges += [exchange for exchange in conversation.add_server_piece(piece) if not exchange.request]
     exchanges += conversation.end()
 
     capture.add(exchanges)
@@ -238,13 +238,18 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
     yield last_part
 
 
+_UNNUMBERED = CapturedConnection(number=0)
+
+
 class _NumberedFlow(Flow):
     """A flow with the numbered connection under which its exchanges are listed."""
 
-    label = CapturedConnection(number=0)
-    """The numbered connection. The number is 0 until the flow's first exchange."""
-    labelled_addresses: tuple[Address, Address] | None = None
-    """The flow's addresses when the label was assigned. They were a guess if the flow had no requests yet."""
+    def __init__(self, schemas: SchemaSet, connection: Connection) -> None:
+        super().__init__(schemas, connection)
+        self.label = _UNNUMBERED
+        """The numbered connection, which is assigned at the flow's first exchange."""
+        self.labelled_addresses: tuple[Address, Address] | None = None
+        """The flow's addresses when the label was assigned. They were a guess if the flow had no requests yet."""
 
 
 _Entry = tuple[_NumberedFlow, Exchange]

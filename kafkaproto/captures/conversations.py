@@ -101,7 +101,7 @@ class Conversation:
             return [self.preamble.error, *notes]
         return notes
 
-    def asked(self, piece: Piece) -> Iterator[Exchange]:
+    def add_client_piece(self, piece: Piece) -> Iterator[Exchange]:
         """Add a piece from the client, and yield a new exchange for each request that ends in it."""
         if not self.preamble.is_complete:
             remainder = self.preamble.strip(piece)
@@ -118,7 +118,7 @@ class Conversation:
             else:
                 yield exchange
 
-    def answered(self, piece: Piece) -> Iterator[Exchange]:
+    def add_server_piece(self, piece: Piece) -> Iterator[Exchange]:
         """Add a piece from the server, and yield the exchange of each response that ends in it."""
         return map(self._add_response, self.responses.add(piece))
 
@@ -201,6 +201,10 @@ class Conversation:
             del self._pending[exchange.correlation_id]
         exchange.answer = frame
         return exchange
+
+    # Released names.
+    asked = add_client_piece
+    answered = add_server_piece
 
 
 def describe_skipped(size: int) -> list[str]:

@@ -31,7 +31,13 @@ _BUFFER = re.compile(
 )
 """A printed buffer. A log line may surround it."""
 
-_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\r\n]*|/\*(?s:.*?)(?:\*/|\Z)")
+_COMMENT = re.compile(
+    r"(?:#"
+    r"|(?<![^\s,])//|// "  # two slashes, unless they are within base64
+    r"|(?<!\S)--(?= )|(?<!\S);(?= )"  # only as words, because both also separate hex digits
+    r")[^\r\n]*"
+    r"|/\*(?s:.*?)(?:\*/|\Z)"  # a block comment, which may be unclosed
+)
 """A comment from ``#``, ``//``, ``--`` or ``;`` to the end of the line, or from ``/*`` to ``*/``."""
 
 _ESCAPED_STRING_START = re.compile(r"b?[\"']|\\")
@@ -90,7 +96,9 @@ _ROW = re.compile(
     r"(?P<indent>\s*)(?:0x)?(?P<offset>[0-9a-fA-F]{4,16})"
     r"(?:(?:(?P<separator>:[ \t]*|[ \t]{2,}|\t)|[ \t])(?P<content>(?:[0-9a-fA-F]{2})+(?: .*)?))?"
 )
+"""An offset, and optionally bytes and text: ``0x0010:  0012 0003  ....``."""
 _NETTY_ROW = re.compile(r"^\s*\|([0-9a-f]{8})\| ([0-9a-f ]+)\|.*")
+"""Captures the offset and the bytes of ``|00000010| 00 12 00 03 |....|``."""
 _HEX_GROUP = re.compile(r"(?:[0-9a-fA-F]{2})+(?= |\t|$)")
 _GAP = re.compile(r"[ \t]*")
 _HEX_WORD = re.compile(r"[0-9a-f]{4}(?: |$)")
@@ -262,6 +270,7 @@ def _read_buffer(hexadecimal: str, erlang: str, decimal: str) -> bytes:
 
 
 _DECIMAL_LIST = re.compile(r"\[\s*-?\d{1,3}(?:[\s,]+-?\d{1,3})*[\s,]*\]")
+"""``[0, -94]`` or ``[0 162]``."""
 _C_HEX_BYTE = re.compile(r"\b0x([0-9a-fA-F]{1,2})\b")
 
 
@@ -281,7 +290,9 @@ def _parse_number_list(text: str) -> bytes | None:
 
 
 _STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?:\\.|(?!\1).)*+)\1""", re.DOTALL)
+"""Text in single or double quotes, within which a quote may be escaped."""
 _ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{1,2})|([0-7]{1,3})|(.))", re.DOTALL)
+"""A backslash, followed by hex digits, octal digits or any other character."""
 _ESCAPED_CHARACTERS = {
     b"a": b"\a",
     b"b": b"\b",

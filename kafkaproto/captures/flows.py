@@ -151,7 +151,7 @@ class Flow:
         exchanges: list[Exchange] = []
         for piece in self.connection.streams[client].take(horizon):
             self._missing_bytes += piece.missing
-            exchanges += conversation.asked(piece)
+            exchanges += conversation.add_client_piece(piece)
         return exchanges
 
     def _read_responses(self, conversation: Conversation, horizon: float) -> list[Exchange]:
@@ -161,7 +161,7 @@ class Flow:
         last_completed = None
         for piece in self.connection.streams[server].take(horizon):
             self._missing_bytes += piece.missing
-            for exchange in conversation.answered(piece):
+            for exchange in conversation.add_server_piece(piece):
                 if exchange.request is not None:
                     last_completed = exchange
                 elif self._has_requests:

@@ -49,17 +49,17 @@ class ExchangeFormatter:
             return "SASL token" if exchange.request else "answer"
         return api_name(self._schemas, exchange.api_key)
 
-    def asked(self, exchange: Exchange) -> str:
+    def summarize_request(self, exchange: Exchange) -> str:
         """Return a summary of the request, or the reason why it cannot be decoded."""
         request = self._decode_request(exchange)
         if isinstance(request, str):
             return request
         if isinstance(request, EnvelopeRequest) and _wraps_request(request):
             forwarded = _unwrap_envelope(request, response=None)
-            return f"{self.api(forwarded)} {forwarded.version}: {self.asked(forwarded)}"
+            return f"{self.api(forwarded)} {forwarded.version}: {self.summarize_request(forwarded)}"
         return self._summarizer.digest(request)
 
-    def came(self, exchange: Exchange) -> str:
+    def summarize_response(self, exchange: Exchange) -> str:
         """Return a summary of the response, or the reason why it cannot be decoded."""
         response = self._decode_response(exchange)
         if isinstance(response, str):
@@ -67,7 +67,7 @@ class ExchangeFormatter:
         if isinstance(response, EnvelopeResponse) and response.response_data:
             request = self._decode_request(exchange)
             if isinstance(request, EnvelopeRequest) and _wraps_request(request):
-                return self.came(_unwrap_envelope(request, response))
+                return self.summarize_response(_unwrap_envelope(request, response))
         return self._summarizer.outcome(response)
 
     def explain(self, exchange: Exchange) -> tuple[Explanation | None, Explanation | None]:
@@ -146,6 +146,10 @@ class ExchangeFormatter:
             return schemas.decode_response(frame.data, api_key, version).body
         except KafkaProtoError as error:
             return f"broken: {error}"
+
+    # Released names.
+    asked = summarize_request
+    came = summarize_response
 
 
 def _wraps_request(envelope: EnvelopeRequest) -> bool:

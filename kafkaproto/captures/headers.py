@@ -30,6 +30,7 @@ LINUX_2 = 276
 
 _UINT16 = struct.Struct(">H")
 _LOOPBACK_HEADER_BYTES = 4
+_WORD_BYTES = 4
 
 _PKTAP_HEADER = struct.Struct("<III")
 """Header length, record type and link type."""
@@ -37,6 +38,7 @@ _PKTAP_PACKET = 1
 
 _IPV4_HEADER = struct.Struct(">BxH2xHxB2x8s")
 """Version with header length, total length, fragment flags with offset, protocol, and both hosts."""
+_IPV4_HEADER_WORDS_MASK = 0x0F
 _IPV4_FRAGMENT_MASK = 0x3FFF
 """The "more fragments" flag and the fragment offset."""
 
@@ -57,6 +59,8 @@ _VXLAN_HAS_VNI = 0x08
 
 _GENEVE_HEADER = struct.Struct(">BBH3sx")
 """Version with options length, flags, EtherType and VNI."""
+_GENEVE_VERSION_SHIFT = 6
+_GENEVE_OPTION_WORDS_MASK = 0x3F
 _GENEVE_IS_CONTROL = 0x80
 
 _GRE_HEADER = struct.Struct(">HH")
@@ -204,7 +208,7 @@ def parse_ip(cursor: Cursor) -> Parser | None:
     version = data[start] >> 4
     if version == 4:
         first_byte, length, fragment, protocol, hosts = _IPV4_HEADER.unpack_from(data, start)
-        header_size = 4 * (first_byte & 0x0F)
+        header_size = _WORD_BYTES * (first_byte & _IPV4_HEADER_WORDS_MASK)
         end = start + length
         if header_size < _IPV4_HEADER.size:
             raise PacketError(Outcome.INVALID_HEADER, "IP")
@@ -289,8 +293,8 @@ def _parse_vxlan(cursor: Cursor) -> Parser:
 
 def _parse_geneve(cursor: Cursor) -> Parser | None:
     first_byte, flags, ether_type, vni = cursor.unpack(_GENEVE_HEADER)
-    version = first_byte >> 6
-    options_size = 4 * (first_byte & 0x3F)
+    version = first_byte >> _GENEVE_VERSION_SHIFT
+    options_size = _WORD_BYTES * (first_byte & _GENEVE_OPTION_WORDS_MASK)
     if version != 0 or flags & _GENEVE_IS_CONTROL:
         raise PacketError(Outcome.INVALID_HEADER, "Geneve")
     cursor.position += options_size

@@ -16,6 +16,7 @@ from kafkaproto.errors import KafkaProtoError
 _MICROSECOND = 1e-6
 _NANOSECOND = 1e-9
 
+_MAGIC_BYTES = 4
 _PCAP_TIME_UNITS = {0xA1B2C3D4: _MICROSECOND, 0xA1B23C4D: _NANOSECOND}
 """The magic numbers of pcap files, each with the time unit that it selects."""
 _PCAP_FILE_HEADER = "I16xI"
@@ -90,7 +91,7 @@ def is_capture(data: bytes) -> bool:
     """Return whether the bytes start a pcap or pcapng file."""
     is_pcap = _detect_pcap_byte_order(data) is not None
     # The type of a section block is the same in both byte orders.
-    is_pcapng = data[:4] == _SECTION_BLOCK.to_bytes(4)
+    is_pcapng = data[:_MAGIC_BYTES] == _SECTION_BLOCK.to_bytes(_MAGIC_BYTES)
     return is_pcap or is_pcapng
 
 
@@ -110,7 +111,7 @@ def read_packets(data: bytes | IO[bytes]) -> Iterator[Packet]:
 
 def _detect_pcap_byte_order(data: bytes) -> str | None:
     """Return the ``struct`` prefix for the byte order of a pcap file, or ``None`` for other bytes."""
-    if len(data) < 4:
+    if len(data) < _MAGIC_BYTES:
         return None
     for byte_order in ("<", ">"):
         (magic,) = struct.unpack_from(f"{byte_order}I", data)
@@ -130,19 +131,19 @@ def _read_pcap(first_bytes: bytes, file: IO[bytes], byte_order: str) -> Iterator
     link &= _PCAP_LINK_TYPE_MASK
     time_unit = _PCAP_TIME_UNITS[magic]
 
-    number = 0
+    packet_number = 0
     while header := file.read(packet_header.size):
-        number += 1
+        packet_number += 1
         if len(header) < packet_header.size:
-            raise CaptureError(f"the file ends in the header of packet {number}")
+            raise CaptureError(f"the file ends in the header of packet {packet_number}")
         seconds, fraction, captured_size, size = packet_header.unpack(header)
         if captured_size > _MAX_BLOCK_BYTES:
-            raise CaptureError(f"invalid length {captured_size} of packet {number}")
+            raise CaptureError(f"invalid length {captured_size} of packet {packet_number}")
 
         data = file.read(captured_size)
         if len(data) < captured_size:
-            raise CaptureError(f"the file ends in packet {number}")
-        yield new_tuple(Packet, (number, seconds + fraction * time_unit, link, data, size))
+            raise CaptureError(f"the file ends in packet {packet_number}")
+        yield new_tuple(Packet, (packet_number, seconds + fraction * time_unit, link, data, size))
 
 
 class _Interface(NamedTuple):
@@ -155,8 +156,9 @@ class _Interface(NamedTuple):
 
 
 def _read_pcapng(first_bytes: bytes, file: IO[bytes]) -> Iterator[Packet]:
+    """Yield the packets of a pcapng file, from which ``first_bytes`` have already been read."""
     position = 0
-    number = 0
+    packet_number = 0
     byte_order = "<"
     interfaces: list[_Interface] = []
     block_start = first_bytes
@@ -182,11 +184,11 @@ def _read_pcapng(first_bytes: bytes, file: IO[bytes]) -> Iterator[Packet]:
             if block_type == _INTERFACE_BLOCK:
                 interfaces.append(_parse_interface(body, byte_order))
             elif block_type in (_ENHANCED_PACKET_BLOCK, _OBSOLETE_PACKET_BLOCK, _SIMPLE_PACKET_BLOCK):
-                number += 1
-                yield _parse_packet(block_type, body, byte_order, number, interfaces)
+                packet_number += 1
+                yield _parse_packet(block_type, body, byte_order, packet_number, interfaces)
             elif block_type not in _BLOCKS_WITHOUT_PACKETS:
-                number += 1
-                yield Packet(number, time=0.0, link=UNKNOWN_BLOCK, data=block_type.to_bytes(4), size=size)
+                packet_number += 1
+                yield Packet(packet_number, time=0.0, link=UNKNOWN_BLOCK, data=block_type.to_bytes(4), size=size)
         except (struct.error, IndexError):
             raise CaptureError(f"the block at byte {position} is incomplete") from None
 
@@ -227,7 +229,9 @@ def _decode_time_unit(resolution: int) -> float:
     return base**-exponent
 
 
-def _parse_packet(block_type: int, body: bytes, byte_order: str, number: int, interfaces: list[_Interface]) -> Packet:
+def _parse_packet(
+    block_type: int, body: bytes, byte_order: str, packet_number: int, interfaces: list[_Interface]
+) -> Packet:
     if block_type == _SIMPLE_PACKET_BLOCK:
         # This block has no time, and belongs to the first interface.
         (size,) = struct.unpack_from(f"{byte_order}I", body)
@@ -245,4 +249,4 @@ def _parse_packet(block_type: int, body: bytes, byte_order: str, number: int, in
         data_start = _PACKET_HEADER_BYTES
 
     data = body[data_start : data_start + captured_size]
-    return Packet(number, time, interface.link, data, size)
+    return Packet(packet_number, time, interface.link, data, size)

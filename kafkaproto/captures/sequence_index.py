@@ -26,7 +26,10 @@ _GENERATION_SIZE = 2**15
 T = TypeVar("T")
 
 _Entry = tuple[T, int, int, int]
-"""A segment's owner, its start and end positions, and its acknowledgement number."""
+"""A segment's owner, its start and end positions, and its acknowledgement number.
+
+It is a plain tuple, because one is built for every packet.
+"""
 
 
 class Match(NamedTuple, Generic[T]):

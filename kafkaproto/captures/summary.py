@@ -39,7 +39,9 @@ _MAX_TOPICS = 200_000
 """The number of topic names that are remembered."""
 
 _NAMING_FIELD = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
+"""An attribute that identifies its struct, such as ``name`` or ``partition_index``."""
 _MINOR_FIELD = re.compile(r"_(ms|bytes|version)$|^(cluster_id|endpoint_type)$")
+"""An attribute that is shown only if no other is set, such as ``timeout_ms``."""
 _ERROR_NAMES = {code.value: code.name for code in ErrorCode}
 
 _METADATA_RECORD_START = re.compile(
@@ -108,7 +110,7 @@ class Summarizer:
             search = self._plan_error_search(answer.schema(), answer.NAME)
             self._error_searches[response_class] = search
 
-        errors = self._find_errors(search, answer)
+        errors = self._find_errors_and_learn_topics(search, answer)
         if not errors:
             return self.digest(answer) or "done"
         text = ", ".join(errors[:_MAX_ELEMENTS])
@@ -116,7 +118,7 @@ class Summarizer:
             text += ", …"
         return text
 
-    def _find_errors(self, search: _ErrorSearch, struct: Any) -> list[str]:
+    def _find_errors_and_learn_topics(self, search: _ErrorSearch, struct: Any) -> list[str]:
         """Return the errors in a struct and in its nested structs, and learn the topic names on the way."""
         if search.names_topic and struct.name:
             self._learn_topic(struct.topic_id, struct.name)
@@ -132,7 +134,7 @@ class Summarizer:
             for element in elements:
                 if has_only_error_code and not element.error_code:
                     continue
-                element_errors = self._find_errors(child_search, element)
+                element_errors = self._find_errors_and_learn_topics(child_search, element)
                 if element_errors and len(errors) <= _MAX_ELEMENTS:
                     name = child_search.format_name(element)
                     errors += [f"{name} {error}" for error in element_errors]

@@ -103,7 +103,7 @@ class Stream:
             self.parts.append((self._last, segment))
 
     def pieces(self) -> Iterator[Piece]:
-        """Yield the remaining bytes in order, without taking them."""
+        """Yield the remaining bytes in order, without taking them, and set ``repeated`` to their retransmissions."""
         copy = replace(self, repeated=0)
         yield from copy.take()
         self.repeated = copy.repeated
@@ -231,12 +231,12 @@ class Connection:
 
 
 def _iter_route_pairs(connection: Connection) -> Iterator[RoutePair]:
-    """Yield the routes of a connection in pairs, each starting with the same direction."""
+    """Yield the routes in pairs that start with the same direction, and mark their buffered bytes as compared."""
     parts_by_route: dict[Route, list[Part]] = {route: [] for route in connection.routes}
     for stream in connection.streams.values():
         for start, segment in stream.parts:
             parts_by_route[find_route(segment)].append((start, segment))
-    late_routes = _compare_windows(connection, parts_by_route)
+    late_routes = _advance_comparison(connection, parts_by_route)
 
     first_sender = next(iter(connection.streams))
     for route, sender in connection.routes.items():
@@ -246,7 +246,7 @@ def _iter_route_pairs(connection: Connection) -> Iterator[RoutePair]:
             yield RoutePair(parts, is_late=route in late_routes or reverse in late_routes)
 
 
-def _compare_windows(connection: Connection, parts_by_route: dict[Route, list[Part]]) -> set[Route]:
+def _advance_comparison(connection: Connection, parts_by_route: dict[Route, list[Part]]) -> set[Route]:
     """Return the routes with late bytes, and advance ``connection.compared_up_to`` past the buffered segments."""
     late_routes = set()
     for sender, stream in connection.streams.items():

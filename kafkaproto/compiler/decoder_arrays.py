@@ -21,6 +21,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     if isinstance(element, nodes.Fixed) and element.scalar is not nodes.Scalar.UUID:
         return _read_numbers(reader, node, element.scalar, store=store, name=name)
     source = reader.source
+    # A compact length is the count + 1.
     shift = int(node.compact)
     length = reader.length(node.compact, plain="i", name=name, of=runtime.long_count)
     count = plus(length, -shift)
@@ -40,11 +41,11 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
                 _read_element(reader, element, items)
                 reader.settle()
         elif decoder_runs.is_fixed(element):
-            decoder_runs.fixed_items(reader, element, count, items, store)
+            decoder_runs.fixed_items(reader, element, count=count, items=items, store=store)
         elif decoder_runs.is_regular(element):
-            decoder_runs.regular_items(reader, element, count, items, store)
+            decoder_runs.regular_items(reader, element, count=count, items=items, store=store)
         else:
-            decoder_runs.plain_items(reader, element, count, items, store)
+            decoder_runs.plain_items(reader, element, count=count, items=items, store=store)
 
     reader.null_or(length, shift, nullable=node.nullable, store=store, read=read)
     return length

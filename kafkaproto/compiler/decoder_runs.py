@@ -73,27 +73,27 @@ def fixed_items(reader: Reader, node: nodes.Struct, count: str, items: str, stor
     if node.tags is not None:
         # A pad byte skips the number of tagged fields.
         item_format += "x"
-    size = size_of(item_format)
-    number = source.fresh(f"count_{items}")
+    item_size = size_of(item_format)
+    item_count = source.fresh(f"count_{items}")
     chunk = source.fresh(f"chunk_{items}")
-    source.line(f"{number} = {count}")
-    source.line(f"{chunk} = data[o:o + {size} * {number}]")
+    source.line(f"{item_count} = {count}")
+    source.line(f"{chunk} = data[o:o + {item_size} * {item_count}]")
 
     def read_chunk() -> None:
-        _unpack_items(reader, node, item_format, count=number, chunk=chunk, items=items)
+        _unpack_items(reader, node, item_format, count=item_count, chunk=chunk, items=items)
         source.line(store(items))
         source.line(f"o += len({chunk})")
 
     if node.tags is None:
-        reader.refuse_if(f"len({chunk}) != {size} * {number}")
+        reader.refuse_if(f"len({chunk}) != {item_size} * {item_count}")
         read_chunk()
         return
     # No item has tagged fields if the last byte of each, the number of its tagged fields, is zero. If there are as many
     # zeros as items, there are also enough bytes for all items.
-    with source.block(f"if {chunk}[{size - 1}::{size}].count(0) == {number}:"):
+    with source.block(f"if {chunk}[{item_size - 1}::{item_size}].count(0) == {item_count}:"):
         read_chunk()
     with source.block("else:"):
-        plain_items(reader, node, count=number, items=items, store=store)
+        plain_items(reader, node, count=item_count, items=items, store=store)
 
 
 def regular_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:

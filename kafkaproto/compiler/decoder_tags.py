@@ -33,17 +33,17 @@ def _define_section_reader(reader: Reader, struct: str, section: nodes.TagSectio
         raise TooDeep
     source = reader.source
     name = f"tags_of_{struct}"
-    number = 1
+    suffix = 1
     # Two structs of one name may have different sections.
     while source.sections.get(name, section) != section:
-        number += 1
-        name = f"tags_of_{struct}_{number}"
+        suffix += 1
+        name = f"tags_of_{struct}_{suffix}"
     if name not in source.sections:
         source.sections[name] = section
         with source.function(f"{name}(data, o, d, count, item)"):
-            inner = reader.other(source)
-            with inner.measured():
-                _write_section_body(inner, section)
+            section_reader = reader.other(source)
+            with section_reader.measured():
+                _write_section_body(section_reader, section)
     return name
 
 
@@ -56,6 +56,7 @@ def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
     length = source.fresh("length")
     unknown = source.fresh("unknown")
 
+    # A first byte above 127 starts a varint of several bytes.
     with source.block(f"if {count} > 127:"):
         source.line(f"{count}, o = {source.use(runtime.long_tag_count)}(data, o, d, {count})")
     source.line("o += d")

@@ -245,10 +245,10 @@ class Writer:
             case nodes.Scalar.UUID:
                 local = self.local(expression, name)
                 self.refuse_if(f"type({local}) is not {self.uuid_class()}")
-                self.fixed("16s", self.uuid_bytes(local))
+                self.fixed(CODES[nodes.Scalar.UUID], self.uuid_bytes(local))
             case nodes.Scalar.BOOL:
                 self.refuse_if(f"type({expression}) is not bool")
-                self.fixed("?", expression)
+                self.fixed(CODES[nodes.Scalar.BOOL], expression)
             case scalar:
                 self.fixed(CODES[scalar], expression)
 
@@ -334,7 +334,8 @@ class Writer:
         with source.block(f"if {value} is None:"):
             self.piece(repr(null_marker))
         with source.block("else:"):
-            self.fixed("B", "1")
+            present_marker = "1"
+            self.fixed("B", present_marker)
             self.struct(node.struct, value)
             self.flush()
 

@@ -22,6 +22,7 @@ _MAX_ARRAYS_PER_SEGMENT = 4
 def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None:
     """Write the array that is the value of an expression."""
     value = writer.local(expression, name)
+    # A compact length is the count + 1, and null has the count -1.
     shift = int(node.compact)
     element = node.element
     # UUIDs and booleans need a type check of each element, so they are not packed as numbers.
@@ -76,25 +77,25 @@ def _write_items(
     source.line(f"{count} = {plus(f'len({value})', shift)}")
     writer.count(count, shift)
     item = source.fresh(singular(value))
-    if isinstance(element, nodes.Struct) and _is_plain(element):
-        _pack_plain_items(writer, element, value, item=item, count=plus(count, -shift))
+    if isinstance(element, nodes.Struct) and _has_constant_size(element):
+        _pack_constant_size_items(writer, element, value, item=item, count=plus(count, -shift))
         return
     with source.block(f"for {item} in {value}:"):
         if isinstance(element, nodes.Struct):
             writer.struct(element, item)
         else:
-            writer.value(element, item, item)
+            writer.value(element, expression=item, name=item)
         writer.flush()
 
 
-def _is_plain(node: nodes.Struct) -> bool:
+def _has_constant_size(node: nodes.Struct) -> bool:
     """Whether the struct has only fields of fixed size, and defines no tagged fields."""
     has_fixed_size = bool(node.fields) and all(isinstance(field.node, nodes.Fixed) for field in node.fields)
     has_tagged_fields = node.tags is not None and bool(node.tags.fields)
     return has_fixed_size and not has_tagged_fields
 
 
-def _pack_plain_items(writer: Writer, node: nodes.Struct, value: str, *, item: str, count: str) -> None:
+def _pack_constant_size_items(writer: Writer, node: nodes.Struct, value: str, *, item: str, count: str) -> None:
     """Pack all items in a comprehension that skips unusual ones, and reject the message if any is skipped."""
     source = writer.source
     packed = source.fresh(f"packed_{value}")

@@ -33,7 +33,7 @@ class _Compiler:
         self._classes = classes
         self._to_json = to_json
         helpers = (UUID, b64decode, b64encode, isfinite, uuid_from_text, uuid_to_text, _reject)
-        self._names: dict[str, Any] = {helper.__name__: helper for helper in helpers}
+        self._globals: dict[str, Any] = {helper.__name__: helper for helper in helpers}
 
     def compile(self, struct: nodes.Struct) -> Callable[[Any], Any]:
         """Compile the converter of one struct."""
@@ -43,9 +43,9 @@ class _Compiler:
         generate_body = self._generate_to_json if self._to_json else self._generate_from_json
         source = "\n    ".join(["def convert(value):", *generate_body(struct, tagged)])
 
-        # Generating the body has added the converters of nested structs to the names.
+        # Generating the body has added the converters of nested structs to the globals.
         struct_class = self._classes[struct.name]
-        namespace = {**self._names, "cls": struct_class, "default": struct_class()}
+        namespace = {**self._globals, "cls": struct_class, "default": struct_class()}
         exec(compile(source, f"<JSON form of {struct.name}>", "exec"), namespace)
         converter: Callable[[Any], Any] = namespace["convert"]
         return converter
@@ -58,9 +58,12 @@ class _Compiler:
         yield "form = {}"
         for field in (*struct.fields, *tagged):
             yield f"item = value.{field.attribute}"
-            # The JSON form omits a tagged field that has its default.
-            condition = f"if item != default.{field.attribute}: " if field in tagged else ""
-            yield f"{condition}form[{field.json_name!r}] = {self._format_expression(field.node)}"
+            assignment = f"form[{field.json_name!r}] = {self._format_expression(field.node)}"
+            if field in tagged:
+                # The JSON form omits a tagged field that has its default.
+                yield f"if item != default.{field.attribute}: {assignment}"
+            else:
+                yield assignment
         yield "return form"
 
     def _generate_from_json(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
@@ -71,16 +74,19 @@ class _Compiler:
         yield "made = cls()"
         for field in (*struct.fields, *tagged):
             key = repr(field.json_name)
-            condition = f"if {key} in value: " if field in tagged else ""
-            yield f"{condition}item = value[{key}]; made.{field.attribute} = {self._format_expression(field.node)}"
+            assignments = f"item = value[{key}]; made.{field.attribute} = {self._format_expression(field.node)}"
+            if field in tagged:
+                yield f"if {key} in value: {assignments}"
+            else:
+                yield assignments
         yield "return made"
 
     def _format_expression(self, node: nodes.Node) -> str:
-        """Return the expression that converts the variable ``item``."""
+        """Return the expression that converts the variable ``item``, and compile the converters that it calls."""
         if isinstance(node, nodes.NullableStruct):
             return f"None if item is None else {self._format_expression(node.struct)}"
         if isinstance(node, nodes.Struct):
-            self._names[f"convert_{node.name}"] = self.compile(node)
+            self._globals[f"convert_{node.name}"] = self.compile(node)
             return f"convert_{node.name}(item)"
         result, is_valid = self._format_conversion(node)
         if not isinstance(node, nodes.Fixed) and node.nullable:

@@ -121,12 +121,12 @@ class Source:
 
     def fresh(self, name: str) -> str:
         """Return an unused name for a local variable: this name, or this name with a numeric suffix."""
-        number = self._local_names.get(name, 1)
-        candidate = name if number == 1 else f"{name}_{number}"
+        suffix = self._local_names.get(name, 1)
+        candidate = name if suffix == 1 else f"{name}_{suffix}"
         while not self._is_unused(candidate):
-            number += 1
-            candidate = f"{name}_{number}"
-        self._local_names[name] = number
+            suffix += 1
+            candidate = f"{name}_{suffix}"
+        self._local_names[name] = suffix
         self._local_names.setdefault(candidate, 1)
         return candidate
 
@@ -137,11 +137,11 @@ class Source:
     def use(self, thing: Any, name: str = "") -> str:
         """Return the name of the global that holds ``thing``, such as a runtime function or a message class."""
         name = name or thing.__name__
-        number = 1
+        suffix = 1
         candidate = name
         while candidate in self.names and self.names[candidate] is not thing:
-            number += 1
-            candidate = f"{name}_{number}"
+            suffix += 1
+            candidate = f"{name}_{suffix}"
         self.names[candidate] = thing
         return candidate
 

@@ -153,8 +153,13 @@ _THROTTLED_REPLICAS = "[partitionId]:[brokerId],[partitionId]:[brokerId],..."
 _THROTTLED_REPLICA = re.compile(r"(?:[0-9]+:[0-9]+)?")
 
 _DURATION = re.compile(
-    r"(?i:([-+]?)P(?=[-+\dT])(?:([-+]?\d+)D)?"
-    r"(?:T(?=[-+\d])(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+)(?:[.,](\d{0,9}))?S)?)?)",
+    r"(?i:([-+]?)P(?=[-+\dT])"  # the sign; at least one part must follow the P
+    r"(?:([-+]?\d+)D)?"  # days
+    r"(?:T(?=[-+\d])"  # at least one part must follow a T
+    r"(?:([-+]?\d+)H)?"  # hours
+    r"(?:([-+]?\d+)M)?"  # minutes
+    r"(?:([-+]?\d+)(?:[.,](\d{0,9}))?S)?"  # seconds and their fraction
+    r")?)",
     re.ASCII,
 )
 """The syntax of Java's ``Duration.parse``: sign, days, hours, minutes, seconds and fraction."""
@@ -230,11 +235,11 @@ def _is_client_match(value: ConfigValue) -> bool:
 
 
 _JAVA_TO_PYTHON_SYNTAX = (
-    (re.compile(r"\\Q.*?(?:\\E|$)", re.DOTALL), "x"),
-    (re.compile(r"\\[pP](?:\{[^{}]+\}|\w)"), r"\\w"),
-    (re.compile(r"\\[hHvVRXGzZe]"), r"\\s"),
-    (re.compile(r"\(\?<([a-zA-Z][a-zA-Z0-9]*)>"), r"(?P<\1>"),
-    (re.compile(r"\\k<(\w+)>"), r"(?P=\1)"),
+    (re.compile(r"\\Q.*?(?:\\E|$)", re.DOTALL), "x"),  # quoted text
+    (re.compile(r"\\[pP](?:\{[^{}]+\}|\w)"), r"\\w"),  # a Unicode property
+    (re.compile(r"\\[hHvVRXGzZe]"), r"\\s"),  # other character classes and anchors
+    (re.compile(r"\(\?<([a-zA-Z][a-zA-Z0-9]*)>"), r"(?P<\1>"),  # a named group
+    (re.compile(r"\\k<(\w+)>"), r"(?P=\1)"),  # a reference to a named group
 )
 """Regular expression syntax that only Java has, and its Python replacement.
 

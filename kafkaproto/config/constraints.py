@@ -118,34 +118,41 @@ class Constraints:
 
 
 _SIXTEEN_MIB = 16 << 20
+_LEVEL_3_3_IV3 = 7
+_LEVEL_4_1_IV0 = 26
+_LEVEL_4_3_IV0 = 30
 
 EXAMPLES = Constraints(
     (
         Constraint(
             "cordoned.log.dirs",
-            level=7,
+            level=_LEVEL_3_3_IV3,
             validator=validators.empty(),
             source="Kafka 4.4: the controller rejects it below 4.3-IV0 (ConfigurationControlManager)",
         ),
         Constraint(
             "cordoned.log.dirs",
-            level=30,
+            level=_LEVEL_4_3_IV0,
             validator=validators.anything(),
             source="Kafka 4.4: cordoned log directories require 4.3-IV0",
         ),
-        Constraint("log.segment.bytes", level=30, validator=validators.at_least(_SIXTEEN_MIB), source=ILLUSTRATIVE),
+        Constraint(
+            "log.segment.bytes", level=_LEVEL_4_3_IV0, validator=validators.at_least(_SIXTEEN_MIB), source=ILLUSTRATIVE
+        ),
         Constraint(
             "segment.bytes",
-            level=30,
+            level=_LEVEL_4_3_IV0,
             validator=validators.at_least(_SIXTEEN_MIB),
             resource="topic",
             source=ILLUSTRATIVE,
         ),
-        # Eligible leader replicas are enabled in clusters that are formatted at 4.1-IV0 (level 26).
-        Constraint("min.insync.replicas", level=26, validator=validators.range_of(1, 3), source=ILLUSTRATIVE),
+        # Eligible leader replicas are enabled in clusters that are formatted at 4.1-IV0.
+        Constraint(
+            "min.insync.replicas", level=_LEVEL_4_1_IV0, validator=validators.range_of(1, 3), source=ILLUSTRATIVE
+        ),
         Constraint(
             "min.insync.replicas",
-            level=26,
+            level=_LEVEL_4_1_IV0,
             validator=validators.range_of(1, 3),
             resource="topic",
             source=ILLUSTRATIVE,
@@ -253,7 +260,7 @@ class _TableReader:
     def build_error(self, reason: str) -> ConfigError:
         return ConfigError(self._file_name, f"{self._label}: {reason}")
 
-    def take(self, key: str, expected_type: type | tuple[type, ...], default: object = NO_DEFAULT) -> Any:
+    def pop(self, key: str, expected_type: type | tuple[type, ...], default: object = NO_DEFAULT) -> Any:
         """Consume a key and return its value. Without a default, the key is required."""
         if key not in self._remaining:
             if default is NO_DEFAULT:
@@ -267,29 +274,29 @@ class _TableReader:
             raise self.build_error(f"{key} has an invalid type")
         return value
 
-    def take_resource(self) -> Resource:
-        resource = self.take("resource", str, default="broker")
+    def pop_resource(self) -> Resource:
+        resource = self.pop("resource", str, default="broker")
         if resource not in get_args(Resource):
             raise self.build_error("resource must be broker or topic")
         return cast("Resource", resource)
 
-    def take_validator(self) -> Validator | None:
+    def pop_validator(self) -> Validator | None:
         """Consume all rules of the table and combine them into one validator. Return ``None`` if there are none."""
         rules = []
         if "one_of" in self._remaining:
-            rules.append(self._take_choices("one_of"))
+            rules.append(self._pop_choices("one_of"))
         if "each_of" in self._remaining:
-            rules.append(validators.list_of(self._take_choices("each_of")))
+            rules.append(validators.list_of(self._pop_choices("each_of")))
         if "pattern" in self._remaining:
-            rules.append(self._take_pattern())
-        if self._take_flag("not_empty"):
+            rules.append(self._pop_pattern())
+        if self._pop_flag("not_empty"):
             rules.append(validators.non_empty())
-        if self._take_flag("empty"):
+        if self._pop_flag("empty"):
             rules.append(validators.empty())
-        if self._take_flag("any"):
+        if self._pop_flag("any"):
             rules.append(validators.anything())
         if "at_least" in self._remaining or "at_most" in self._remaining:
-            rules.append(self._take_range())
+            rules.append(self._pop_range())
 
         if not rules:
             return None
@@ -301,21 +308,21 @@ class _TableReader:
         if self._remaining:
             raise self.build_error(f"unknown: {', '.join(sorted(self._remaining))}")
 
-    def _take_choices(self, key: str) -> Validator:
+    def _pop_choices(self, key: str) -> Validator:
         choices = self._remaining.pop(key)
         is_string_list = isinstance(choices, list) and all(isinstance(choice, str) for choice in choices)
         if not is_string_list or not choices:
             raise self.build_error("one_of and each_of must be lists of strings")
         return validators.in_list(choices)
 
-    def _take_pattern(self) -> Validator:
+    def _pop_pattern(self) -> Validator:
         pattern = self._remaining.pop("pattern")
         try:
             return validators.regex(pattern)
         except (TypeError, ValueError) as error:
             raise self.build_error(f"pattern: {error}") from None
 
-    def _take_flag(self, key: str) -> bool:
+    def _pop_flag(self, key: str) -> bool:
         """Consume a key whose only valid value is ``true``, and return whether it was present."""
         if key not in self._remaining:
             return False
@@ -324,9 +331,9 @@ class _TableReader:
             raise self.build_error("empty, not_empty and any can only be true")
         return True
 
-    def _take_range(self) -> Validator:
-        low = self.take("at_least", (int, float), default=None)
-        high = self.take("at_most", (int, float), default=None)
+    def _pop_range(self) -> Validator:
+        low = self.pop("at_least", (int, float), default=None)
+        high = self.pop("at_most", (int, float), default=None)
         try:
             return validators.range_of(low, high)
         except ValueError as error:
@@ -337,17 +344,17 @@ def _read_constraint(table: _TableReader) -> Constraint:
     """Read a ``[[constraint]]`` table."""
     from kafkaproto.protocol.releases import RELEASES, release_facts
 
-    resource = table.take_resource()
-    config = table.take("config", str)
-    source = table.take("source", str, default="")
+    resource = table.pop_resource()
+    config = table.pop("config", str)
+    source = table.pop("source", str, default="")
 
-    first_version = table.take("from", (int, str))
+    first_version = table.pop("from", (int, str))
     try:
         level = release_facts(RELEASES[-1]).metadata_version(str(first_version)).level
     except ValueError as error:
         raise table.build_error(f"from: {error}") from None
 
-    validator = table.take_validator()
+    validator = table.pop_validator()
     if validator is None:
         raise table.build_error("has no rule")
     table.reject_unknown_keys()
@@ -356,15 +363,15 @@ def _read_constraint(table: _TableReader) -> Constraint:
 
 def _read_definition(table: _TableReader) -> tuple[Resource, _Customizer]:
     """Read a ``[[config]]`` table, and return its resource and a function that defines the config."""
-    resource = table.take_resource()
-    name = table.take("name", str)
-    type_name = table.take("type", str)
+    resource = table.pop_resource()
+    name = table.pop("name", str)
+    type_name = table.pop("type", str)
     if type_name not in ConfigType.__members__:
         raise table.build_error(f"type must be one of {', '.join(ConfigType.__members__)}")
 
-    default = table.take("default", (str, int, float, bool), default=None)
-    documentation = table.take("documentation", str, default="")
-    validator = table.take_validator()
+    default = table.pop("default", (str, int, float, bool), default=None)
+    documentation = table.pop("documentation", str, default="")
+    validator = table.pop_validator()
     table.reject_unknown_keys()
 
     def define(configs: ConfigDef) -> None:

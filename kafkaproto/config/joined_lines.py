@@ -17,13 +17,17 @@ from kafkaproto.secrets import HIDDEN
 
 _END_OF_DOTTED_NAME = r"[a-z0-9]\.[a-z][\w-]*+"
 _ASSIGNMENT = re.compile(rf"(?:{_END_OF_DOTTED_NAME}|[A-Z0-9]_[A-Z0-9]++)\s*=")
+"""The end of a config or environment variable name, and an equals sign: ``log.dirs=`` or ``LOG_DIRS=``."""
 _NAME_AND_SPACE = re.compile(rf"{_END_OF_DOTTED_NAME}:?\s")
+"""The end of a config name that is separated from its value by whitespace, with or without a colon."""
 _SECRET_NAME = re.compile(r"(?:password|secret|token|jaas\.config|\.key)\s*[=:](?!\d+/)|\.password\s", re.IGNORECASE)
 """The name of a secret and its separator. A host and port in a URL, such as ``token:8080/``, do not match."""
 _SEPARATOR = re.compile("[=:]")
 
 _ADDRESS = re.compile(r"(?:[\w.-]+://|\d+@)?[\w.-]*(?<!\.password):\d+")
+"""``HOST:PORT``, ``NAME://HOST:PORT`` or ``ID@HOST:PORT``, but not a numeric password after its name."""
 _PROTOCOL_MAPPING = re.compile(rf"[\w.-]+:(?:{'|'.join(SecurityProtocol.__members__)})", re.IGNORECASE)
+"""An entry of the protocol map, such as ``CONTROLLER:SSL``."""
 _URL_PARAMETER = re.compile(r"[?&][\w.-]+=")
 _PREFIXES_ALLOWING_SPACES = ("/", "RULE:")
 """The prefixes of paths and of principal mapping rules, both of which may contain spaces."""

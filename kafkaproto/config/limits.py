@@ -32,7 +32,9 @@ SWEPT_PARTS = ("broker", "topic")
 Limits = Mapping[str, Any]
 
 _RANGE = re.compile(r"\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\](?: or -1)?")
+"""A minimum and an optional maximum: ``[1,...]``, ``[1,...,9]`` or ``[1,...,9] or -1``."""
 _CHOICES = re.compile(r"(\(case insensitive\) )?\[(.*)\]")
+"""``[compact, delete]``, optionally after ``(case insensitive)``."""
 
 
 @cache

@@ -75,8 +75,9 @@ class ResolvedProperties(Mapping[str, str]):
             if value and (name == about or name in message):
                 # The message may quote the value with repr(), which escapes some characters.
                 escaped_value = repr(value)[1:-1]
-                pattern = rf"(?<![\w.])(?:{re.escape(value)}|{re.escape(escaped_value)})(?!\w)"
-                message = placeholder.join(re.split(pattern, message, flags=re.IGNORECASE))
+                as_whole_word = rf"(?<![\w.])(?:{re.escape(value)}|{re.escape(escaped_value)})(?!\w)"
+                surrounding_texts = re.split(as_whole_word, message, flags=re.IGNORECASE)
+                message = placeholder.join(surrounding_texts)
         return message
 
     def _resolve(self, name: str, match: re.Match[str]) -> str:

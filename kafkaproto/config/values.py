@@ -91,6 +91,7 @@ _INTEGER = re.compile(r"[+-]?\d+")
 _MAX_DIGITS = 19
 """The maximum number of digits of a 64-bit integer, without leading zeros."""
 
+# Java's floating-point literals, such as 1.5e3d and 0x1.8p1f. The group omits the type suffix.
 _DECIMAL = re.compile(r"([+-]?(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d{1,9})?)[fFdD]?", re.ASCII)
 _HEXADECIMAL = re.compile(
     r"([+-]?0[xX](?:[\da-fA-F]++\.?[\da-fA-F]*+|\.[\da-fA-F]++)[pP][+-]?\d{1,9})[fFdD]?", re.ASCII

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple
@@ -121,7 +121,11 @@ class _RowExpander:
             return row.holding(shift_rows(self._explain_embedded_message(row, data), start))
 
         reader = build_batch_reader(self._context.schemas, self._find_topic(row.path), secret=row.hidden)
-        batch_rows, error = gather_until_error(lambda: (batch_row.shift(start) for batch_row in reader.iter_rows(data)))
+
+        def iter_batch_rows() -> Iterator[Row]:
+            return (batch_row.shift(start) for batch_row in reader.iter_rows(data))
+
+        batch_rows, error = gather_until_error(iter_batch_rows)
         error_text = "" if error is None else str(error)
         return row.holding(batch_rows, error_text)
 
@@ -186,4 +190,5 @@ def _strip_length_row(frame: Explanation) -> Sequence[Row]:
     """Return the rows of a frame without its length prefix. Raises ``DecodeError`` if the frame is invalid."""
     if frame.fault is not None:
         raise DecodeError("no frame")
+    # The first row is the length prefix.
     return gather_rows(lambda: (row.shift(-LENGTH_BYTES) for row in islice(frame.stream, 1, None)))

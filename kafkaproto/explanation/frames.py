@@ -69,7 +69,7 @@ def _explain_unknown_request(frame: bytes, header_error: DecodeError) -> Explana
         return Explanation("request frame", frame, rows=(), fault=length_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
 
     # The fields before the invalid one are the same in every header version.
-    header_outline = outline_of(RequestHeader.schema(), 1)
+    header_outline = outline_of(RequestHeader.schema(), version=1)
     header_rows = iter_rows(header_outline, frame, frames.LENGTH_BYTES, part="header")
     valid_rows = [row for row in header_rows if row.end <= header_error.offset]
     rows = (length_row, *valid_rows)

@@ -225,7 +225,7 @@ class _Tracer(Input):
         """Read a tag's value in advance, and return the remarks on the tag that are known only after its value."""
         collector = _RemarkCollector(self._data, self.tell(), tag_start)
         try:
-            outline.tag_section.read_value(collector, history, tag, tag_start, "")
+            outline.tag_section.read_value(collector, history, tag, start=tag_start, path="")
         except Fault:
             # The rows of the value end at the same error.
             return []

@@ -132,11 +132,11 @@ def rendered_files() -> dict[str, str]:
         "protocol/error_codes.py": _render_error_codes(facts),
     }
     for overlay, definitions in definition_sets.items():
-        files[f"messages/{_build_module_path(overlay, '__init__')}.py"] = _render_package(definitions, overlay)
+        package_path = _build_module_path(overlay, "__init__")
+        files[f"messages/{package_path}.py"] = _render_package(definitions, overlay)
         for schema in definitions.values():
-            files[f"messages/{_build_module_path(overlay, snake_case(schema.name))}.py"] = module_source(
-                schema, overlay
-            )
+            module_path = _build_module_path(overlay, snake_case(schema.name))
+            files[f"messages/{module_path}.py"] = module_source(schema, overlay)
     return files
 
 

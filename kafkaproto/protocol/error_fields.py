@@ -31,13 +31,14 @@ def errors_of(response: Message) -> list[int]:
 def _compile_collector(schema: MessageSchema, struct_name: str) -> _Collector:
     """Build the collector for one struct type. It is cached, because every logged response is searched."""
     # Each step has an attribute name, whether the field is an array, and the collector of its struct type, if any.
+    # Plain tuples unpack faster than named ones.
     steps: list[tuple[str, bool, _Collector | None]] = []
     for field in fields_with_errors(schema, struct_name):
         child = schema.struct_of(field)
         child_collector = None if child is None else _compile_collector(schema, child.name)
         steps.append((field.attribute, isinstance(field.type, ArrayType), child_collector))
 
-    def collect_error_code(structs: Iterable[Any], codes: dict[int, None]) -> None:
+    def collect_own_codes(structs: Iterable[Any], codes: dict[int, None]) -> None:
         for struct in structs:
             if struct.error_code:
                 codes[struct.error_code] = None
@@ -57,7 +58,7 @@ def _compile_collector(schema: MessageSchema, struct_name: str) -> _Collector:
 
     # A struct whose only relevant field is its own error code gets the faster collector.
     has_only_error_code = steps == [("error_code", False, None)]
-    return collect_error_code if has_only_error_code else collect_recursively
+    return collect_own_codes if has_only_error_code else collect_recursively
 
 
 @cache

@@ -95,7 +95,7 @@ def encode_metadata_prefix(record: type[Message], version: int) -> bytes:
 
 def decode_metadata_record(codec: Codec, data: bytes) -> Prefixed:
     """Decode the value of a record in the metadata log. Bytes after the message are rejected, as in Kafka."""
-    frame_version, type_at = _read_varint(data, 0, "frame_version")
+    frame_version, type_at = _read_varint(data, start=0, field_name="frame_version")
     if frame_version != METADATA_FRAME_VERSION:
         raise DecodeError(f"frame version {frame_version}, not {METADATA_FRAME_VERSION}", ("frame_version", 0))
 
@@ -121,7 +121,7 @@ def encode_coordinator_key(codec: Codec, message: Message) -> bytes:
 
 def coordinator_key_type(data: bytes) -> int:
     """Return the type in the key of a coordinator record. Each coordinator numbers its types independently."""
-    return _read_int16(data, 0, "type")
+    return _read_int16(data, start=0, field_name="type")
 
 
 def decode_coordinator_key(codec: Codec, which: type[Message], data: bytes) -> Prefixed:
@@ -143,7 +143,7 @@ def decode_versioned(codec: Codec, which: type[Message], data: bytes) -> Prefixe
 
     Raises ``DecodeError`` for invalid bytes, including a version that the class does not support.
     """
-    version = _read_int16(data, 0, "version")
+    version = _read_int16(data, start=0, field_name="version")
     return _decode_body(codec, which, version, data, body_at=_INT16.size, version_at=0)
 
 
@@ -160,7 +160,7 @@ def decode_control_record_key(data: bytes) -> ControlRecordKey:
 
     Trailing bytes are ignored, because later versions may add fields. A negative version raises ``DecodeError``.
     """
-    version = _read_int16(data, 0, "version")
+    version = _read_int16(data, start=0, field_name="version")
     if version < 0:
         raise DecodeError(f"version {version} of a control record key", ("version", 0))
     control_type = _read_int16(data, _INT16.size, "type")

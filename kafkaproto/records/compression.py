@@ -19,13 +19,17 @@ DECOMPRESSED_LIMIT = 64 * 1024 * 1024
 """The default limit on the decompressed size of the records of one batch, in bytes."""
 
 XERIAL_MAGIC = b"\x82SNAPPY\x00"
-XERIAL_HEADER = XERIAL_MAGIC + struct.pack(">ii", 1, 1)
+_XERIAL_VERSION = 1
+_XERIAL_COMPATIBLE_VERSION = 1
+XERIAL_HEADER = XERIAL_MAGIC + struct.pack(">ii", _XERIAL_VERSION, _XERIAL_COMPATIBLE_VERSION)
 _XERIAL_BLOCK_BYTES = 32 * 1024
 _INT32 = struct.Struct(">i")
 LZ4_MAGIC = b"\x04\x22\x4d\x18"
 _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
 _MIN_BUFFER_BYTES = 64 * 1024
+_EXPECTED_COMPRESSION_RATIO = 4
+_BUFFER_GROWTH = 8
 
 
 class Compression(IntEnum):
@@ -111,7 +115,7 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
 
     cramjam has no size limit of its own, but it never writes beyond the end of a buffer.
     """
-    capacity = min(limit, max(_MIN_BUFFER_BYTES, 4 * len(data)))
+    capacity = min(limit, max(_MIN_BUFFER_BYTES, _EXPECTED_COMPRESSION_RATIO * len(data)))
     while True:
         buffer = bytearray(capacity)
         try:
@@ -121,7 +125,7 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
                 raise ValueError(str(error)) from None
             if capacity == limit:
                 raise TooLargeError(limit) from None
-            capacity = min(limit, 8 * capacity)
+            capacity = min(limit, _BUFFER_GROWTH * capacity)
         else:
             return bytes(memoryview(buffer)[:size])
 

@@ -13,6 +13,15 @@ from kafkaproto.records.compression import LZ4_MAGIC, XERIAL_HEADER, XERIAL_MAGI
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.legacy import LegacyBatch
 
+_INT32_BYTES = 4
+_CHECKSUM_BYTES = 4
+
+_LZ4_MIN_DESCRIPTOR_BYTES = 3
+"""The flags, the block size and the header checksum."""
+_LZ4_CONTENT_SIZE_BYTES = 8
+_LZ4_DICTIONARY_ID_BYTES = 4
+_LZ4_BLOCK_HEADER_BYTES = 4
+
 # Bits of the flags byte of an LZ4 frame.
 _LZ4_DICTIONARY = 0x01
 _LZ4_CONTENT_CHECKSUM = 0x04
@@ -26,6 +35,8 @@ _LZ4_EMPTY_BLOCK_HEADERS = (1, _LZ4_UNCOMPRESSED)
 """An empty block is either one compressed byte, which states that there are no literals, or zero uncompressed bytes."""
 
 _ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
+_ZSTD_DESCRIPTOR_BYTES = 1
+_ZSTD_BLOCK_HEADER_BYTES = 3
 _ZSTD_RLE_BLOCK = 1
 """The type of a block that stores one byte, which is repeated."""
 
@@ -78,9 +89,10 @@ def _read_little_endian(data: bytes, position: int, *, size: int) -> int:
 
 def _skip_skippable_frames(data: bytes, position: int) -> int:
     """Return the position after any skippable frames, each of which has a 4-byte magic and a 4-byte size."""
-    while _read_little_endian(data, position, size=4) in _SKIPPABLE_MAGICS:
-        payload_size = _read_little_endian(data, position + 4, size=4)
-        position += 8 + payload_size
+    while _read_little_endian(data, position, size=_INT32_BYTES) in _SKIPPABLE_MAGICS:
+        size_at = position + _INT32_BYTES
+        payload_size = _read_little_endian(data, size_at, size=_INT32_BYTES)
+        position = size_at + _INT32_BYTES + payload_size
     return position
 
 
@@ -111,24 +123,24 @@ def _iter_lz4_blocks(data: bytes) -> Iterator[tuple[int, bool]]:
     frame_index = 0
     while data.startswith(LZ4_MAGIC, position):
         flags = _read_little_endian(data, position + len(LZ4_MAGIC), size=1)
-        position += len(LZ4_MAGIC) + 3  # flags, block size and header checksum
+        position += len(LZ4_MAGIC) + _LZ4_MIN_DESCRIPTOR_BYTES
         if flags & _LZ4_CONTENT_SIZE:
-            position += 8
+            position += _LZ4_CONTENT_SIZE_BYTES
         if flags & _LZ4_DICTIONARY:
-            position += 4
+            position += _LZ4_DICTIONARY_ID_BYTES
 
-        while block_header := _read_little_endian(data, position, size=4):
+        while block_header := _read_little_endian(data, position, size=_LZ4_BLOCK_HEADER_BYTES):
             block_size = block_header & ~_LZ4_UNCOMPRESSED
-            position += 4 + block_size
+            position += _LZ4_BLOCK_HEADER_BYTES + block_size
             if flags & _LZ4_BLOCK_CHECKSUM:
-                position += 4
+                position += _CHECKSUM_BYTES
             if position > len(data):
                 return
             yield frame_index, block_header in _LZ4_EMPTY_BLOCK_HEADERS
 
-        position += 4  # the end mark, which is a block header of zero
+        position += _LZ4_BLOCK_HEADER_BYTES  # the end mark, which is a block header of zero
         if flags & _LZ4_CONTENT_CHECKSUM:
-            position += 4
+            position += _CHECKSUM_BYTES
         position = _skip_skippable_frames(data, position)
         frame_index += 1
 
@@ -141,15 +153,15 @@ def _describe_unsupported_snappy(data: bytes) -> str:
     position = len(XERIAL_HEADER)
     while position < len(data):
         if not data.startswith(XERIAL_MAGIC, position):
-            block_size = int.from_bytes(data[position : position + 4])
-            position += 4 + block_size
+            block_size = int.from_bytes(data[position : position + _INT32_BYTES])
+            position += _INT32_BYTES + block_size
             continue
 
         version_at = position + len(XERIAL_MAGIC)
         position += len(XERIAL_HEADER)
         if position > len(data):
             return "Kafka rejects snappy data that end inside a stream header"
-        version = int.from_bytes(data[version_at : version_at + 4], signed=True)
+        version = int.from_bytes(data[version_at : version_at + _INT32_BYTES], signed=True)
         if version < 1:
             return f"Kafka rejects a concatenated snappy stream of version {version}: it requires at least 1"
     return ""
@@ -169,7 +181,7 @@ def _describe_unsupported_zstd(data: bytes) -> str:
 
 def _skip_zstd_frame(data: bytes, position: int) -> int:
     """Return the position after the zstd frame that begins at ``position`` (RFC 8878, section 3.1.1)."""
-    descriptor = _read_little_endian(data, position + len(_ZSTD_MAGIC), size=1)
+    descriptor = _read_little_endian(data, position + len(_ZSTD_MAGIC), size=_ZSTD_DESCRIPTOR_BYTES)
     dictionary_id_bytes = _ZSTD_DICTIONARY_ID_BYTES[descriptor & 0b11]
     content_size_bytes = _ZSTD_CONTENT_SIZE_BYTES[descriptor >> 6]
     window_bytes = 1
@@ -177,16 +189,17 @@ def _skip_zstd_frame(data: bytes, position: int) -> int:
         # Such a frame has no window descriptor, and always states its content size.
         window_bytes = 0
         content_size_bytes = max(content_size_bytes, 1)
-    position += len(_ZSTD_MAGIC) + 1 + window_bytes + dictionary_id_bytes + content_size_bytes
+    position += len(_ZSTD_MAGIC) + _ZSTD_DESCRIPTOR_BYTES + window_bytes + dictionary_id_bytes + content_size_bytes
 
     is_last_block = False
     while not is_last_block and position < len(data):
-        block_header = _read_little_endian(data, position, size=3)
+        # From the lowest bit up, the header has the last-block flag, two bits for the type, and the size.
+        block_header = _read_little_endian(data, position, size=_ZSTD_BLOCK_HEADER_BYTES)
         is_last_block = bool(block_header & 1)
         block_type = (block_header >> 1) & 0b11
         stored_bytes = 1 if block_type == _ZSTD_RLE_BLOCK else block_header >> 3
-        position += 3 + stored_bytes
+        position += _ZSTD_BLOCK_HEADER_BYTES + stored_bytes
 
     if descriptor & _ZSTD_CHECKSUM:
-        position += 4
+        position += _CHECKSUM_BYTES
     return position

@@ -10,7 +10,9 @@ from typing import NamedTuple
 from kafkaproto.records.errors import FileError, LogError
 
 _OFFSET_ENTRY = struct.Struct(">ii")
+"""The offset relative to the base offset, and the position in the segment."""
 _TIME_ENTRY = struct.Struct(">qi")
+"""The timestamp, and the offset relative to the base offset."""
 _ENTRIES_PER_READ = 4096
 
 

@@ -112,6 +112,7 @@ class LegacyBatch(RecordBatch):
         # Some producers leave the wrapper's offset at 0, in which case the inner offsets are used as they are.
         offset_shift = 0
         if self.magic == 1 and self.base_offset != 0:
+            # Only the last iteration counts. The messages are not kept, which bounds the memory.
             for message in self._iter_inner_messages(data):
                 offset_shift = self.base_offset - message.base_offset
 

@@ -29,7 +29,12 @@ INDEX_SUFFIX = ".index"
 TIME_INDEX_SUFFIX = ".timeindex"
 _SEGMENT_NAME = re.compile(r"([0-9]{20})\.log")
 
-_BATCH_START = re.compile(rb"\0(?=.{15}%c.{4}\0)" % MAGIC, re.DOTALL)
+_BATCH_START = re.compile(
+    rb"\0(?=.{15}"  # base offset, length and leader epoch
+    rb"%c"  # magic
+    rb".{4}\0)" % MAGIC,  # checksum, and the first byte of the attributes
+    re.DOTALL,
+)
 """Matches where a batch may begin: the magic is in place, and the base offset and attributes begin with a zero byte."""
 
 _SEARCH_CHUNK_BYTES = 1024 * 1024

@@ -35,6 +35,11 @@ _MAX_QUOTED_NUMBER = 10**40
 
 _NULL_IS_INVALID = "null, where this version has no null"
 
+# The markers before a nullable struct.
+_PRESENT_MARKER = b"\x01"
+_NULL_MARKER = b"\xff"
+_TAGGED_NULL_MARKER = b"\x00"
+
 
 class Fault(cs.ConstructError):
     """The error for a value that cannot be read or written. ``fault_path`` is its path in construct's notation."""
@@ -214,7 +219,7 @@ class Sized(ConstructBase):
         if length is None:
             if not self.nullable:
                 raise Fault(_NULL_IS_INVALID, path, start)
-            stream.seen(self, path, start, None)
+            stream.seen(self, path, start, value=None)
             return None
         if self.most is not None and length > self.most:
             raise Fault(f"{self.what} of {length} bytes, more than {self.most}", path, start)
@@ -290,7 +295,7 @@ class BoundedArray(_Subconstruct):
         if count is None:
             if not self.nullable:
                 raise Fault(_NULL_IS_INVALID, path, start)
-            stream.seen(self, path, start, None)
+            stream.seen(self, path, start, value=None)
             return None
         if count > stream.left:
             raise Fault(f"an array of {count} elements, but only {stream.left} bytes are left", path, start)
@@ -336,10 +341,10 @@ class NullableStruct(_Subconstruct):
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
         if obj is None:
-            null_marker = b"\x00" if self.tagged else b"\xff"
+            null_marker = _TAGGED_NULL_MARKER if self.tagged else _NULL_MARKER
             stream.write(null_marker)
         else:
-            stream.write(b"\x01")
+            stream.write(_PRESENT_MARKER)
             self.subcon._build(obj, stream, context, path)
         return obj
 

@@ -7,6 +7,7 @@ import re
 from functools import cache
 
 _WORD_START = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
+"""The position before a capital that follows a word (``Topic|Id``) or that follows an acronym (``ISR|Size``)."""
 
 
 @cache

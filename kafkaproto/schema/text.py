@@ -8,7 +8,10 @@ import re
 from kafkaproto.errors import SchemaError
 
 _COMMENT_OR_STRING = re.compile(
-    r"""(?P<comment>//[^\n]*+|/\*.*?\*/)|"[^"\\\n]*+(?:\\.[^"\\\n]*+)*+"?|/\*.*+""", re.DOTALL
+    r"(?P<comment>//[^\n]*+|/\*.*?\*/)"  # a line or block comment
+    r'|"[^"\\\n]*+(?:\\.[^"\\\n]*+)*+"?'  # a string with its escapes
+    r"|/\*.*+",  # an unterminated block comment
+    re.DOTALL,
 )
 """Matches comments, and also strings, so that comment markers inside a string are skipped.
 

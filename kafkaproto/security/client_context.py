@@ -37,7 +37,10 @@ class ClientContext(ssl.SSLContext):
         self._accepted: dict[Hashable, ssl.SSLContext] = {}
 
     def list_candidates(self, server: Hashable) -> list[ssl.SSLContext]:
-        """Return the contexts to try in order, beginning with the one whose key ``server`` accepted last."""
+        """Return the contexts to try in order, beginning with the one whose key ``server`` accepted last.
+
+        This also copies the verification settings of this context to the alternatives.
+        """
         alternatives = list(self.other_keys)
         # Java presents an expired certificate and fails. Connecting anonymously would hide the expiry.
         if self.without_key is not None and self._are_certificates_current():

@@ -36,6 +36,8 @@ _LINE_BREAK = re.compile(r"\r\n?|\n")
 _ESCAPE = re.compile(r"\\([0-3][0-7]{0,2}|[4-7][0-7]?|.)", re.DOTALL)
 """A backslash, followed by an octal character code of at most 377 or by any single character."""
 _LETTER_ESCAPES = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
+_PROPERTY_REFERENCE = re.compile(r"\$\{(?P<name>[^${}]+)\}")
+_NEEDS_ESCAPE = re.compile(r'[\x00-\x1f"\\]')
 
 _MODULE_PACKAGE = "org.apache.kafka.common.security"
 _PASSWORD_MODULES: Mapping[str, str] = {
@@ -174,7 +176,7 @@ def _choose_module(modules: Sequence[LoginModule], mechanism: str) -> LoginModul
 
 def _expand_properties(value: str, system_properties: Mapping[str, str]) -> str:
     """Replace each ``${name}`` with that system property. A reference to an undefined property stays as it is."""
-    return re.sub(r"\$\{([^${}]+)\}", lambda match: system_properties.get(match[1], match[0]), value)
+    return _PROPERTY_REFERENCE.sub(lambda match: system_properties.get(match["name"], match.group()), value)
 
 
 def _format_module(class_name: str, options: Mapping[str, str]) -> str:
@@ -184,7 +186,7 @@ def _format_module(class_name: str, options: Mapping[str, str]) -> str:
 
 def _quote(text: str) -> str:
     """Enclose the text in double quotes, with octal escapes for control characters, quotes and backslashes."""
-    escaped = re.sub(r'[\x00-\x1f"\\]', lambda match: f"\\{ord(match[0]):03o}", text)
+    escaped = _NEEDS_ESCAPE.sub(lambda match: f"\\{ord(match.group()):03o}", text)
     return f'"{escaped}"'
 
 

@@ -41,9 +41,11 @@ class Pkcs12Store:
 
     def __init__(self, data: bytes, password: str) -> None:
         self._password = password.encode()
-        loaded = load_pkcs12(data, self._password or None)
-        self._first_key = loaded.key
-        self._certificate_entries = [entry for entry in (loaded.cert, *loaded.additional_certs) if entry is not None]
+        contents = load_pkcs12(data, self._password or None)
+        self._first_key = contents.key
+        self._certificate_entries = [
+            entry for entry in (contents.cert, *contents.additional_certs) if entry is not None
+        ]
         self.certificates = [entry.certificate for entry in self._certificate_entries]
 
         self._bags: list[SafeBag] = []

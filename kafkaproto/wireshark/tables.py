@@ -31,12 +31,20 @@ _ENUM_TABLES: Mapping[type[IntEnum], str] = {ErrorCode: "errors", ApiKey: "apis"
 _NO_PARENT = 0
 """The parent row of messages and of the fields in headers. Real rows count from 1."""
 
+# The letters by which ``dissector.lua`` knows the forms of nodes.
+_SCALAR = "n"
+_STRING = "s"
+_BYTES = "b"
+_ARRAY = "a"
+_NULLABLE_STRUCT = "o"
+_STRUCT = "r"
+
 
 def dissector(schemas: SchemaSet) -> str:
     """Return the text of ``kafkaproto.lua`` for these definitions."""
     tables = _Tables()
     api_keys = _collect_api_keys(schemas) | _collect_api_keys(removed_schemas())
-    api_rows = [_format_api(tables, schemas, api_key) for api_key in sorted(api_keys)]
+    api_rows = [_add_api(tables, schemas, api_key) for api_key in sorted(api_keys)]
     enums = ", ".join(f"{name} = {_format_enum(enum)}" for enum, name in _ENUM_TABLES.items())
     interpreter = files(__package__).joinpath("dissector.lua").read_text("utf-8")
     return "\n".join(
@@ -82,8 +90,8 @@ def _collect_api_keys(schemas: SchemaSet) -> set[int]:
     return api_keys
 
 
-def _format_api(tables: _Tables, schemas: SchemaSet, api_key: int) -> str:
-    """Return an API's row of ``APIS``, and add the fields and structs of its messages to ``tables``.
+def _add_api(tables: _Tables, schemas: SchemaSet, api_key: int) -> str:
+    """Add the fields and structs of an API's messages to ``tables``, and return its row of ``APIS``.
 
     The row has the API's name, the header and body structs of each request and response version, and the labels of the
     removed versions.
@@ -142,7 +150,7 @@ class _Tables:
             # Header fields have no message name in their path, so that one filter finds requests and responses.
             parent = _NO_PARENT
         else:
-            parent = self._add_field(_NO_PARENT, snake_case(schema.name), "none")
+            parent = self._add_field(_NO_PARENT, snake_case(schema.name), field_type="none")
         return self._add_struct(resolve(schema, version).root, parent)
 
     def _add_struct(self, struct: nodes.Struct, parent: int) -> int:
@@ -155,25 +163,31 @@ class _Tables:
                 node = self._add_node(tagged.field.node, tagged.field.attribute, parent)
                 tagged_nodes.append(f"[{tagged.tag}]={node}")
             columns.append(_format_table(*tagged_nodes))
-        return self._structs.setdefault(_format_table(*columns), len(self._structs) + 1)
+        return _intern_row(self._structs, _format_table(*columns))
 
     def _add_node(self, node: nodes.Node, name: str, parent: int) -> str:
         """Add the fields and structs of a node, and return the node as Lua source text."""
         match node:
             case nodes.Fixed():
-                return _format_node("n", self._add_field(parent, name, node.scalar.value))
+                field_row = self._add_field(parent, name, field_type=node.scalar.value)
+                return _format_node(_SCALAR, field_row)
             case nodes.Text():
-                return _format_node("s", self._add_field(parent, name, "string"), is_flexible=node.compact)
+                field_row = self._add_field(parent, name, field_type="string")
+                return _format_node(_STRING, field_row, is_flexible=node.compact)
             case nodes.Blob():
-                return _format_node("b", self._add_field(parent, name, "bytes"), is_flexible=node.compact)
+                field_row = self._add_field(parent, name, field_type="bytes")
+                return _format_node(_BYTES, field_row, is_flexible=node.compact)
             case nodes.Array():
-                return _format_node("a", self._add_node(node.element, name, parent), is_flexible=node.compact)
+                element = self._add_node(node.element, name, parent)
+                return _format_node(_ARRAY, element, is_flexible=node.compact)
             case nodes.NullableStruct():
-                field_row = self._add_field(parent, name, "none")
-                return _format_node("o", field_row, self._add_struct(node.struct, field_row), is_flexible=node.tagged)
+                field_row = self._add_field(parent, name, field_type="none")
+                struct_row = self._add_struct(node.struct, field_row)
+                return _format_node(_NULLABLE_STRUCT, field_row, struct_row, is_flexible=node.tagged)
             case nodes.Struct():
-                field_row = self._add_field(parent, name, "none")
-                return _format_node("r", field_row, self._add_struct(node, field_row))
+                field_row = self._add_field(parent, name, field_type="none")
+                struct_row = self._add_struct(node, field_row)
+                return _format_node(_STRUCT, field_row, struct_row)
 
     def _add_field(self, parent: int, name: str, field_type: str) -> int:
         """Add a field, and return its row. The type ``none`` is for messages and structs, which have no value."""
@@ -181,5 +195,11 @@ class _Tables:
         display_name = name.removeprefix("request_") if parent == _NO_PARENT else name
         columns: list[str | int] = [parent, _quote(display_name), _quote(field_type)]
         if name in MEANINGS:
-            columns.append(_quote(_ENUM_TABLES[MEANINGS[name]]))
-        return self._fields.setdefault(_format_table(*columns), len(self._fields) + 1)
+            enum_table = _ENUM_TABLES[MEANINGS[name]]
+            columns.append(_quote(enum_table))
+        return _intern_row(self._fields, _format_table(*columns))
+
+
+def _intern_row(numbers_by_row: dict[str, int], row: str) -> int:
+    """Add the row unless an equal one exists, and return its number."""
+    return numbers_by_row.setdefault(row, len(numbers_by_row) + 1)

@@ -24,7 +24,11 @@ from scripts.import_release.config_sweep import ConfigFacts, ReleaseConfigs, swe
 
 _PROGRAM = Path(__file__).with_name("ConfigFacts.java")
 
-_RULE = re.compile(r"(\(case insensitive\) )?\[.{0,120}|non-\w+ \w+|")
+_RULE = re.compile(
+    r"(\(case insensitive\) )?\[.{0,120}"  # a range, or a short list of choices
+    r"|non-\w+ \w+"  # such as "non-empty string"
+    r"|"  # no text
+)
 """The validator texts that state a rule. The others are prose, object addresses, or lists of every Kafka version."""
 
 

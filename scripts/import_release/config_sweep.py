@@ -19,7 +19,7 @@ _DOUBLE_STEP = 0.001
 _HUGE_DOUBLE = 1e300
 _UNKNOWN_VALUE = "no-such-value"
 
-_TEXT_FORMS = {"STRING": ("{}", "{}.1"), "LIST": ("{}", "{}.1", "{},", "{0},{0}")}
+_TEXT_FORMS = {"STRING": ("{text}", "{text}.1"), "LIST": ("{text}", "{text}.1", "{text},", "{text},{text}")}
 """How a text is probed: as it is, with a suffix, and in a list also with an empty and a repeated entry."""
 
 ConfigFacts = dict[str, Any]
@@ -93,7 +93,7 @@ def _list_double_probes(bounds: Iterable[float]) -> list[str]:
 def _list_text_probes(choices: Sequence[str], forms: Iterable[str]) -> list[str]:
     probes = [""]
     for choice in choices:
-        probes += [form.format(choice) for form in forms]
+        probes += [form.format(text=choice) for form in forms]
     probes += [choice.swapcase() for choice in choices]
     return list(dict.fromkeys(probes))
 
@@ -101,9 +101,12 @@ def _list_text_probes(choices: Sequence[str], forms: Iterable[str]) -> list[str]
 def _run_probes(release: str, probes: Mapping[tuple[str, str], Iterable[str]]) -> dict[tuple[str, str], Results]:
     """Validate all probes in one Java process, which reads and prints one line for each, with values in base64."""
     cases = []
+    lines = []
     for (part, name), texts in probes.items():
-        cases += [(part, name, text) for text in texts]
-    lines = [f"{part}\t{name}\t{base64.b64encode(text.encode()).decode()}\n" for part, name, text in cases]
+        for text in texts:
+            cases.append((part, name, text))
+            encoded_text = base64.b64encode(text.encode()).decode()
+            lines.append(f"{part}\t{name}\t{encoded_text}\n")
     process = KafkaTools(get_measured_version(release)).run(str(PROGRAM), stdin="".join(lines))
     if process.returncode:
         raise ImportReleaseError(f"Kafka {release} did not validate the probes: {process.stderr}")

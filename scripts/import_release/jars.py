@@ -5,10 +5,19 @@ from __future__ import annotations
 import zipfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path, PurePosixPath
+from typing import NamedTuple
 
 
-def iter_definition_texts(jars: Iterable[Path], release: str) -> Iterator[tuple[str, str, str]]:
-    """Yield each message definition in Kafka's own jars among ``jars``, as ``(module, file name, text)``.
+class DefinitionText(NamedTuple):
+    """The unparsed text of a message definition, and where it was found."""
+
+    module: str
+    file_name: str
+    text: str
+
+
+def iter_definition_texts(jars: Iterable[Path], release: str) -> Iterator[DefinitionText]:
+    """Yield each message definition in Kafka's own jars among ``jars``.
 
     A module is the part of Kafka that owns the message. It is ``message`` for the clients' jar, which has the protocol,
     and otherwise the jar's name without ``kafka-``. Jars keep definitions in ``common/message``, ``common/metadata``
@@ -23,4 +32,5 @@ def iter_definition_texts(jars: Iterable[Path], release: str) -> Iterator[tuple[
             for member in sorted(archive.namelist()):
                 path = PurePosixPath(member)
                 if path.suffix == ".json" and path.parent.name in {"message", "metadata"}:
-                    yield module, path.name, archive.read(member).decode("utf-8")
+                    text = archive.read(member).decode("utf-8")
+                    yield DefinitionText(module, path.name, text)

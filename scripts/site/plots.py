@@ -16,7 +16,7 @@ from matplotlib import pyplot
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 OPERATIONS = ("decode", "encode")
-OWN = "kafkaproto"
+OWN_LIBRARY = "kafkaproto"
 _OMITTED_LIBRARY = "own reference path"
 
 _LABEL_WIDTH = 26
@@ -29,7 +29,7 @@ def main() -> None:
     all_rows = json.loads((DOCS / "bench.json").read_text("utf-8"))["rows"]
     rows = [row for row in all_rows if row["against"] != _OMITTED_LIBRARY]
     # Text stays text, so the picture is small and searchable. The salt makes its ids reproducible.
-    mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN, "font.family": "sans-serif"})
+    mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN_LIBRARY, "font.family": "sans-serif"})
     figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(11, 6), layout="constrained")
     for panel, operation in zip(panels, OPERATIONS, strict=True):
         _draw_panel(panel, operation, [row for row in rows if row["operation"] == operation])
@@ -40,7 +40,7 @@ def main() -> None:
 
 def _draw_panel(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, object]]) -> None:
     times_by_library = _collect_times(operation, rows)
-    labels = list(times_by_library[OWN])
+    labels = list(times_by_library[OWN_LIBRARY])
     bar_height = _GROUP_HEIGHT / len(times_by_library)
     for library_index, (library, times) in enumerate(times_by_library.items()):
         positions = [labels.index(label) + library_index * bar_height for label in times]
@@ -52,12 +52,15 @@ def _draw_panel(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, 
 
 
 def _collect_times(operation: str, rows: Sequence[Mapping[str, object]]) -> dict[str, dict[str, float]]:
-    """Return the time in µs by library and by the message's label."""
-    times_by_library: dict[str, dict[str, float]] = {OWN: {}}
+    """Return the time in µs by library and by the message's label.
+
+    Each row compares this codec's time (``own``) with the time (``yardstick``) of another library (``against``).
+    """
+    times_by_library: dict[str, dict[str, float]] = {OWN_LIBRARY: {}}
     for row in rows:
         message = str(row["what"]).removeprefix(f"{operation} {row['case']} ")
         label = textwrap.fill(message, _LABEL_WIDTH)
-        times_by_library[OWN][label] = float(str(row["own"]))
+        times_by_library[OWN_LIBRARY][label] = float(str(row["own"]))
         library_times = times_by_library.setdefault(str(row["against"]), {})
         library_times[label] = float(str(row["yardstick"]))
     return times_by_library

@@ -120,7 +120,7 @@ def _try_fetch(
     """Return the response, a deferred result if the records are only on disk, or ``None`` if the request must wait."""
     raft = node.raft
     offset = partition.fetch_offset
-    last_epoch = partition.last_fetched_epoch
+    last_fetched_epoch = partition.last_fetched_epoch
 
     code = _check_partition(node, request, partition)
     if code is not None:
@@ -129,20 +129,24 @@ def _try_fetch(
             return None
         return _respond(node, version, error_code=int(code), high_watermark=-1)
 
-    if offset == 0 or raft.log.begins_after(offset, last_epoch):
-        newest = raft.replication.snapshots.newest()
-        if newest is not None:
-            return _respond(node, version, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
+    if offset == 0 or raft.log.begins_after(offset, last_fetched_epoch):
+        newest_snapshot = raft.replication.snapshots.newest()
+        if newest_snapshot is not None:
+            return _respond(
+                node,
+                version,
+                snapshot_id=SnapshotId(end_offset=newest_snapshot.end_offset, epoch=newest_snapshot.epoch),
+            )
 
-    has_lost_log = 0 < last_epoch < raft.first_epoch
+    has_lost_log = 0 < last_fetched_epoch < raft.first_epoch
     knows_high_watermark = 0 <= partition.high_watermark < UNKNOWN_HIGH_WATERMARK
     if has_lost_log and not knows_high_watermark:
         # The follower has just started, with records of a log that the mock has lost. A snapshot replaces them and
         # names the voters. A diverging epoch would also drop them, but the follower would never find the controllers.
         return _respond(node, version, snapshot_id=_take_snapshot(node))
 
-    epoch_end = raft.log.end_of_epoch(last_epoch)
-    if epoch_end.epoch != last_epoch or epoch_end.offset < offset:
+    epoch_end = raft.log.end_of_epoch(last_fetched_epoch)
+    if epoch_end.epoch != last_fetched_epoch or epoch_end.offset < offset:
         if epoch_end.offset < partition.high_watermark < UNKNOWN_HIGH_WATERMARK:
             _warn_of_lost_records(request.replica_state.replica_id)
         diverging_epoch = EpochEndOffset(epoch=epoch_end.epoch, end_offset=epoch_end.offset)
@@ -167,13 +171,13 @@ def _try_fetch(
 
 
 def _check_partition(node: NodeState, request: FetchRequest, partition: FetchPartition) -> ErrorCode | None:
-    numbers = (
+    non_negative_fields = (
         request.max_wait_ms,
         partition.fetch_offset,
         partition.last_fetched_epoch,
         partition.current_leader_epoch,
     )
-    if min(numbers) < 0:
+    if min(non_negative_fields) < 0:
         return ErrorCode.INVALID_REQUEST
     code = check_leader(node, partition.current_leader_epoch)
     if code is not None:

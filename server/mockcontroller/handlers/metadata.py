@@ -165,6 +165,7 @@ class _TopicDescriber:
         return self._add_operations(topic.derive(self._build_result, self._live_brokers))
 
     def _describe_by_name(self, name: str) -> MetadataResponseTopic:
+        """Describe a topic. If it is missing and may be auto-created, also add it to ``names_to_create``."""
         if not may_describe(self._node, self._context, name):
             return MetadataResponseTopic(name=name, error_code=int(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
         if topic := self._node.committed.topics.find(name):

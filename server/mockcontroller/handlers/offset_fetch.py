@@ -47,6 +47,7 @@ def offset_fetch(node: NodeState, context: RequestContext) -> DeferredResult:
     assert isinstance(request, OffsetFetchRequest)
     version = context.request.api_version
 
+    # A result is an OffsetFetchResponseGroup or the response itself. The version decides, which a union cannot express.
     groups_with_results: list[tuple[_RequestedGroup, Any]]
     if version >= _BATCH_VERSION:
         results = [OffsetFetchResponseGroup(group_id=group.group_id) for group in request.groups]
@@ -90,6 +91,7 @@ def _read_topics(
     version = context.request.api_version
     names_by_id = node.committed.topics
     group_offsets = node.raft.broker_state.group_offsets.get(group.group_id, {})
+    # The classes of topics and partitions depend on the version too.
     partition_type: Any = OffsetFetchResponsePartitions if version >= _BATCH_VERSION else OffsetFetchResponsePartition
     topics = _iter_committed_topics(node, context, group_offsets) if group.topics is None else group.topics
 
@@ -104,12 +106,12 @@ def _read_topics(
 
         results = []
         for index in topic.partition_indexes:
-            offset, epoch, metadata = offsets.get(index, _NO_OFFSET)
+            offset, leader_epoch, metadata = offsets.get(index, _NO_OFFSET)
             results.append(
                 partition_type(
                     partition_index=index,
                     committed_offset=offset,
-                    committed_leader_epoch=epoch,
+                    committed_leader_epoch=leader_epoch,
                     metadata=metadata,
                     error_code=code,
                 )

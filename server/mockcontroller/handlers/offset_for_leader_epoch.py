@@ -22,18 +22,20 @@ def offset_for_leader_epoch(node: NodeState, context: RequestContext) -> Deferre
     # A client with CLUSTER_ACTION, such as a follower, needs no permission on the topics.
     operation = None if node.permits(context, AclOperation.CLUSTER_ACTION, quietly=True) else AclOperation.DESCRIBE
 
-    def look_up(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult:
+    def find_end_offsets(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult:
         access = TopicAccess(node, context, topic.topic, operation)
         results = []
         for requested in topic.partitions:
             index = requested.partition
-            epoch = requested.leader_epoch
+            queried_epoch = requested.leader_epoch
             code = access.check_replica(index, requested.current_leader_epoch)
             result = EpochEndOffset(partition=index, error_code=code)
-            if not code and epoch != NO_EPOCH and epoch <= access.partitions[index].leader_epoch:
-                result.leader_epoch = epoch
+            if not code and queried_epoch != NO_EPOCH and queried_epoch <= access.partitions[index].leader_epoch:
+                result.leader_epoch = queried_epoch
                 result.end_offset = 0
             results.append(result)
         return OffsetForLeaderTopicResult(topic=topic.topic, partitions=results)
 
-    return respond_paced(map(look_up, request.topics), lambda topics: OffsetForLeaderEpochResponse(topics=topics))
+    return respond_paced(
+        map(find_end_offsets, request.topics), lambda topics: OffsetForLeaderEpochResponse(topics=topics)
+    )

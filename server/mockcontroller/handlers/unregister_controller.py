@@ -20,7 +20,7 @@ the decommission marker, unless it already has the marker.
 from __future__ import annotations
 
 import logging
-from typing import Any
+from typing import TYPE_CHECKING, cast
 
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import UnregisterControllerResponse
@@ -35,6 +35,10 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from mockcontroller.upgrade import remedies
 
+if TYPE_CHECKING:
+    from kafkaproto.messages import UnregisterControllerRequest
+    from kafkaproto.messages.decommission import DecommissionControllerRequest
+
 logger = logging.getLogger("mockcontroller.handlers")
 
 _KEY = int(ApiKey.UNREGISTER_CONTROLLER)
@@ -45,8 +49,8 @@ Response = UnregisterControllerResponse | DecommissionControllerResponse
 def unregister_controller(node: NodeState, context: RequestContext) -> ControllerResult:
     """Exclude a controller from the checks of feature updates, by marking or deleting its registration."""
     # Patched nodes below 4.4 have a DecommissionControllerRequest, which has the same fields.
-    request: Any = context.request.body
-    controller_id: int = request.controller_id
+    request = cast("UnregisterControllerRequest | DecommissionControllerRequest", context.request.body)
+    controller_id = request.controller_id
     rejection = _check_removal(node, controller_id)
     if rejection is not None:
         return ControllerResult.reject(_build_response(node, *rejection))
@@ -119,6 +123,5 @@ def _get_metadata_version(node: NodeState) -> int:
 
 def _build_response(node: NodeState, code: ErrorCode, message: str) -> Response:
     # Patched nodes below 4.4 have a DecommissionControllerResponse, which has the same fields.
-    response_type: type[Any] = node.schema_set.response(_KEY)
-    response: Response = response_type(error_code=int(code), error_message=message)
-    return response
+    response_type = cast("type[Response]", node.schema_set.response(_KEY))
+    return response_type(error_code=int(code), error_message=message)

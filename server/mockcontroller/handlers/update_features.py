@@ -153,26 +153,27 @@ def _format_error(report: Report, *, dry_run: bool) -> str:
     names every obstacle. The message is kept short, since Kafka's own tool prints it once for each feature.
     """
     descriptions = report.texts()
-    first = report.obstacles[0]
+    first_obstacle = report.obstacles[0]
     if dry_run and len(descriptions) > 1:
         total = len(descriptions)
         numbered = [f"[{number}/{total}] {description}." for number, description in enumerate(descriptions, start=1)]
         return _join_within_limit(numbered, separator=" ")
 
-    if first.is_config:
+    if first_obstacle.is_config:
         config_count = len(report.obstacles)
         noun = "config" if config_count == 1 else "configs"
-        prefix = first.update.format_rejection(f"{config_count} {noun} would be against its rules: ")
+        prefix = first_obstacle.update.format_rejection(f"{config_count} {noun} would be against its rules: ")
         reasons = [obstacle.found.reason for obstacle in report.obstacles]
         return _join_within_limit(reasons, separator="; ", prefix=prefix)
     if dry_run:
         return _join_within_limit(descriptions, separator="")
 
     # A node that blocks several features counts as one obstacle.
-    count = len({obstacle.in_the_way for obstacle in report.obstacles})
-    if count > 1:
-        return f"{first.text} (first of {count}{report.or_more} obstacles; the controller's log and a dry run name all)"
-    return first.text
+    obstacle_count = len({obstacle.in_the_way for obstacle in report.obstacles})
+    if obstacle_count > 1:
+        note = f"first of {obstacle_count}{report.or_more} obstacles; the controller's log and a dry run name all"
+        return f"{first_obstacle.text} ({note})"
+    return first_obstacle.text
 
 
 def _join_within_limit(parts: Sequence[str], *, separator: str, prefix: str = "") -> str:

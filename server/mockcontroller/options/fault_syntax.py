@@ -18,6 +18,7 @@ from mockcontroller.options.faults import ACTIONS, MODIFIERS, PARAMETERS
 from mockcontroller.options.table import OptionError, suggest_name
 
 _PARAMETER = re.compile(r"\s*(?P<name>[^\s=]+)(?:=(?P<value>\S*))?")
+"""``NAME`` or ``NAME=VALUE``, after any white space."""
 _PLAIN_VALUE = re.compile(r'[^\s{"]\S*')
 """A value that needs no JSON quoting."""
 
@@ -78,6 +79,7 @@ def _check_actions(parameters: Mapping[str, object]) -> None:
     if not ACTIONS & parameters.keys():
         action_names = [name for name in PARAMETERS if name in ACTIONS]
         raise OptionError(f"a fault needs an action: {', '.join(action_names)}")
+    # The conflicts of drop depend on its value.
     present = {*parameters, f"drop={parameters.get('drop')}"}
     for action, ineffective_actions in _INEFFECTIVE_WITH.items():
         conflicts = [name for name in ineffective_actions if name in parameters]

@@ -152,11 +152,12 @@ class NodeSettings:
         for name in read(config=None, override=self._options.get("override", ())):
             if name in applied or name in already_reported or name.startswith(PROVIDERS):
                 continue
-            advice = ""
             if name in _OPTIONS_BY_PROPERTY:
                 advice = f"; use {flag(_OPTIONS_BY_PROPERTY[name])}"
             elif self._options.get("real_brokers"):
                 advice = "; for real brokers, use --real-broker-property"
+            else:
+                advice = ""
             _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)
 
     def _list_applied(self, listener: ListenerConfig) -> list[str]:
@@ -294,10 +295,10 @@ class NodeSettings:
             return
 
         if is_enabled:
-            subject = "the authorizer's settings are"
+            problem = "the authorizer's settings are not taken from --config or --override"
         else:
-            subject = "ACLs are not enforced: authorizer.class.name is"
-        _log.warning("%s not taken from --config or --override; add %s", subject, shlex.join(missing_arguments))
+            problem = "ACLs are not enforced: authorizer.class.name is not taken from --config or --override"
+        _log.warning("%s; add %s", problem, shlex.join(missing_arguments))
 
 
 def _choose_advertised_address(listen: Address, advertise: Address | None) -> Address | None:
