@@ -8,6 +8,8 @@ from contextlib import contextmanager, suppress
 
 from kafkaproto.protocol.addresses import Address
 
+RECEIVE_BYTES = 65536
+
 
 class Forwarder(socketserver.ThreadingTCPServer):
     """Forwards to ``target``, which may be changed. Without one it accepts connections and stays silent."""
@@ -15,7 +17,7 @@ class Forwarder(socketserver.ThreadingTCPServer):
     daemon_threads = True
 
     def __init__(self, target):
-        super().__init__(("127.0.0.1", 0), None)
+        super().__init__(("127.0.0.1", 0), RequestHandlerClass=None)
         self.target = target
         self.address = str(Address(*self.server_address))
         self.connections = 0
@@ -25,7 +27,7 @@ class Forwarder(socketserver.ThreadingTCPServer):
         self.connections += 1
         with suppress(OSError):
             if self.target is None:
-                while data := client.recv(65536):
+                while data := client.recv(RECEIVE_BYTES):
                     self.received += data
                 return
             with socket.create_connection(Address.parse(self.target)) as server:
@@ -36,8 +38,9 @@ class Forwarder(socketserver.ThreadingTCPServer):
         for peer in peers:
             peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         while True:
-            for source in select.select(peers, [], [])[0]:
-                data = source.recv(65536)
+            readable, _, _ = select.select(peers, [], [])
+            for source in readable:
+                data = source.recv(RECEIVE_BYTES)
                 if not data:
                     return
                 if source is client:
@@ -47,8 +50,9 @@ class Forwarder(socketserver.ThreadingTCPServer):
 
 @contextmanager
 def forwarding(target=None):
+    """Run a `Forwarder` in a thread, and yield it."""
     with Forwarder(target) as forwarder:
-        thread = threading.Thread(target=forwarder.serve_forever, args=(0.01,))
+        thread = threading.Thread(target=forwarder.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
         try:
             yield forwarder

@@ -61,12 +61,12 @@ def _generate_cluster(partition_count, broker_count):
             end_points=[BrokerEndpoint(name="PLAINTEXT", host="127.0.0.1", port=1)],
             features=[BrokerFeature(**SUPPORTED_BY_4_4)],
         )
-    for number in range(partition_count // PARTITIONS_PER_TOPIC):
-        yield from _generate_topic(number, directory_ids, rng)
+    for topic_index in range(partition_count // PARTITIONS_PER_TOPIC):
+        yield from _generate_topic(topic_index, directory_ids, rng)
 
 
-def _generate_topic(number, directory_ids, rng):
-    name = f"topic-{number}"
+def _generate_topic(topic_index, directory_ids, rng):
+    name = f"topic-{topic_index}"
     topic_id = uuid.UUID(int=rng.getrandbits(128))
     broker_ids = list(directory_ids)
     yield messages.TopicRecord(name=name, topic_id=topic_id)
@@ -82,7 +82,7 @@ def _generate_topic(number, directory_ids, rng):
             partition_epoch=0,
             directories=[directory_ids[replica] for replica in replicas],
         )
-    for config, value in (("retention.ms", str(60_000 + number)), ("min.insync.replicas", "2")):
+    for config, value in (("retention.ms", str(60_000 + topic_index)), ("min.insync.replicas", "2")):
         yield messages.ConfigRecord(
             resource_type=ConfigResourceType.TOPIC.value, resource_name=name, name=config, value=value
         )
@@ -90,7 +90,7 @@ def _generate_topic(number, directory_ids, rng):
         yield messages.AccessControlEntryRecord(
             id=uuid.UUID(int=rng.getrandbits(128)),
             resource_name=name,
-            principal=f"User:app-{number}",
+            principal=f"User:app-{topic_index}",
             host="*",
             operation=operation.value,
             **ALLOW_LITERAL_TOPIC,
@@ -104,15 +104,17 @@ def _build_directory_id(broker_id):
 def write_cluster(root, partitions, brokers=30):
     """Write the metadata directory of controller 3000, and return its path."""
     root.mkdir(exist_ok=True)
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 3000, uuid.UUID(int=3000)))
+    write_meta_properties(
+        root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=3000, directory_id=uuid.UUID(int=3000))
+    )
     voters = [Voter(voter_id=voter_id) for voter_id in (3000, 3001, 3002)]
     leader = messages.LeaderChangeMessage(leader_id=3000, voters=voters, granting_voters=voters)
     header = {"base_offset": 0, "leader_epoch": 1, "timestamp": 1_790_000_000_000}
     records = generate_records(partitions, brokers)
     with LogWriter(root / METADATA_PARTITION) as log:
-        log.append(control_batch([leader], **header), 1)
+        log.append(control_batch([leader], **header), leader_epoch=1)
         while batch := list(islice(records, RECORDS_PER_BATCH)):
-            log.append(metadata_batch(batch, **header), 1)
+            log.append(metadata_batch(batch, **header), leader_epoch=1)
     return root
 
 

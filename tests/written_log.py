@@ -8,11 +8,17 @@ from mockcontroller.metadata import bootstrap
 from mockcontroller.metadata.quorum import Voter
 from tests.large_cluster import CLUSTER_ID
 
+CONTROLLER_ID = 1
+LEADER_EPOCH = 1
+RECORD_VERSION = 0
+
 
 def write_log(root, records):
     """Write the records in version 0, from offset 1 on. Controller 1 is the only voter."""
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1))
-    header = {"base_offset": 0, "leader_epoch": 1, "timestamp": 1_790_000_000_000}
+    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, CONTROLLER_ID))
+    header = {"base_offset": 0, "leader_epoch": LEADER_EPOCH, "timestamp": 1_790_000_000_000}
+    leader_change = bootstrap.leader_change(CONTROLLER_ID, voters=[Voter(CONTROLLER_ID)])
+    versioned_records = [(record, RECORD_VERSION) for record in records]
     with LogWriter(root / METADATA_PARTITION) as log:
-        log.append(control_batch([bootstrap.leader_change(1, [Voter(1)])], **header), 1)
-        log.append(metadata_batch([(record, 0) for record in records], **header), 1)
+        log.append(control_batch([leader_change], **header), LEADER_EPOCH)
+        log.append(metadata_batch(versioned_records, **header), LEADER_EPOCH)

@@ -10,3 +10,4 @@ SOURCES = {
     for path in (ROOT / package).rglob("*.py")
     if path.parent != ROOT / "kafkaproto/messages"
 }
+"""The paths by names such as ``kafkaproto/sets.py``. Skips the generated modules directly in ``messages``."""

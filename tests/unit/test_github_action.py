@@ -14,14 +14,14 @@ ECHO_ARGUMENTS = "print(json.dumps({'arguments': json.dumps(sys.argv[3:])}))"
 
 def run_action(directory, options, mock_source):
     """Run the script with a Python program in place of the mock. Return the process and the outputs by name."""
-    mock = directory / "mock-controller"
-    mock.write_text(f"#!{sys.executable}\nimport json, sys\n{mock_source}\n")
-    mock.chmod(0o700)
+    mock_path = directory / "mock-controller"
+    mock_path.write_text(f"#!{sys.executable}\nimport json, sys\n{mock_source}\n")
+    mock_path.chmod(0o700)
     output_file = directory / "output"
     output_file.touch()
     environment = os.environ | {"OPTIONS": options, "GITHUB_OUTPUT": str(output_file)}
 
-    command = [sys.executable, github_action.__file__, mock, directory / "log"]
+    command = [sys.executable, github_action.__file__, mock_path, directory / "log"]
     process = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
 
     outputs = dict(line.split("=", 1) for line in output_file.read_text().splitlines())
@@ -65,12 +65,12 @@ def test_line_break_in_a_value_adds_no_output(tmp_path):
     assert outputs == {"cluster_id": '"a\\nbootstrap_server=other"', "log": str(tmp_path / "log")}
 
 
-@pytest.mark.parametrize(("options", "character"), [("a 'b", 3), ('ab"c', 3)])
-def test_unclosed_quote_fails_the_step_with_its_position(tmp_path, options, character):
+@pytest.mark.parametrize(("options", "position"), [("a 'b", 3), ('ab"c', 3)])
+def test_unclosed_quote_fails_the_step_with_its_position(tmp_path, options, position):
     process, outputs = run_action(tmp_path, options, ECHO_ARGUMENTS)
 
     assert process.returncode == 1
-    assert process.stdout == f"options: unclosed quote at character {character}\n"
+    assert process.stdout == f"options: unclosed quote at character {position}\n"
     assert outputs == {}
 
 

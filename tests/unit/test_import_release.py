@@ -59,7 +59,12 @@ RENDERED = """\
 }
 """
 
-TEXTS = {"": "Ours.", "Topics": "Our topics.", "State.Offset": "Our offset.", "Topics.Gone": "Of a field that went."}
+ABOUT_TEXTS = {
+    "": "Ours.",
+    "Topics": "Our topics.",
+    "State.Offset": "Our offset.",
+    "Topics.Gone": "Of a field that went.",
+}
 
 
 def parse_sample() -> definitions.Definition:
@@ -72,10 +77,10 @@ def test_import_drops_the_prose_of_a_definition() -> None:
 
 
 def test_own_texts_are_put_in_and_read_back() -> None:
-    described = definitions.replace_abouts(parse_sample(), TEXTS)
+    described = definitions.replace_abouts(parse_sample(), ABOUT_TEXTS)
     assert definitions.render(described) == RENDERED
     assert definitions.collect_abouts(described) == {
-        path: text for path, text in TEXTS.items() if path != "Topics.Gone"
+        path: text for path, text in ABOUT_TEXTS.items() if path != "Topics.Gone"
     }
     assert definitions.strip_abouts(described) == parse_sample()
 
@@ -98,10 +103,9 @@ def test_every_bundled_definition_is_in_canonical_form() -> None:
         text = file.read_text(encoding="utf-8")
         definition = load_object(text, file.name)
         assert definitions.render(definition) == text, file
-        # Texts stand where an import would put them, so that importing again moves none.
-        assert (
-            definitions.render(definitions.replace_abouts(definition, definitions.collect_abouts(definition))) == text
-        ), file
+        # The descriptions are where an import would put them, so that importing again moves none.
+        reimported = definitions.replace_abouts(definition, definitions.collect_abouts(definition))
+        assert definitions.render(reimported) == text, file
 
 
 def test_every_bundled_facts_file_is_in_canonical_form() -> None:
@@ -156,7 +160,7 @@ def test_comparison_lists_changed_definitions_and_fields() -> None:
         "Sample.json",
     )
     after = {"message/Sample.json": newer, "message/New.json": parse_sample()}
-    after["message/Same.json"] = definitions.replace_abouts(parse_sample(), TEXTS)
+    after["message/Same.json"] = definitions.replace_abouts(parse_sample(), ABOUT_TEXTS)
     assert list(changes.compare_definitions(before, after)) == [
         "+ message/New (versions 0-1)",
         "- message/Old",
@@ -176,13 +180,13 @@ def test_fields_in_another_order_are_a_change() -> None:
     assert lines == ["~ m/Sample", "    order of fields"]
 
 
-def build_api(key: int, highest: int, *, unstable: int | None = None) -> Api:
+def build_api(key: int, max_version: int, *, max_unstable: int | None = None) -> Api:
     return {
         "key": key,
         "name": f"Api{key}",
         "min": 0,
-        "max": highest,
-        "max_unstable": highest if unstable is None else unstable,
+        "max": max_version,
+        "max_unstable": max_version if max_unstable is None else max_unstable,
         "listeners": ["broker"],
         "forwardable": False,
         "cluster_action": False,
@@ -194,8 +198,14 @@ def build_facts(*apis: Api, version: str = "4.4.0") -> ReleaseFacts:
 
 
 def test_comparison_lists_changed_apis() -> None:
-    before = build_facts(build_api(1, 2), build_api(2, 0), build_api(3, -1))
-    after = build_facts(build_api(1, 3), build_api(3, -1, unstable=0), build_api(4, 0))
+    before = build_facts(
+        build_api(key=1, max_version=2), build_api(key=2, max_version=0), build_api(key=3, max_version=-1)
+    )
+    after = build_facts(
+        build_api(key=1, max_version=3),
+        build_api(key=3, max_version=-1, max_unstable=0),
+        build_api(key=4, max_version=0),
+    )
     assert list(changes.compare_facts(before, before)) == []
     assert list(changes.compare_facts(before, after)) == [
         "~ api 1 Api1: versions 0-2 → 0-3",
@@ -205,8 +215,8 @@ def test_comparison_lists_changed_apis() -> None:
     ]
 
 
-def write_release(schemas: Path, number: str, text: str) -> None:
-    file = schemas / f"kafka-{number}" / "message" / "Sample.json"
+def write_release(schemas: Path, version: str, text: str) -> None:
+    file = schemas / f"kafka-{version}" / "message" / "Sample.json"
     file.parent.mkdir(parents=True)
     file.write_text(
         definitions.render(definitions.replace_abouts(parse_sample(), {"": text, "State": text})), encoding="utf-8"
@@ -227,7 +237,11 @@ def test_import_builds_on_the_same_release_or_else_the_newest(tmp_path: Path) ->
 def test_writing_deletes_the_definitions_that_the_release_removed(tmp_path: Path) -> None:
     write_release(tmp_path, "4.9.0", "ours")
     imported = release.Import(
-        tmp_path, "4.9.0", {"raft/Other.json": parse_sample()}, build_facts(build_api(1, 0), version="4.9.0"), "4.9.0"
+        tmp_path,
+        "4.9.0",
+        {"raft/Other.json": parse_sample()},
+        build_facts(build_api(key=1, max_version=0), version="4.9.0"),
+        "4.9.0",
     )
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: as below",
@@ -236,7 +250,7 @@ def test_writing_deletes_the_definitions_that_the_release_removed(tmp_path: Path
     ]
     imported.write()
     assert list(definitions.read_directory(imported.directory)) == ["raft/Other.json"]
-    assert facts.read(imported.facts_file) == build_facts(build_api(1, 0), version="4.9.0")
+    assert facts.read(imported.facts_file) == build_facts(build_api(key=1, max_version=0), version="4.9.0")
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: no changes",
         "Facts, against those of 4.9.0 in schemas: no changes",

@@ -36,7 +36,8 @@ PyMODINIT_FUNC PyInit__native(void) { return PyModule_Create(&module); }
 """
 
 
-_PICK = "from kafkaproto.native._native import pick; print(pick({}))"
+_PICK_PROGRAM = "from kafkaproto.native._native import pick; print(pick({index}))"
+_OUT_OF_BOUNDS_INDEX = 4
 
 
 class Checkout:
@@ -46,6 +47,10 @@ class Checkout:
         self.directory = directory
         self.native = directory / "kafkaproto/native"
         self.binary = self.native / "_native.abi3.so"
+
+    def populate(self) -> None:
+        """Write the stand-in source, copy the build scripts, and link this test run's virtual environment."""
+        directory = self.directory
         self.native.mkdir(parents=True)
         (self.native / "answer.h").write_text(_HEADER, encoding="utf-8")
         (self.native / "source.c").write_text(_SOURCE, encoding="utf-8")
@@ -73,12 +78,14 @@ class Checkout:
         return self.run("make", *arguments, **environment)
 
     def read_compiled_constant(self) -> str:
-        return self.run(sys.executable, "-c", _PICK.format(0)).stdout
+        return self.run(sys.executable, "-c", _PICK_PROGRAM.format(index=0)).stdout
 
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Checkout:
-    return Checkout(tmp_path)
+    checkout = Checkout(tmp_path)
+    checkout.populate()
+    return checkout
 
 
 def test_a_changed_source_is_built_again(checkout: Checkout) -> None:
@@ -132,7 +139,8 @@ def test_a_source_that_does_not_compile_is_an_error(checkout: Checkout) -> None:
 
 
 def test_sanitizer_report_of_an_unchecked_subprocess_fails_the_run(checkout: Checkout) -> None:
-    program = f"import subprocess, sys; subprocess.run([sys.executable, '-c', '{_PICK.format(4)}'])"
+    invalid_read = _PICK_PROGRAM.format(index=_OUT_OF_BOUNDS_INDEX)
+    program = f"import subprocess, sys; subprocess.run([sys.executable, '-c', '{invalid_read}'])"
     (checkout.directory / "test_pick.py").write_text(f"def test_pick():\n    {program}\n", encoding="utf-8")
     result = checkout.run(
         sys.executable,

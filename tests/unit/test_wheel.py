@@ -15,6 +15,8 @@ from scripts.metadata_hook import IndexHook
 
 _ROOT = Path(__file__).resolve().parents[2]
 _URL = "https://example.com/kafkaproto"
+_DEFINITION_COUNT = 286
+"""The number of definitions in the bundled schema set with the decommission overlay."""
 
 _CODEC_PROGRAM = """
 import pathlib, sys
@@ -77,7 +79,7 @@ def test_the_codec_runs_from_the_wheel(backend: str, wheel: Path, installed: Pat
     """Definitions come from inside the package, and so does the codec in C, which ties the wheel to a platform."""
     result = _run(installed, "-c", _CODEC_PROGRAM, str(installed))
     assert result.returncode == 0, result.stderr
-    assert result.stdout.split() == ["9990", "0000270600", "286", backend], result.stderr
+    assert result.stdout.split() == ["9990", "0000270600", str(_DEFINITION_COUNT), backend], result.stderr
     assert wheel.name.endswith("-py3-none-any.whl") == (backend == "pure")
 
 
@@ -96,7 +98,9 @@ def test_the_commands_are_in_the_wheel(installed: Path) -> None:
 def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Path) -> None:
     (metadata,) = (path.read_text("utf-8") for path in installed.glob("kafkaproto-*.dist-info/METADATA"))
     (version,) = re.findall(r"^Version: (.*)$", metadata, re.MULTILINE)
-    links = {*re.findall(r"\]\((.*?)\)", metadata), *re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)}
+    markdown_links = re.findall(r"\]\((.*?)\)", metadata)
+    project_urls = re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)
+    links = {*markdown_links, *project_urls}
     files = {link.removeprefix(f"{_URL}/blob/v{version}/") for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/installing.md"} <= files
     assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []

@@ -24,9 +24,12 @@ from tests.unit.storage.client import Client
 GROUP_OPERATIONS_3_9 = 1 << AclOperation.READ | 1 << AclOperation.DELETE | 1 << AclOperation.DESCRIBE
 GROUP_OPERATIONS_4_4 = GROUP_OPERATIONS_3_9 | 1 << AclOperation.DESCRIBE_CONFIGS | 1 << AclOperation.ALTER_CONFIGS
 
+MAX_METADATA_LENGTH = 4096
+"""The default of offset.metadata.max.bytes, which counts characters."""
 
-def commit(server, offset, text="", group="g"):
-    topics = [{"name": "t", "partitions": [{"committed_offset": offset, "committed_metadata": text}]}]
+
+def commit(server, offset, metadata="", group="g"):
+    topics = [{"name": "t", "partitions": [{"committed_offset": offset, "committed_metadata": metadata}]}]
     response = send(server, "OffsetCommit", version=8, group_id=group, topics=topics)
     return response.topics[0].partitions[0].error_code
 
@@ -148,9 +151,10 @@ def test_group_descriptions_depend_on_the_release(release, code, operations):
 
 
 def test_long_metadata_is_rejected(mock):
-    codes = [commit(mock.bootstrap_server, length, "é" * length) for length in (4096, 4097)]
+    lengths = (MAX_METADATA_LENGTH, MAX_METADATA_LENGTH + 1)
+    codes = [commit(mock.bootstrap_server, offset=length, metadata="é" * length) for length in lengths]
     assert codes == [ErrorCode.NONE, ErrorCode.OFFSET_METADATA_TOO_LARGE]
-    assert fetch_offsets(mock.bootstrap_server) == [4096]
+    assert fetch_offsets(mock.bootstrap_server) == [MAX_METADATA_LENGTH]
 
 
 def test_joining_broker_discards_the_offsets_with_a_warning(mock, caplog):
@@ -208,7 +212,7 @@ def test_advertised_listeners_is_reported_if_set(options, advertised):
         response = send(
             server,
             "DescribeConfigs",
-            4,
+            version=4,
             resources=[{"resource_type": ConfigResourceType.BROKER, "resource_name": "3000"}],
         )
         configs = {config.name: config.value for config in response.results[0].configs}

@@ -6,11 +6,19 @@ import subprocess
 import sys
 from pathlib import Path
 
-PROGRAM = Path(sys.executable).with_name("mock-controller")
-EVERY_FAULT = (str(PROGRAM), "every-fault")
-TOOL = str(PROGRAM.with_name("kafka-cluster"))
-RETIRE = (TOOL, "unregister-controller", "--bootstrap-controller", "{bootstrap_controller}", "--id", "9990")
+MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
+EVERY_FAULT = (str(MOCK_CONTROLLER), "every-fault")
+KAFKA_CLUSTER = str(MOCK_CONTROLLER.with_name("kafka-cluster"))
+UNREGISTER_COMMAND = (
+    KAFKA_CLUSTER,
+    "unregister-controller",
+    "--bootstrap-controller",
+    "{bootstrap_controller}",
+    "--id",
+    "9990",
+)
 
 
 def run(*arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run every-fault with these arguments, and capture its output."""
     return subprocess.run([*EVERY_FAULT, *arguments], capture_output=True, text=True, timeout=300, check=False)

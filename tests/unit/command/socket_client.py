@@ -10,6 +10,7 @@ from kafkaproto.messages import (
     DescribeClusterResponse,
 )
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from tests.unit.command.process import TIMEOUT_S
 from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
@@ -20,14 +21,14 @@ def send_request(
     port: int, request: Message, version: int, *, client_id: str | None = "test", host: str = "127.0.0.1"
 ) -> Message:
     """Send one request on a new connection, and return the response."""
-    key = type(request).schema().api_key
-    assert key is not None
+    api_key = type(request).schema().api_key
+    assert api_key is not None
     with socket.create_connection((host, port), timeout=TIMEOUT_S) as client:
         client.sendall(SCHEMA_SET.encode_request(request, version, correlation_id=1, client_id=client_id))
         with client.makefile("rb") as stream:
-            length = stream.read(4)
+            length = stream.read(LENGTH_BYTES)
             frame = length + stream.read(int.from_bytes(length, "big"))
-    return SCHEMA_SET.decode_response(frame, key, version).body
+    return SCHEMA_SET.decode_response(frame, api_key, version).body
 
 
 def describe_cluster(port: int) -> DescribeClusterResponse:

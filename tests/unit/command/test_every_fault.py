@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.unit.command.every_fault_runs import EVERY_FAULT, PROGRAM, RETIRE, TOOL, run
+from tests.unit.command.every_fault_runs import EVERY_FAULT, KAFKA_CLUSTER, MOCK_CONTROLLER, UNREGISTER_COMMAND, run
 
 CLIENT_WITHOUT_RETRIES = """
 import sys
@@ -32,7 +32,7 @@ def client_without_retries(tmp_path: Path) -> tuple[str, ...]:
 
 
 def test_correct_tool_passes_every_case() -> None:
-    result = run("--register", "9990=4.0", "--", *RETIRE)
+    result = run("--register", "9990=4.0", "--", *UNREGISTER_COMMAND)
     assert result.returncode == 0, result.stdout
     assert result.stderr == "", result.stdout
     header, *rows = result.stdout.splitlines()
@@ -81,7 +81,7 @@ def test_failed_case_prints_a_command_that_reproduces_it(client_without_retries:
     result = run("--register=9990=4.0", "--faults=drop=after@UnregisterController", "--", *client_without_retries)
     assert result.returncode == 1
     line = next(line.strip() for line in result.stdout.splitlines() if "drop=after@UnregisterController#1'" in line)
-    path = f"{PROGRAM.parent}{os.pathsep}{os.environ['PATH']}"
+    path = f"{MOCK_CONTROLLER.parent}{os.pathsep}{os.environ['PATH']}"
     environment = {**os.environ, "PATH": path}
     rerun = subprocess.run(line, shell=True, capture_output=True, text=True, check=False, env=environment)
     assert rerun.returncode == 1
@@ -90,7 +90,7 @@ def test_failed_case_prints_a_command_that_reproduces_it(client_without_retries:
 
 def test_command_can_use_a_broker_listener_with_authentication() -> None:
     arguments = (
-        str(PROGRAM.with_name("kafka-configs")),
+        str(MOCK_CONTROLLER.with_name("kafka-configs")),
         "--alter",
         "--entity-type",
         "brokers",
@@ -111,13 +111,16 @@ def test_command_can_use_a_broker_listener_with_authentication() -> None:
     ("arguments", "message"),
     [
         (["--register", "9990=4.0"], "after two dashes"),
-        (["--", TOOL, "cluster-id", "--bootstrap-controller", "127.0.0.1:9093"], "{bootstrap_controller}"),
+        (["--", KAFKA_CLUSTER, "cluster-id", "--bootstrap-controller", "127.0.0.1:9093"], "{bootstrap_controller}"),
         (["--", "no-such-program", "{bootstrap_controller}"], "no-such-program: No such file"),
-        (["--", TOOL, "cluster-id", "{bootstrap_controller}"], "without any fault it exits with 1"),
-        (["--", TOOL, "{bootstrap_controller}", "{client_properties}"], "--tls auto"),
-        (["--", TOOL, "{bootstrap_controller}", "{directory:9}"], "{directory:9}: the voters are 3000, 3001, 3002"),
-        (["--faults", "elekt", "--", *RETIRE], "did you mean elect"),
-        (["--data-dir", "x", "--", *RETIRE], "--data-dir"),
+        (["--", KAFKA_CLUSTER, "cluster-id", "{bootstrap_controller}"], "without any fault it exits with 1"),
+        (["--", KAFKA_CLUSTER, "{bootstrap_controller}", "{client_properties}"], "--tls auto"),
+        (
+            ["--", KAFKA_CLUSTER, "{bootstrap_controller}", "{directory:9}"],
+            "{directory:9}: the voters are 3000, 3001, 3002",
+        ),
+        (["--faults", "elekt", "--", *UNREGISTER_COMMAND], "did you mean elect"),
+        (["--data-dir", "x", "--", *UNREGISTER_COMMAND], "--data-dir"),
     ],
 )
 def test_invalid_usage_exits_with_2(arguments: list[str], message: str) -> None:

@@ -151,7 +151,7 @@ def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
     reasons = [(obstacle["reason"], obstacle["remedy"]) for obstacle in report["obstacles"]]
     _, rules_path = rules
     with running(from_=directory, static_configs=True, config_constraints=rules_path) as mock:
-        _, text = upgrade(mock, 31, dry_run=True)
+        _, text = upgrade(mock, level=31, dry_run=True)
     assert len(reasons) == 4
     for reason, remedy in reasons:
         remedy_without_address = re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy)

@@ -34,8 +34,11 @@ from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLO
 from tests.unit.decisions.features.contexts import RANGES_4_0, RANGES_4_4, build_broker, build_controller
 from tests.unit.upgrade.config_records import build_config
 
+RECORD_VERSION = 0
+LEVEL_3_9 = 21
 
-def write_log(root: Path, *records: Message, dynamic: bool = True, metadata_version: int = 21) -> Path:
+
+def write_log(root: Path, *records: Message, dynamic: bool = True, metadata_version: int = LEVEL_3_9) -> Path:
     """Write a log with an election among the voters 3000 and 3001, followed by ``records``. Return ``root``."""
     control: list[Message] = [
         LeaderChangeMessage(leader_id=3000, voters=[Voter(voter_id=node_id) for node_id in (3000, 3001)])
@@ -46,9 +49,9 @@ def write_log(root: Path, *records: Message, dynamic: bool = True, metadata_vers
     level = FeatureLevelRecord(name="metadata.version", feature_level=metadata_version)
     registrations = [build_controller(node_id, RANGES_4_4) for node_id in (3000, 3001)]
     with LogWriter(root / "__cluster_metadata-0") as log:
-        log.append(control_batch(control, base_offset=0, leader_epoch=1, timestamp=0), 1)
-        messages = [(record, 0) for record in (level, *registrations, *records)]
-        log.append(metadata_batch(messages, base_offset=0, leader_epoch=1, timestamp=0), 1)
+        log.append(control_batch(control, base_offset=0, leader_epoch=1, timestamp=0), leader_epoch=1)
+        messages = [(record, RECORD_VERSION) for record in (level, *registrations, *records)]
+        log.append(metadata_batch(messages, base_offset=0, leader_epoch=1, timestamp=0), leader_epoch=1)
     return root
 
 
@@ -136,7 +139,9 @@ def test_unregistered_controllers_are_asked_or_reported_as_unchecked(tmp_path, c
 def test_truncated_log_gives_an_incomplete_report(tmp_path, capsys):
     with LogWriter(write_log(tmp_path) / "__cluster_metadata-0") as log:
         stale = build_controller(9990, RANGES_4_0)
-        log.append(metadata_batch([(stale, 0)], base_offset=0, leader_epoch=1, timestamp=0), 1)
+        log.append(
+            metadata_batch([(stale, RECORD_VERSION)], base_offset=0, leader_epoch=1, timestamp=0), leader_epoch=1
+        )
     (segment,) = tmp_path.rglob("*.log")
     segment.write_bytes(segment.read_bytes()[:-9])
     report = read_json_report(capsys, tmp_path)
@@ -199,9 +204,9 @@ def test_n6_running_observer_of_an_old_release_must_be_restarted(capsys: Capture
 
 
 def test_n6_interrupt_during_retries_exits_silently() -> None:
-    with socket.socket() as unlistened:
-        unlistened.bind(("127.0.0.1", 0))
-        address = f"127.0.0.1:{unlistened.getsockname()[1]}"
+    with socket.socket() as refusing_socket:
+        refusing_socket.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{refusing_socket.getsockname()[1]}"
         # Python ignores SIGINT if the tests themselves run in the background of a shell.
         program = (
             "import signal, sys; signal.signal(signal.SIGINT, signal.default_int_handler)\n"

@@ -102,10 +102,10 @@ def list_updates(mock):
     return [request for request in mock.received if request.body.NAME == "UpdateFeaturesRequest"]
 
 
-@pytest.mark.parametrize("bootstrap", ["-C {0.bootstrap}", "-b {0.bootstrap_server}"])
+@pytest.mark.parametrize("bootstrap", ["-C {cluster.bootstrap}", "-b {cluster.bootstrap_server}"])
 def test_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
     record_count = len(cluster.records)
-    code, report = run_json(f"plan {bootstrap.format(cluster)} --release-version 4.2")
+    code, report = run_json(f"plan {bootstrap.format(cluster=cluster)} --release-version 4.2")
     assert code == PASSED
     assert report["outcome"] == "passed"
     assert report["notChecked"] == []

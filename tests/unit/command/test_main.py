@@ -27,6 +27,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.command.main import build_parser
 from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run
 from tests.unit.command.socket_client import SCHEMA_SET, describe_cluster, send_request
@@ -62,7 +63,8 @@ def test_signal_exits_with_0(signal_number: signal.Signals) -> None:
 
 def test_signal_exits_while_clients_are_connected() -> None:
     with MockProcess() as mock, socket.create_connection(("127.0.0.1", mock.port), timeout=TIMEOUT_S) as client:
-        client.sendall(b"\x00\x00")
+        partial_length_prefix = b"\x00\x00"
+        client.sendall(partial_length_prefix)
         assert mock.end().returncode == 0
         assert client.recv(1) == b""
 
@@ -299,7 +301,8 @@ def test_connection_and_frame_limits_are_enforced() -> None:
             socket.create_connection(address, timeout=TIMEOUT_S) as second,
         ):
             assert first.recv(1) == b""
-            second.sendall(b"\x00\x00\x00\x06")
+            oversized_length = 6
+            second.sendall(oversized_length.to_bytes(LENGTH_BYTES, "big"))
             assert second.recv(1) == b""
         log = mock.end().stderr
     assert "was evicted for a new connection: 1 connections are open" in log
@@ -368,7 +371,7 @@ def test_unread_log_blocks_neither_requests_nor_signals() -> None:
     command = [*COMMAND, "--listen", "127.0.0.1:0"]
     with running_process(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         port = read_ready_port(process)
-        send_requests(port, 2_000)
+        send_requests(port, times=2_000)
         process.terminate()
         # A late reader still gets every line.
         _, log = process.communicate(timeout=TIMEOUT_S)

@@ -18,6 +18,8 @@ from tests.compatibility.commands import reserve_address
 from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
 CANARY = "canary-5f2e"
+FENCING_EVENTS = {1: "fenced", -1: "unfenced"}
+"""By the value of ``fenced`` in a BrokerRegistrationChangeRecord."""
 
 
 def list_broker_events(mock: MockController) -> list[str]:
@@ -27,7 +29,7 @@ def list_broker_events(mock: MockController) -> list[str]:
         if record.NAME == "RegisterBrokerRecord":
             events.append("registered")
         elif isinstance(record, BrokerRegistrationChangeRecord) and record.fenced:
-            events.append({1: "fenced", -1: "unfenced"}[record.fenced])
+            events.append(FENCING_EVENTS[record.fenced])
     return events
 
 
@@ -193,6 +195,7 @@ def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> No
                 cluster.kill(old_leader)
             else:
                 cluster.resign()
+            # Without a leader the id is -1, which must count as false.
             new_leader = cluster.wait_for(lambda: max(cluster.active_id, 0))
             assert new_leader != old_leader
             leader = cluster.nodes[new_leader]

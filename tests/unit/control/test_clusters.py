@@ -32,7 +32,7 @@ async def test_cluster_is_started_reset_and_stopped(port: Port) -> None:
     assert port.request("GET", path).body == cluster
     assert cluster in port.request("GET", "/clusters").body
     assert list_registered_ids(port, cluster) == {3000, 9990}
-    await unregister(cluster, 9990)
+    await unregister(cluster, controller_id=9990)
     assert list_registered_ids(port, cluster) == {3000}
 
     assert port.request("POST", f"{path}/reset").body == cluster
@@ -43,11 +43,11 @@ async def test_cluster_is_started_reset_and_stopped(port: Port) -> None:
 
 async def test_fork_starts_with_the_same_state_and_changes_independently(port: Port) -> None:
     cluster = port.start_cluster(register=["9990=4.0", "9991=4.0"])
-    await unregister(cluster, 9991)
+    await unregister(cluster, controller_id=9991)
     forked = port.request("POST", f"/clusters/{cluster['id']}/fork").body
     assert forked["cluster_id"] == cluster["cluster_id"]
     assert list_registered_ids(port, forked) == {3000, 9990}
-    await unregister(forked, 9990)
+    await unregister(forked, controller_id=9990)
     assert list_registered_ids(port, forked) == {3000}
     assert list_registered_ids(port, cluster) == {3000, 9990}
     other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": True}).body

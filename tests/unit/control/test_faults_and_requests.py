@@ -103,7 +103,7 @@ def test_secrets_are_hidden(port: Port) -> None:
     config = AlterableConfig(name="ssl.keystore.password", config_operation=ConfigOperation.SET, value=canary)
     resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="", configs=[config])
     with connect(cluster) as client:
-        client.ask(IncrementalAlterConfigsRequest(resources=[resource]), 1)
+        client.ask(IncrementalAlterConfigsRequest(resources=[resource]), version=1)
     for route in ("requests", "records", "state"):
         text = str(port.request("GET", f"/clusters/{cluster['id']}/{route}").body)
         assert "ssl.keystore.password" in text

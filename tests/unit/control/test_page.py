@@ -64,7 +64,7 @@ def test_history_and_topics_are_bounded(browser):
         browser.find_element(By.ID, "topic-filter").send_keys("-99")
         wait_for_text(browser, "#topics tr", "topic-99")
         with socket.create_connection(Address.parse(cluster["bootstrap_controller"])) as connection:
-            frame = encode_request(ApiVersionsRequest(), 0, client_id="<b>client")
+            frame = encode_request(ApiVersionsRequest(), version=0, client_id="<b>client")
             connection.sendall(frame * 5)
             wait_for_text(browser, "#history", "newest 2 of 5; 3 evicted")
             port.request("DELETE", "/clusters/1/requests")

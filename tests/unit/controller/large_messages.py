@@ -15,6 +15,12 @@ from kafkaproto import Message, SchemaSet, Struct
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
 
+# Keeps generated UUIDs clear of the low values that Kafka reserves.
+_FIRST_UUID = 1000
+# Generated integers wrap around, so that they fit their types.
+_INT8_MODULUS = 100
+_INT16_MODULUS = 30_000
+
 
 class Text(str):
     """A string that compares in Python, so that a profiler counts the comparisons of ``x in a_list``."""
@@ -92,14 +98,15 @@ def build_large_message(
             case nodes.Blob():
                 return b"%d" % index
             case nodes.Fixed(scalar=nodes.Scalar.UUID):
-                return uuid.UUID(int=index + 1000)
+                return uuid.UUID(int=_FIRST_UUID + index)
             case nodes.Fixed(scalar=nodes.Scalar.BOOL):
                 return False
             case nodes.Fixed(scalar=nodes.Scalar.INT8):
-                return index % 100
+                return index % _INT8_MODULUS
             case nodes.Fixed():
-                return Number(index % 30_000)
+                return Number(index % _INT16_MODULUS)
 
-    message = build_struct(resolve(schema_set.schema(message_class.NAME), version).root, index, size)
+    layout = resolve(schema_set.schema(message_class.NAME), version)
+    message = build_struct(layout.root, index, size)
     assert isinstance(message, Message)
     return message

@@ -22,6 +22,10 @@ from .large_messages import FieldFactories, Text
 LEADER_THROTTLE = "leader.replication.throttled.replicas"
 FOLLOWER_THROTTLE = "follower.replication.throttled.replicas"
 
+_MAX_INT16 = 2**15 - 1
+_MAX_INT32 = 2**31 - 1
+_DERIVED_FROM_ASSIGNMENT = -1
+
 
 def build_field_factories(peer: Peer) -> FieldFactories:
     """Return factories for values that pass the first validation and refer to resources that exist."""
@@ -34,7 +38,7 @@ def build_field_factories(peer: Peer) -> FieldFactories:
         "port": lambda *_: 9093,
         "security_protocol": lambda *_: SecurityProtocol.PLAINTEXT,
         "min_supported_version": lambda *_: 0,
-        "max_supported_version": lambda *_: 2**15 - 1,
+        "max_supported_version": lambda *_: _MAX_INT16,
         "upgrade_type": lambda *_: UpgradeType.UPGRADE,
         "Feature.name": lambda index, _: features[index] if index < len(features) else f"a{index}",
         # ACLs
@@ -53,23 +57,23 @@ def build_field_factories(peer: Peer) -> FieldFactories:
         "host_filter": lambda *_: None,
         # topics and their configs
         "CreatableTopic.name": lambda index, _: Text(f"new{index}"),
-        "num_partitions": lambda *_: -1,
-        "replication_factor": lambda *_: -1,
+        "num_partitions": lambda *_: _DERIVED_FROM_ASSIGNMENT,
+        "replication_factor": lambda *_: _DERIVED_FROM_ASSIGNMENT,
         "DeleteTopicState.topic_id": lambda *_: ZERO_UUID,
         "configuration_keys": lambda *_: None,
         "CreatableTopicConfig.name": _choose_throttle_config,
-        "CreatableTopicConfig.value": lambda _, size: _format_replicas(size, broker=1),
+        "CreatableTopicConfig.value": lambda _, size: _format_replicas(size, broker_id=1),
         "AlterableConfig.name": _choose_throttle_config,
         "AlterableConfig.config_operation": lambda *_: ConfigOperation.APPEND,
-        "AlterableConfig.value": lambda _, size: _format_replicas(size, broker=1),
+        "AlterableConfig.value": lambda _, size: _format_replicas(size, broker_id=1),
         "ConfigRecord.name": lambda *_: LEADER_THROTTLE,
-        "ConfigRecord.value": lambda _, size: _format_replicas(size, broker=2),
+        "ConfigRecord.value": lambda _, size: _format_replicas(size, broker_id=2),
         # brokers
         "broker_epoch": lambda index, _: index,
-        "BrokerRegistrationRequest.broker_id": lambda *_: 2**31 - 1,
+        "BrokerRegistrationRequest.broker_id": lambda *_: _MAX_INT32,
         "RegisterBrokerRecord.fenced": lambda *_: False,
         "RegisterBrokerRecord.log_dirs": _build_directory_ids,
-        "BrokerHeartbeatRequest.offline_log_dirs": lambda _, size: _build_directory_ids(0, size),
+        "BrokerHeartbeatRequest.offline_log_dirs": lambda _, size: _build_directory_ids(broker_id=0, count=size),
     }
 
 
@@ -77,9 +81,10 @@ def _choose_throttle_config(index: int, _size: int) -> str:
     return LEADER_THROTTLE if index == 0 else FOLLOWER_THROTTLE
 
 
-def _format_replicas(count: int, broker: int) -> Text:
-    return Text(",".join(f"{partition}:{broker}" for partition in range(count)))
+def _format_replicas(count: int, broker_id: int) -> Text:
+    return Text(",".join(f"{partition}:{broker_id}" for partition in range(count)))
 
 
-def _build_directory_ids(broker: int, count: int) -> list[uuid.UUID]:
-    return [uuid.UUID(int=(broker + 1) * 2**64 + index) for index in range(count)]
+def _build_directory_ids(broker_id: int, count: int) -> list[uuid.UUID]:
+    """Build ids that no other broker has: the upper 64 bits identify the broker, and the lower ones the directory."""
+    return [uuid.UUID(int=(broker_id + 1) * 2**64 + index) for index in range(count)]

@@ -22,7 +22,7 @@ from mockcontroller.handlers.registry import handler_of
 
 from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, Peer, running
 
-OPERATIONS = {
+REQUIRED_OPERATIONS = {
     ApiKey.SASL_HANDSHAKE: None,
     ApiKey.API_VERSIONS: None,
     ApiKey.DESCRIBE_ACLS: "DESCRIBE",
@@ -60,14 +60,14 @@ ALL_CLUSTER_OPERATIONS = 0b1_1111_1010_0000
 """CREATE 5, ALTER 7, DESCRIBE 8, CLUSTER_ACTION 9, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11, IDEMPOTENT_WRITE 12."""
 
 
-def _build_request(peer: Peer, key: int) -> tuple[Message, int]:
+def _build_request(peer: Peer, api_key: int) -> tuple[Message, int]:
     """Return a minimal request of an API, and the API's highest version."""
-    body = peer.controller.schema_set.request(key)()
-    if key == ApiKey.DESCRIBE_CLUSTER:
+    body = peer.controller.schema_set.request(api_key)()
+    if api_key == ApiKey.DESCRIBE_CLUSTER:
         body = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
-    if key == ApiKey.CREATE_ACLS:
+    if api_key == ApiKey.CREATE_ACLS:
         body = CreateAclsRequest(creations=[AclCreation(), AclCreation()])
-    _, highest_version = peer.controller.gates["controller"][key]
+    _, highest_version = peer.controller.gates["controller"][api_key]
     return body, highest_version
 
 
@@ -88,12 +88,12 @@ def _read_authorizer_log(caplog: pytest.LogCaptureFixture) -> list[str]:
 
 
 def test_every_api_of_the_table_has_a_handler() -> None:
-    assert all(handler_of(key) is not None for key in OPERATIONS)
+    assert all(handler_of(api_key) is not None for api_key in REQUIRED_OPERATIONS)
 
 
-@pytest.mark.parametrize(("key", "operation"), sorted(OPERATIONS.items()))
+@pytest.mark.parametrize(("api_key", "operation"), sorted(REQUIRED_OPERATIONS.items()))
 async def test_api_requires_its_cluster_operation(
-    key: int, operation: str | None, caplog: pytest.LogCaptureFixture
+    api_key: int, operation: str | None, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Authorization is the first check, both on the leader and after it has resigned."""
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
@@ -101,13 +101,13 @@ async def test_api_requires_its_cluster_operation(
         records_before = peer.records
         for _ in range(2):
             caplog.clear()
-            reply = await peer.reply(*_build_request(peer, key), host="10.1.2.3")
+            reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
             lines = _read_authorizer_log(caplog)
             if operation is None:
                 assert AUTHORIZATION_FAILED not in errors_of(reply.body)
                 assert lines == []
             else:
-                if key not in APIS_WITHOUT_RESULT:
+                if api_key not in APIS_WITHOUT_RESULT:
                     assert errors_of(reply.body) == [AUTHORIZATION_FAILED]
                 (line,) = lines
                 assert line.startswith(f"User:ANONYMOUS from 10.1.2.3 is denied {operation} on CLUSTER kafka-cluster ")

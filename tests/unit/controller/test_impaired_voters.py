@@ -18,7 +18,7 @@ async def describe_voters(quorum):
     return {voter.replica_id: voter for voter in partition.current_voters}
 
 
-async def write(quorum):
+async def append_no_op(quorum):
     await quorum.active.controller.append(PendingBatch.data(NoOpRecord()))
 
 
@@ -32,11 +32,11 @@ async def reformat(quorum, node_id):
 async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, quorum_type):
     async with running_quorum(THREE_NODES, quorum=quorum_type) as quorum:
         quorum.active.controller.state.clock = trio.current_time
-        await write(quorum)
+        await append_no_op(quorum)
         await quorum.kill(3)
         before = await describe_voters(quorum)
         await trio.sleep(2)
-        await write(quorum)
+        await append_no_op(quorum)
         after = await describe_voters(quorum)
         assert after[2].last_fetch_timestamp == before[2].last_fetch_timestamp + 2000
         assert after[3].last_fetch_timestamp == before[3].last_fetch_timestamp
@@ -50,7 +50,7 @@ async def test_lagging_voter_fetches_without_progress(autojump_clock):
         since_ms = leader.now_ms
         quorum.raft.start_lagging(3, since_ms)
         await trio.sleep(2)
-        await write(quorum)
+        await append_no_op(quorum)
         voter = (await describe_voters(quorum))[3]
         assert voter.log_end_offset == end_offset
         assert voter.last_caught_up_timestamp == since_ms
@@ -84,8 +84,8 @@ async def test_lagging_voter_is_not_elected():
 
 async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
     async with running_quorum(THREE_NODES) as quorum:
-        old_directory = get_directory_id(quorum.active, 3)
-        await reformat(quorum, 3)
+        old_directory = get_directory_id(quorum.active, voter_id=3)
+        await reformat(quorum, node_id=3)
         partition, _ = await describe_quorum(quorum.active)
         (observer,) = partition.observers
         voter = partition.current_voters[2]
@@ -101,10 +101,10 @@ async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
 
 async def test_reformatted_voter_counts_after_it_is_removed_and_added():
     async with running_quorum(THREE_NODES) as quorum:
-        await reformat(quorum, 3)
+        await reformat(quorum, node_id=3)
         partition, _ = await describe_quorum(quorum.active)
         new_directory = partition.observers[0].replica_directory_id
-        assert await remove_voter(quorum.active, 3) == ErrorCode.NONE
+        assert await remove_voter(quorum.active, voter_id=3) == ErrorCode.NONE
         assert await add_voter(quorum.active, voter_id=3, voter_directory_id=new_directory) == ErrorCode.NONE
         await quorum.kill(2)
         assert quorum.raft.leader_id == 1
@@ -112,6 +112,6 @@ async def test_reformatted_voter_counts_after_it_is_removed_and_added():
 
 async def test_reformatted_voter_of_a_static_quorum_still_counts():
     async with running_quorum(THREE_NODES, quorum="static") as quorum:
-        await reformat(quorum, 3)
+        await reformat(quorum, node_id=3)
         await quorum.kill(2)
         assert quorum.raft.leader_id == 1

@@ -156,11 +156,11 @@ async def test_voter_change_times_out_if_the_new_set_has_no_live_majority() -> N
     """A dead voter can be removed."""
     async with running_quorum(THREE_NODES) as quorum:
         await quorum.kill(3002)
-        assert await remove_voter(quorum.active, 3001) == ErrorCode.REQUEST_TIMED_OUT
-        assert await remove_voter(quorum.active, 3002) == ErrorCode.NONE
+        assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.REQUEST_TIMED_OUT
+        assert await remove_voter(quorum.active, voter_id=3002) == ErrorCode.NONE
 
         await quorum.start(3002)
-        assert await remove_voter(quorum.active, 3001) == ErrorCode.NONE
+        assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.NONE
         await quorum.kill(3002)
         assert list_voter_ids(quorum.active) == [3000]
         assert await add_voter(quorum.active, voter_id=3002) == ErrorCode.REQUEST_TIMED_OUT
@@ -175,7 +175,7 @@ async def test_removed_leader_is_not_reelected_after_a_failed_commit(autojump_cl
         trio.open_nursery() as nursery,
     ):
         leader = quorum.active
-        assert await remove_voter(leader, 3000) == ErrorCode.NONE
+        assert await remove_voter(leader, voter_id=3000) == ErrorCode.NONE
         committers[3000].hold()
         nursery.start_soon(leader.retire_code, STALE)
         await committers[3000].held()

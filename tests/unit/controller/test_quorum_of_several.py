@@ -91,8 +91,8 @@ async def test_follower_rejects_writes_and_quorum_requests_but_serves_reads() ->
         assert await _request_error_code(follower, build_controller_registration(5)) == ErrorCode.NOT_CONTROLLER
 
         assert await add_voter(follower) == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert await remove_voter(follower, 3001) == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        response = await update_voter(follower, 3001)
+        assert await remove_voter(follower, voter_id=3001) == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        response = await update_voter(follower, voter_id=3001)
         assert response.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
         partition, _ = await describe_quorum(follower)
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -255,7 +255,7 @@ async def test_active_controller_removes_itself_and_another_leads(
 ) -> None:
     """It cannot be unregistered while it leads. Afterwards it is an observer, and still registered."""
     async with running_quorum(VANILLA) as quorum:
-        assert await remove_voter(quorum[3000], 3000) == ErrorCode.NONE
+        assert await remove_voter(quorum[3000], voter_id=3000) == ErrorCode.NONE
         assert await quorum[3000].retire_code(3000) == ErrorCode.INVALID_REQUEST
 
         await trio.sleep(1)
@@ -283,7 +283,7 @@ async def test_observer_becomes_a_voter_and_leads() -> None:
         quorum.active.controller.hand_over()
         await _settle()
         assert quorum.raft.leader_id == 3001
-        assert get_directory_id(quorum[3002], 3001) == observer.replica_directory_id
+        assert get_directory_id(quorum[3002], voter_id=3001) == observer.replica_directory_id
 
 
 async def test_static_quorum_elects_leaders_but_rejects_voter_changes() -> None:
@@ -294,7 +294,9 @@ async def test_static_quorum_elects_leaders_but_rejects_voter_changes() -> None:
         await _settle()
         partition, _ = await describe_quorum(quorum[3001])
         assert [replica.replica_id for replica in partition.current_voters] == [3000, 3001, 3002]
-        error_code = await remove_voter(quorum[3001], 3002, partition.current_voters[2].replica_directory_id)
+        error_code = await remove_voter(
+            quorum[3001], voter_id=3002, directory_id=partition.current_voters[2].replica_directory_id
+        )
         assert error_code == ErrorCode.INVALID_REQUEST
         assert await add_voter(quorum[3001]) == ErrorCode.UNSUPPORTED_VERSION
 

@@ -28,9 +28,9 @@ from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, rem
 HISTORIES = 3
 STEPS = 150
 """The number of histories for each shape in a short run, and their length."""
-FIRST_WRITE = 100_000
+FIRST_WRITTEN_ID = 100_000
 """Each write registers a new controller, with ids that count up from this one."""
-ABSENT = 3009
+ABSENT_VOTER = 3009
 WEIGHTS = {
     "write": 10, "elect": 3, "resign": 2, "kill": 3, "start": 4, "remove": 1, "add": 1, "hold": 3, "release": 4,
     "fail": 3,
@@ -48,7 +48,7 @@ class Shape(NamedTuple):
 
     def select_live_voters(self, voters: Iterable[int], quorum: Quorum) -> set[int]:
         """Return the voters that acknowledge writes."""
-        acknowledging = set(quorum.raft.members) | ({ABSENT} - self.dead)
+        acknowledging = set(quorum.raft.members) | ({ABSENT_VOTER} - self.dead)
         return acknowledging.intersection(voters)
 
 
@@ -56,8 +56,10 @@ SHAPES = {
     "three": Shape(nodes=3, voters=(3000, 3001, 3002)),
     "five": Shape(nodes=5, voters=(3000, 3001, 3002, 3003, 3004)),
     "two and an observer": Shape(nodes=3, voters=(3000, 3001)),
-    "two and one that acknowledges": Shape(nodes=3, voters=(3000, 3001, ABSENT)),
-    "three and one that is dead": Shape(nodes=3, voters=(3000, 3001, 3002, ABSENT), dead=frozenset({ABSENT})),
+    "two and one that acknowledges": Shape(nodes=3, voters=(3000, 3001, ABSENT_VOTER)),
+    "three and one that is dead": Shape(
+        nodes=3, voters=(3000, 3001, 3002, ABSENT_VOTER), dead=frozenset({ABSENT_VOTER})
+    ),
     "static": Shape(nodes=3, voters=(3000, 3001, 3002), quorum="static"),
 }
 
@@ -121,17 +123,17 @@ class History:
         self._voters = set(shape.voters)
         self._killed: set[int] = set()
         self._acknowledged: set[int] = set()
-        self._last_write = FIRST_WRITE
+        self._last_written_id = FIRST_WRITTEN_ID
 
     async def run(self, steps: int) -> None:
         """Take ``steps`` steps, most of which overlap, and wait until all have finished."""
         async with trio.open_nursery() as nursery:
             for action in self._random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=steps):
                 nursery.start_soon(self._step, action)
-                match self._random.randrange(3):
-                    case 0:
+                match self._random.choice(["settle", "sleep", "overlap"]):
+                    case "settle":
                         await trio.testing.wait_all_tasks_blocked()
-                    case 1:
+                    case "sleep":
                         await trio.sleep(self._random.random() / 5)
             await trio.testing.wait_all_tasks_blocked()
             for committer in self._committers.values():
@@ -161,7 +163,7 @@ class History:
                 assert state.committed.registrations[state.node_id].incarnation_id == state.incarnation_id, "U3"
         for state in states:
             assert state.committed == state.pending == states[0].committed
-            written_ids = {node_id for node_id in state.committed.registrations if node_id > FIRST_WRITE}
+            written_ids = {node_id for node_id in state.committed.registrations if node_id > FIRST_WRITTEN_ID}
             assert written_ids == self._acknowledged
 
     async def _step(self, action: str) -> None:
@@ -206,8 +208,8 @@ class History:
                 self._committers[leader.controller.node_id].fail()
 
     async def _write(self, peer: Peer) -> int:
-        self._last_write += 1
-        controller_id = self._last_write
+        self._last_written_id += 1
+        controller_id = self._last_written_id
         response = await peer.ask(ControllerRegistrationResponse, build_controller_registration(controller_id))
         if response.error_code == ErrorCode.NONE:
             self._acknowledged.add(controller_id)
@@ -222,13 +224,13 @@ async def test_acknowledged_writes_survive_any_history(
     print(f"KAFKAPROTO_SEED={SEED}")
     # The order in which trio runs tasks is random as well: the seed must reproduce that too.
     monkeypatch.setattr("trio._core._run._ALLOW_DETERMINISTIC_SCHEDULING", True)
-    for number in range(HISTORIES * ROUNDS):
-        monkeypatch.setattr("trio._core._run._r", random.Random(f"{SEED} {shape} {number} tasks"))
+    for history_index in range(HISTORIES * ROUNDS):
+        monkeypatch.setattr("trio._core._run._r", random.Random(f"{SEED} {shape} {history_index} tasks"))
         try:
             with trio.fail_after(1000):
-                await _run_history(SHAPES[shape], random.Random(f"{SEED} {shape} {number}"))
+                await _run_history(SHAPES[shape], random.Random(f"{SEED} {shape} {history_index}"))
         except Exception as error:
-            error.add_note(f"KAFKAPROTO_SEED={SEED}: {shape}, number {number}")
+            error.add_note(f"KAFKAPROTO_SEED={SEED}: {shape}, number {history_index}")
             raise
 
 

@@ -105,7 +105,7 @@ async def add_real_voter(peer: Peer) -> int:
 async def test_write_is_committed_once_the_real_voter_has_fetched_it(committer: HeldCommitter | None) -> None:
     async with running(dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        write = BackgroundWrite(nursery, peer, 1)
+        write = BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
         assert not write.is_committed()
 
@@ -128,7 +128,7 @@ async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
 ) -> None:
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        BackgroundWrite(nursery, peer, 1)
+        BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
         start = trio.current_time()
         result = await fetch(
@@ -141,7 +141,7 @@ async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
 async def test_voter_id_with_another_directory_is_an_observer() -> None:
     async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
-        write = BackgroundWrite(nursery, peer, 1)
+        write = BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
         await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1, directory_id=OTHER_DIRECTORY)
         await trio.testing.wait_all_tasks_blocked()
@@ -186,7 +186,7 @@ async def test_removal_of_the_leader_is_committed_by_the_remaining_real_voter() 
         codes: list[int] = []
 
         async def remove_self() -> None:
-            codes.append(await remove_voter(peer, 3000))
+            codes.append(await remove_voter(peer, voter_id=3000))
 
         nursery.start_soon(remove_self)
         await trio.testing.wait_all_tasks_blocked()

@@ -8,7 +8,7 @@ from mockcontroller import running, running_cluster
 from mockcontroller.options.table import OptionError
 from tests.unit.broker_role.requests import send
 
-BROKERS = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
+CLUSTER_OPTIONS = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
 
 
 def read_partitions(mock, name):
@@ -23,19 +23,19 @@ def test_replicas_are_spread_at_the_start_and_after_a_reset():
         assert Counter(partition.leader_id for partition in partitions) == {1: 2, 2: 2, 3: 2}
         assert Counter(node for partition in partitions for node in partition.isr_nodes) == {1: 4, 2: 4, 3: 4}
 
-    with running_cluster(topic=["t:6:2"], **BROKERS) as mock:
+    with running_cluster(topic=["t:6:2"], **CLUSTER_OPTIONS) as mock:
         assert_evenly_spread(mock)
         mock.reset()
         assert_evenly_spread(mock)
 
 
 def test_without_replicas_the_first_broker_has_all_partitions():
-    with running_cluster(topic=["t:3:1", "u:3"], **BROKERS) as mock:
+    with running_cluster(topic=["t:3:1", "u:3"], **CLUSTER_OPTIONS) as mock:
         assert [partition.replica_nodes for partition in read_partitions(mock, "u")] == [[1], [1], [1]]
 
 
 def test_killed_node_has_replicas_too():
-    with running_cluster(topic=["t:1:3"], killed=[1], **BROKERS) as mock:
+    with running_cluster(topic=["t:1:3"], killed=[1], **CLUSTER_OPTIONS) as mock:
         assert read_partitions(mock, "t")[0].replica_nodes == [1, 2, 3]
 
 
@@ -62,7 +62,10 @@ def test_quorum_without_a_leader_warns(caplog):
     ],
 )
 def test_invalid_values_are_rejected(topic, message):
-    with pytest.raises(OptionError, match=f"topic {topic}: {message}"), running_cluster(topic=[topic], **BROKERS):
+    with (
+        pytest.raises(OptionError, match=f"topic {topic}: {message}"),
+        running_cluster(topic=[topic], **CLUSTER_OPTIONS),
+    ):
         pass
 
 

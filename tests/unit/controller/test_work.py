@@ -56,8 +56,10 @@ def _disable_pacing(monkeypatch: pytest.MonkeyPatch) -> None:
 class CallCounter:
     """Counts the calls of Python and C functions."""
 
-    def __enter__(self) -> Self:
+    def __init__(self) -> None:
         self.count = 0
+
+    def __enter__(self) -> Self:
         sys.setprofile(self._on_event)
         return self
 
@@ -69,12 +71,14 @@ class CallCounter:
             self.count += 1
 
 
-async def count_calls(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
+async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nested: bool) -> int:
     """Count the calls needed to handle one request, format its log line and encode its response."""
     controller = peer.controller
     schemas = controller.schema_set
-    body = build_large_message(schemas, schemas.request(key), version, size, build_field_factories(peer), nested=nested)
-    header = RequestHeader(request_api_key=key, request_api_version=version)
+    body = build_large_message(
+        schemas, schemas.request(api_key), version, size, build_field_factories(peer), nested=nested
+    )
+    header = RequestHeader(request_api_key=api_key, request_api_version=version)
     context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", "10.0.0.1"))
     with CallCounter() as calls:
         reply = controller.answer(context)
@@ -89,14 +93,14 @@ async def build_image(count: int) -> Image:
     """Build the image of a cluster with ``count`` resources of each type."""
     async with running(quorum="static") as peer:
         schemas = peer.controller.schema_set
-        values = build_field_factories(peer)
+        factories = build_field_factories(peer)
         for name in RESOURCE_RECORDS:
             version = schemas.schema(name).valid_versions.highest
             records = []
             for index in range(count):
                 array_size = count if index == 0 else 1
                 records.append(
-                    build_large_message(schemas, schemas.message(name), version, array_size, values, index=index)
+                    build_large_message(schemas, schemas.message(name), version, array_size, factories, index=index)
                 )
             await peer.controller.append(PendingBatch.data(*records))
         return peer.controller.state.committed
@@ -113,10 +117,10 @@ async def test_work_is_linear_in_the_request_size(options: Mapping[str, object],
     """Covers APIs with and without a handler, in their lowest and highest versions."""
     async with running(options) as peer:
         growth = {}
-        for key, versions in peer.controller.gates["controller"].items():
+        for api_key, versions in peer.controller.gates["controller"].items():
             for version in versions:
-                _, small, large = [await count_calls(peer, key, version, size, nested=nested) for size in SIZES]
-                growth[ApiKey(key).name, version] = large / small
+                _, small, large = [await count_calls(peer, api_key, version, size, nested=nested) for size in SIZES]
+                growth[ApiKey(api_key).name, version] = large / small
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
 
 
@@ -126,17 +130,17 @@ async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object])
     images = {size: await build_image(size) for size in set(SIZES)}
     async with running(options) as peer:
         served = {
-            key: highest
-            for key, (_, highest) in peer.controller.gates["controller"].items()
-            if handler_of(key) is not None
+            api_key: highest
+            for api_key, (_, highest) in peer.controller.gates["controller"].items()
+            if handler_of(api_key) is not None
         }
     growth = {}
-    for key, version in served.items():
+    for api_key, version in served.items():
         for nested in (False, True):
             call_counts = []
             for size in SIZES:
                 async with running(options, quorum="static", raft=build_raft(images[size])) as peer:
-                    call_counts.append(await count_calls(peer, key, version, size, nested=nested))
+                    call_counts.append(await count_calls(peer, api_key, version, size, nested=nested))
             _, small, large = call_counts
-            growth[ApiKey(key).name, nested] = large / small
+            growth[ApiKey(api_key).name, nested] = large / small
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}

@@ -13,13 +13,14 @@ ANY_PORT = "127.0.0.1:0"
 
 
 def parse_port(server: str) -> int:
-    return int(server.rpartition(":")[2])
+    _, _, port = server.rpartition(":")
+    return int(port)
 
 
 def request_metadata(server: str, *topics: str) -> MetadataResponse:
     """Return the Metadata response of the broker at that address."""
     requested_topics = [MetadataRequestTopic(name=name) for name in topics]
     with Client(parse_port(server)) as client:
-        response = client.ask(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), 12)
+        response = client.ask(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), version=12)
     assert isinstance(response, MetadataResponse)
     return response

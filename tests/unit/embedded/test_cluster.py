@@ -32,7 +32,7 @@ def read_leader_id(bootstrap: str) -> int:
     host, _, port = bootstrap.rpartition(":")
     request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
     with socket.create_connection((host, int(port)), timeout=30) as client:
-        client.sendall(SchemaSet.bundled().encode_request(request, 1, correlation_id=1, client_id="test"))
+        client.sendall(SchemaSet.bundled().encode_request(request, version=1, correlation_id=1, client_id="test"))
         with client.makefile("rb") as stream:
             length = stream.read(LENGTH_BYTES)
             frame = length + stream.read(int.from_bytes(length, "big"))
@@ -229,7 +229,7 @@ def test_fork_starts_with_the_same_state_and_changes_independently(make_mock_clu
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
     cluster.elect(3001)
     cluster.kill(3000)
-    unregister(cluster, 9990)
+    unregister(cluster, node_id=9990)
     before = cluster.records
     fork = cluster.fork()
     renamed = cluster.fork(new_cluster_id=True)
@@ -241,7 +241,7 @@ def test_fork_starts_with_the_same_state_and_changes_independently(make_mock_clu
         assert read_leader_id(copy.active.bootstrap) == 3001
         assert copy.records[: len(before)] == before
         assert {*copy.registrations} == {3000, 3001, 3002, 9991}
-    unregister(fork, 9991)
+    unregister(fork, node_id=9991)
     assert 9991 not in fork.registrations
     assert 9991 in cluster.registrations
     assert cluster.records == before
@@ -256,7 +256,7 @@ def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluste
     """Requirement P2."""
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", register="9990=4.0", seed=7)
     initial_state = (cluster.cluster_id, cluster.bootstrap, cluster.registrations)
-    unregister(cluster, 9990)
+    unregister(cluster, node_id=9990)
     cluster.elect(3001)
     cluster.kill(3000)
     cluster.hold_commits()

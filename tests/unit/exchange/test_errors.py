@@ -199,10 +199,10 @@ def test_add_partitions_to_txn_has_the_error_under_its_own_field_name():
         "v3AndBelowProducerEpoch": 0,
         "v3AndBelowTopics": [{"name": "orders", "partitions": [4]}],
     }
-    body = codec.from_json("AddPartitionsToTxnRequest", 3, fields)
+    body = codec.from_json("AddPartitionsToTxnRequest", version=3, value=fields)
     request = codec.decode_request(codec.encode_request(body, version=3))
     response = error_response(codec, request, ErrorCode.NOT_COORDINATOR)
-    assert codec.to_json(response, 3)["resultsByTopicV3AndBelow"] == [
+    assert codec.to_json(response, version=3)["resultsByTopicV3AndBelow"] == [
         {
             "name": "orders",
             "resultsByPartition": [{"partitionIndex": 4, "partitionErrorCode": ErrorCode.NOT_COORDINATOR}],

@@ -30,7 +30,7 @@ def test_both_libraries_work_inside_and_outside_an_asyncio_loop(function):
 
 def test_an_asyncio_setup_reports_its_own_failure():
     async def prepare(mock):
-        await unregister_in_asyncio(mock, 7)
+        await unregister_in_asyncio(mock, node_id=7)
 
     with pytest.raises(BaselineFailedError, match="CONTROLLER_ID_NOT_REGISTERED"):
         every_fault(unregister_in_trio, setup=prepare, **OPTIONS)

@@ -7,18 +7,18 @@ from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import run
-from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset
+from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset
 
 
 def test_each_request_gets_the_error_that_fits():
     def read(mock):
-        coordinator = send(get_server(mock), "FindCoordinator", 3, key="g")
+        coordinator = send(get_server(mock), "FindCoordinator", version=3, key="g")
         assert coordinator.error_code == ErrorCode.NONE
-        offsets = send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None)
+        offsets = send(get_server(mock, coordinator.node_id), "OffsetFetch", version=7, group_id="g", topics=None)
         assert offsets.error_code == ErrorCode.NONE
         assert list_offset(mock) == ErrorCode.NONE
 
-    report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKERS)
+    report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKER_OPTIONS)
     assert [result.name for result in report.wrong] == [
         "error=COORDINATOR_NOT_AVAILABLE@FindCoordinator#1",
         "error=NOT_COORDINATOR@OffsetFetch#1",

@@ -10,7 +10,7 @@ from mockcontroller.failure_points.page import write_page
 from mockcontroller.failure_points.report import Outcome, write_junit
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (
-    BROKERS,
+    BROKER_OPTIONS,
     get_server,
     list_offset,
     read_metadata,
@@ -19,7 +19,7 @@ from tests.unit.failure_points.broker_clients import (
 
 
 def test_a_failure_at_an_offline_partition_is_not_counted(tmp_path):
-    report = every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKERS)
+    report = every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKER_OPTIONS)
     (case,) = report.as_json()["cases"]
     assert case["outcome"] == "clean-failure"
     assert case["right"] is True
@@ -33,28 +33,28 @@ def test_a_failure_at_an_offline_partition_is_not_counted(tmp_path):
 
 def test_a_failure_counts_if_the_client_does_not_use_the_topic():
     def list_groups(mock):
-        send(get_server(mock, 3000), "ListGroups", 4)
+        send(get_server(mock, node_id=3000), "ListGroups", version=4)
 
-    report = every_fault(list_groups, faults="kill", topic=["t"], **BROKERS)
+    report = every_fault(list_groups, faults="kill", topic=["t"], **BROKER_OPTIONS)
     assert [result.outcome for result in report.wrong] == [Outcome.CLEAN_FAILURE]
 
 
 def test_a_failure_counts_if_a_rerun_succeeds_without_the_partition():
     def describe(mock):
         server = get_server(mock, min(mock.nodes))
-        send(server, "Metadata", 9, topics=None)
+        send(server, "Metadata", version=9, topics=None)
 
-    report = every_fault(describe, faults="kill", topic=["t"], **BROKERS)
+    report = every_fault(describe, faults="kill", topic=["t"], **BROKER_OPTIONS)
     assert [(result.outcome, result.rerun_exit) for result in report.wrong] == [(Outcome.CLEAN_FAILURE, 0)]
 
 
 @pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
 def test_a_client_may_wait_for_a_leader(topics):
     def require_leader(mock):
-        response = send(get_server(mock), "Metadata", 9, topics=topics)
+        response = send(get_server(mock), "Metadata", version=9, topics=topics)
         assert response.topics[0].partitions[0].leader_id in mock.nodes
 
-    (result,) = every_fault(require_leader, faults="kill", topic=["t"], **BROKERS).results
+    (result,) = every_fault(require_leader, faults="kill", topic=["t"], **BROKER_OPTIONS).results
     assert result.right is True
     assert result.offline == ["t-0"]
 
@@ -62,9 +62,9 @@ def test_a_client_may_wait_for_a_leader(topics):
 @pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
 def test_a_client_without_failover_is_wrong_although_its_topic_is_offline(topics):
     def describe(mock):
-        send(get_server(mock, 3000), "Metadata", 9, topics=topics)
+        send(get_server(mock, node_id=3000), "Metadata", version=9, topics=topics)
 
-    report = every_fault(describe, faults="kill", topic=["t"], **BROKERS)
+    report = every_fault(describe, faults="kill", topic=["t"], **BROKER_OPTIONS)
     assert [(result.outcome, result.offline) for result in report.wrong] == [(Outcome.CLEAN_FAILURE, ())]
 
 
@@ -73,7 +73,7 @@ def test_a_client_that_needs_the_original_placement_is_not_blamed():
         assert read_metadata(mock, "t").topics[0].partitions[0].replica_nodes == [3000]
         assert 3000 in mock.nodes
 
-    (result,) = every_fault(require_first_broker, faults="kill", topic=["t"], **BROKERS).results
+    (result,) = every_fault(require_first_broker, faults="kill", topic=["t"], **BROKER_OPTIONS).results
     assert result.right is True
     assert result.offline == ["t-0"]
 
@@ -81,10 +81,10 @@ def test_a_client_that_needs_the_original_placement_is_not_blamed():
 def test_a_partition_that_the_client_created_excuses_it():
     def create_and_read(mock):
         topic = {"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": [{"broker_ids": [3000]}]}
-        send(get_server(mock), "CreateTopics", 7, topics=[topic], timeout_ms=1000)
+        send(get_server(mock), "CreateTopics", version=7, topics=[topic], timeout_ms=1000)
         list_offset(mock)
 
-    (result,) = every_fault(create_and_read, faults="kill@ListOffsets", **BROKERS).results
+    (result,) = every_fault(create_and_read, faults="kill@ListOffsets", **BROKER_OPTIONS).results
     assert result.right is True
     assert result.offline == ["t-0"]
 
@@ -92,11 +92,11 @@ def test_a_partition_that_the_client_created_excuses_it():
 def test_a_partition_that_the_client_moves_to_the_killed_broker_excuses_it():
     def move_and_read(mock):
         topics = [{"name": "t", "partitions": [{"replicas": [3000]}]}]
-        send(get_server(mock), "AlterPartitionReassignments", 0, topics=topics, timeout_ms=1000)
+        send(get_server(mock), "AlterPartitionReassignments", version=0, topics=topics, timeout_ms=1000)
         mock.wait_for(lambda: mock.cluster.state.committed.topics.find("t").partitions[0].replicas == [3000])
         list_offset(mock)
 
-    (result,) = every_fault(move_and_read, faults="kill@ListOffsets", topic=["t"], **BROKERS).results
+    (result,) = every_fault(move_and_read, faults="kill@ListOffsets", topic=["t"], **BROKER_OPTIONS).results
     assert result.right is True
     assert result.offline == ["t-0"]
 
@@ -110,9 +110,9 @@ def test_success_without_the_change_still_counts():
                 "resource_name": "t",
                 "configs": [{"name": "retention.ms", "value": "1"}],
             }
-            send(get_server(mock), "IncrementalAlterConfigs", 1, resources=[resource])
+            send(get_server(mock), "IncrementalAlterConfigs", version=1, resources=[resource])
 
-    report = every_fault(configure, faults="kill@Metadata", topic=["t"], **BROKERS)
+    report = every_fault(configure, faults="kill@Metadata", topic=["t"], **BROKER_OPTIONS)
     assert [result.outcome for result in report.wrong] == [Outcome.FALSE_SUCCESS]
 
 
@@ -121,9 +121,9 @@ def test_a_reassignment_from_a_dead_broker_is_not_counted():
         topics = [{"name": "t", "partitions": [{"replicas": [3001]}]}]
         read_metadata(mock)
         wait_until_dead_brokers_are_fenced(mock)
-        send(get_server(mock), "AlterPartitionReassignments", 0, topics=topics)
+        send(get_server(mock), "AlterPartitionReassignments", version=0, topics=topics)
 
-    (result,) = every_fault(reassign, faults="kill@Metadata", topic=["t"], **BROKERS).results
+    (result,) = every_fault(reassign, faults="kill@Metadata", topic=["t"], **BROKER_OPTIONS).results
     assert result.outcome == Outcome.FALSE_SUCCESS
     assert result.right is True
     assert result.offline == ["t-0"]

@@ -12,13 +12,14 @@ from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import run
-from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset, read_metadata
+from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset, read_metadata
 
 # Sends ApiVersions, and only prints whether a response came.
 CLIENT_WITHOUT_EXIT_CODE = """
 import socket, sys
 with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
-    server.sendall(bytes.fromhex("0000000a00120000000000010000"))
+    # The length, API key, version, correlation id and an empty client id.
+    server.sendall(bytes.fromhex("0000000a 0012 0000 00000001 0000"))
     print(sys.argv[1], bool(server.recv(1)))
 """
 
@@ -48,18 +49,20 @@ def test_an_empty_result_for_an_offline_partition_is_wrong():
             return [list_offset(mock)]
         return []
 
-    report = every_fault(list_quietly, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKERS)
+    report = every_fault(list_quietly, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKER_OPTIONS)
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
     assert report.wrong[0].difference == ["unexpected output: []", "missing output: [0]"]
 
 
-def test_a_rerun_that_reaches_no_broker_is_no_reference():
+def test_rerun_that_reaches_no_broker_does_not_excuse_wrong_output():
     def list_quietly(mock):
         with suppress(Exception):
-            return [topic.name for topic in send(get_server(mock, 3000), "Metadata", 9, topics=None).topics]
+            return [
+                topic.name for topic in send(get_server(mock, node_id=3000), "Metadata", version=9, topics=None).topics
+            ]
         return []
 
-    report = every_fault(list_quietly, faults="kill", compare_output=True, topic=["t:3:3"], **BROKERS)
+    report = every_fault(list_quietly, faults="kill", compare_output=True, topic=["t:3:3"], **BROKER_OPTIONS)
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
 
 
@@ -68,10 +71,10 @@ def test_a_client_may_send_fewer_requests_to_a_degraded_cluster():
         read_metadata(mock, "t")
         if 3000 not in mock.nodes:
             return "degraded"
-        send(get_server(mock), "ListGroups", 4)
+        send(get_server(mock), "ListGroups", version=4)
         return "healthy"
 
-    report = every_fault(check_health, faults="kill@Metadata", compare_output=True, topic=["t:3:3"], **BROKERS)
+    report = every_fault(check_health, faults="kill@Metadata", compare_output=True, topic=["t:3:3"], **BROKER_OPTIONS)
     assert report.wrong == []
 
 
@@ -79,22 +82,24 @@ def test_the_report_says_if_there_was_no_output_to_compare():
     def describe(mock):
         read_metadata(mock)
 
-    report = every_fault(describe, faults="delay=0.001", compare_output=True, **BROKERS)
+    report = every_fault(describe, faults="delay=0.001", compare_output=True, **BROKER_OPTIONS)
     assert report.judged == ["exit-code"]
     assert "prints or returns nothing" in str(report)
 
 
-def test_ports_varying_numbers_and_a_new_leader_are_no_difference():
+def test_comparison_ignores_ports_varying_numbers_and_a_new_leader():
     durations = itertools.count()
 
     def describe(mock):
         ports = [broker.port for broker in read_metadata(mock).brokers]
         return f"{ports}\nleader {mock.active_id}\ntook {next(durations)} ms"
 
-    assert every_fault(describe, faults="elect", compare_output=True, **BROKERS).wrong == []
+    assert every_fault(describe, faults="elect", compare_output=True, **BROKER_OPTIONS).wrong == []
 
 
 def test_output_that_differs_without_faults_is_rejected():
     varying_texts = iter("ab")
     with pytest.raises(BaselineFailedError, match="two runs had different output"):
-        every_fault(lambda mock: (read_metadata(mock).cluster_id, next(varying_texts)), compare_output=True, **BROKERS)
+        every_fault(
+            lambda mock: (read_metadata(mock).cluster_id, next(varying_texts)), compare_output=True, **BROKER_OPTIONS
+        )

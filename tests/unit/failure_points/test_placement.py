@@ -1,4 +1,4 @@
-"""Placement counts only where the client chose it."""
+"""Tests that every-fault compares replica placement only where the client chose it."""
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -6,7 +6,7 @@ from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (
-    BROKERS,
+    BROKER_OPTIONS,
     get_server,
     read_metadata,
     wait_until_dead_brokers_are_fenced,
@@ -21,26 +21,26 @@ def judge_creation(describe_topic):
         wait_until_dead_brokers_are_fenced(mock)
         brokers = sorted(broker.node_id for broker in read_metadata(mock).brokers)
         topics = [{"name": "t", **describe_topic(brokers)}]
-        response = send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000)
+        response = send(get_server(mock), "CreateTopics", version=7, topics=topics, timeout_ms=9000)
         assert response.topics[0].error_code == ErrorCode.NONE
 
-    (result,) = every_fault(create, faults="kill@Metadata#1", **BROKERS).results
+    (result,) = every_fault(create, faults="kill@Metadata#1", **BROKER_OPTIONS).results
     return result
 
 
-def test_the_brokers_that_the_controller_chose_do_not_count():
+def test_replicas_that_the_controller_chose_are_not_compared():
     result = judge_creation(lambda _: {"num_partitions": 3, "replication_factor": 2})
     assert result.outcome == Outcome.SAME
     assert result.difference == []
 
 
-def test_the_replica_count_counts():
+def test_different_replication_factor_is_a_false_success():
     result = judge_creation(lambda brokers: {"num_partitions": 1, "replication_factor": len(brokers)})
     assert result.outcome is Outcome.FALSE_SUCCESS
     assert result.difference == ['different: PartitionRecord partition=0 topic="t": replicationFactor is 2, expected 3']
 
 
-def test_an_explicit_assignment_counts():
+def test_different_explicit_assignment_is_a_false_success():
     explicit = {"num_partitions": -1, "replication_factor": -1}
     result = judge_creation(lambda brokers: {**explicit, "assignments": [{"broker_ids": brokers[:1]}]})
     assert result.outcome is Outcome.FALSE_SUCCESS
@@ -52,9 +52,9 @@ def test_a_differing_string_is_named_but_not_shown():
         read_metadata(mock)
         configs = [{"name": "retention.ms", "value": f"777{mock.active_id}"}]
         resources = [{"resource_type": ConfigResourceType.TOPIC, "resource_name": "t", "configs": configs}]
-        send(get_server(mock), "IncrementalAlterConfigs", 1, resources=resources)
+        send(get_server(mock), "IncrementalAlterConfigs", version=1, resources=resources)
 
-    (result,) = every_fault(configure, faults="elect@Metadata", topic=["t"], **BROKERS).results
+    (result,) = every_fault(configure, faults="elect@Metadata", topic=["t"], **BROKER_OPTIONS).results
     assert result.difference == [
         'different: ConfigRecord resourceType=2 resourceName="t" name="retention.ms": value differs'
     ]

@@ -6,10 +6,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
-from tests.unit.command.every_fault_runs import RETIRE, run
-from tests.unit.failure_points.broker_clients import BROKERS, get_server, read_metadata
+from tests.unit.command.every_fault_runs import UNREGISTER_COMMAND, run
+from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, read_metadata
 
-ONE_BROKER = {"nodes": "3000=4.4", "topic": ["t"], **BROKERS}
+ONE_BROKER = {"nodes": "3000=4.4", "topic": ["t"], **BROKER_OPTIONS}
 
 
 def test_the_setup_runs_once_and_every_run_sees_its_group():
@@ -17,10 +17,10 @@ def test_the_setup_runs_once_and_every_run_sees_its_group():
 
     def commit(mock):
         calls.append(mock)
-        send(mock.bootstrap_server, "OffsetCommit", 8, group_id="g", topics=[{"name": "t", "partitions": [{}]}])
+        send(mock.bootstrap_server, "OffsetCommit", version=8, group_id="g", topics=[{"name": "t", "partitions": [{}]}])
 
     def delete(mock):
-        response = send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"])
+        response = send(mock.bootstrap_server, "DeleteGroups", version=2, groups_names=["g"])
         assert response.results[0].error_code == ErrorCode.NONE
 
     report = every_fault(delete, setup=commit, faults="delay=0.001", **ONE_BROKER)
@@ -31,25 +31,25 @@ def test_the_setup_runs_once_and_every_run_sees_its_group():
 
 def test_a_failing_setup_ends_the_run():
     with pytest.raises(BaselineFailedError, match="the setup exits with 1"):
-        every_fault(read_metadata, setup=lambda _: 1 / 0, **BROKERS)
+        every_fault(read_metadata, setup=lambda _: 1 / 0, **BROKER_OPTIONS)
 
 
 def test_a_setup_command_changes_what_the_command_finds():
-    result = run("--register", "9990=4.0", "--setup", " ".join(RETIRE), "--", *RETIRE)
+    result = run("--register", "9990=4.0", "--setup", " ".join(UNREGISTER_COMMAND), "--", *UNREGISTER_COMMAND)
     assert result.returncode == 2
     assert "without any fault it exits with 1" in result.stderr
 
 
 def test_a_setup_command_needs_an_address():
-    assert "--setup: the command must contain" in run("--setup", "true", "--", *RETIRE).stderr
+    assert "--setup: the command must contain" in run("--setup", "true", "--", *UNREGISTER_COMMAND).stderr
 
 
 def test_an_election_does_not_restore_a_deleted_topic():
     def delete(mock):
-        send(get_server(mock), "DeleteTopics", 5, topic_names=["t"], timeout_ms=9000)
+        send(get_server(mock), "DeleteTopics", version=5, topic_names=["t"], timeout_ms=9000)
         read_metadata(mock)
 
-    assert every_fault(delete, faults="elect@Metadata", topic=["t"], **BROKERS).wrong == []
+    assert every_fault(delete, faults="elect@Metadata", topic=["t"], **BROKER_OPTIONS).wrong == []
 
 
 def test_every_run_starts_with_the_leaders_spread():
@@ -57,4 +57,4 @@ def test_every_run_starts_with_the_leaders_spread():
         partitions = read_metadata(mock, "t").topics[0].partitions
         assert [partition.leader_id for partition in partitions] == [3000, 3001, 3002]
 
-    assert every_fault(check_leaders, faults="delay=0.001", topic=["t:3:2"], **BROKERS).wrong == []
+    assert every_fault(check_leaders, faults="delay=0.001", topic=["t:3:2"], **BROKER_OPTIONS).wrong == []

@@ -20,6 +20,8 @@ from tests.unit.controller.large_messages import build_large_message
 from tests.unit.controller.plausible_requests import build_field_factories
 
 STALE = 9990
+NODE_ID = 3000
+SCRAM_SHA_256 = 1
 SILENCE_S = 20
 """Longer than any response takes. These tests use a clock that jumps."""
 
@@ -35,7 +37,7 @@ WRITE_VALUES = {
     "OpData.key": "producer_byte_rate",
     "OpData.value": 1.0,
     "AlterUserScramCredentialsRequest.deletions": [],
-    "ScramCredentialUpsertion.mechanism": 1,
+    "ScramCredentialUpsertion.mechanism": SCRAM_SHA_256,
     "iterations": 4096,
 }
 """Field values with which some of the requests are accepted, and write records."""
@@ -49,7 +51,7 @@ class SampleExchange(NamedTuple):
     version: int
     frame: bytes
     response: bytes
-    written: Sequence[str]
+    written_record_types: Sequence[str]
 
     def decode(self, response: bytes) -> Message:
         return SchemaSet.bundled().decode_response(response, self.key, self.version).body
@@ -71,7 +73,7 @@ class Client:
     async def receive(self) -> bytes:
         """Return the next response frame, or the part of it that arrives before the connection closes."""
         data = b""
-        while len(data) < LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES], "big") or not data:
+        while not _has_whole_frame(data):
             try:
                 piece = await self._stream.receive_some()
             except trio.BrokenResourceError:
@@ -91,35 +93,45 @@ class Client:
         return trio.current_time() - self._start_time
 
     @property
-    def written(self) -> Sequence[str]:
+    def written_record_types(self) -> Sequence[str]:
         """The types of the new records, without those that elections write."""
         new_records = self.cluster.records[self._initial_record_count :]
         return [record.NAME for record in new_records if record.NAME != "LeaderChangeMessage"]
+
+
+def _has_whole_frame(data: bytes) -> bool:
+    payload_length = int.from_bytes(data[:LENGTH_BYTES], "big")
+    return len(data) >= LENGTH_BYTES + payload_length
 
 
 @asynccontextmanager
 async def connect(
     cluster: AsyncMockCluster, listener: ListenerKind, fault: AsyncMockFault | None = None
 ) -> AsyncIterator[Client]:
-    async with await trio.open_tcp_stream(*cluster._cluster.addresses(listener)[3000]) as stream:
+    """Connect to one listener of the node `NODE_ID`, and yield the client."""
+    address = cluster._cluster.addresses(listener)[NODE_ID]
+    async with await trio.open_tcp_stream(*address) as stream:
         yield Client(cluster, stream, fault)
 
 
 async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[SampleExchange, None]:
-    """Yield an exchange without faults for the latest version of each API, at each kind of listener."""
-    controller = cluster._cluster.nodes[3000].controller
+    """Yield an exchange without faults for the latest version of each API, at each kind of listener.
+
+    Resets the cluster after each request that writes records, so that all samples start from the same state.
+    """
+    controller = cluster._cluster.nodes[NODE_ID].controller
     codec = controller.schema_set
-    values = dict(build_field_factories(Peer(controller)))
+    factories = dict(build_field_factories(Peer(controller)))
     for name, value in WRITE_VALUES.items():
-        values[name] = lambda *_, value=value: value
+        factories[name] = lambda *_, value=value: value
     for listener in LISTENER_KINDS:
         for key, (_, version) in controller.gates[listener].items():
-            body = build_large_message(codec, codec.request(key), version, 1, values, nested=True)
+            body = build_large_message(codec, codec.request(key), version, size=1, factories=factories, nested=True)
             frame = codec.encode_request(body, version, correlation_id=7, client_id="test")
             async with connect(cluster, listener) as client:
                 await client.send(frame)
                 response = await client.receive()
-                written = client.written
-            if written:
+                written_record_types = client.written_record_types
+            if written_record_types:
                 await cluster.reset()
-            yield SampleExchange(listener, key, version, frame, response, written)
+            yield SampleExchange(listener, key, version, frame, response, written_record_types)

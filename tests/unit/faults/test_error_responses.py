@@ -19,8 +19,8 @@ CODEC = SchemaSet.bundled()
 
 def build_request(key, version, **values):
     """Build a request with two items in each array. Of the nested arrays, only the first item's have two."""
-    plausible = {name: lambda *_, value=value: value for name, value in values.items()}
-    body = build_large_message(CODEC, CODEC.request(key), version, 2, plausible, nested=True)
+    factories = {name: lambda *_, value=value: value for name, value in values.items()}
+    body = build_large_message(CODEC, CODEC.request(key), version, size=2, factories=factories, nested=True)
     return CODEC.decode_request(CODEC.encode_request(body, version))
 
 
@@ -28,13 +28,15 @@ def inject(request, error, *, proxied=True):
     return InjectedErrorBuilder(CODEC, request, ErrorCode[error], "text", proxied=proxied).build()
 
 
-def locate_errors(form, path=""):
+def locate_errors(json_value, path=""):
     """Return the paths of the error codes that are set in a JSON form."""
-    if isinstance(form, list):
-        return {error_path for element in form for error_path in locate_errors(element, path)}
-    if isinstance(form, dict):
-        return {error_path for name, value in form.items() for error_path in locate_errors(value, f"{path}.{name}")}
-    if path.lower().endswith("errorcode") and form != ErrorCode.NONE:
+    if isinstance(json_value, list):
+        return {error_path for element in json_value for error_path in locate_errors(element, path)}
+    if isinstance(json_value, dict):
+        return {
+            error_path for name, value in json_value.items() for error_path in locate_errors(value, f"{path}.{name}")
+        }
+    if path.lower().endswith("errorcode") and json_value != ErrorCode.NONE:
         return {path.removeprefix(".")}
     return set()
 
@@ -75,21 +77,21 @@ def test_the_mocks_listeners_have_the_error_wherever_a_handler_would(error):
 
 
 def test_a_fetch_has_one_result_for_each_requested_partition_and_none_for_forgotten_ones():
-    response = inject(build_request(ApiKey.FETCH, 12), "OFFSET_OUT_OF_RANGE")
+    response = inject(build_request(ApiKey.FETCH, version=12), "OFFSET_OUT_OF_RANGE")
     first_topic, second_topic = response.responses
     assert [partition.partition_index for partition in first_topic.partitions] == [0, 1]
     assert [partition.partition_index for partition in second_topic.partitions] == [0]
 
 
 def test_a_partition_error_is_at_the_group_if_the_request_names_no_partition():
-    response = inject(build_request(ApiKey.OFFSET_FETCH, 9, topics=None), "UNSTABLE_OFFSET_COMMIT")
-    assert locate_errors(CODEC.to_json(response, 9)) == {"groups.errorCode"}
+    response = inject(build_request(ApiKey.OFFSET_FETCH, version=9, topics=None), "UNSTABLE_OFFSET_COMMIT")
+    assert locate_errors(CODEC.to_json(response, version=9)) == {"groups.errorCode"}
 
 
 def test_the_other_topics_of_a_group_are_handled():
     pattern = {"groupId": "a0", "topics": [{"name": "a1"}]}
     code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    errors = ItemErrors(CODEC, build_request(ApiKey.OFFSET_FETCH, 9), pattern, code, "text", proxied=True)
+    errors = ItemErrors(CODEC, build_request(ApiKey.OFFSET_FETCH, version=9), pattern, code, "text", proxied=True)
     handled = inject(errors.remainder, "UNSTABLE_OFFSET_COMMIT")
     group, _ = errors.merge(handled).groups
     codes = {topic.name: topic.partitions[0].error_code for topic in group.topics}
@@ -97,7 +99,7 @@ def test_the_other_topics_of_a_group_are_handled():
 
 
 def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgements():
-    request = build_request(ApiKey.SHARE_FETCH, 1, max_records=500)
+    request = build_request(ApiKey.SHARE_FETCH, version=1, max_records=500)
     pattern = {"partitions": [{"partitionIndex": 1}]}
     code = ErrorCode.NOT_LEADER_OR_FOLLOWER
     errors = ItemErrors(CODEC, request, pattern, code, "text", proxied=True)
@@ -113,19 +115,19 @@ def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgeme
 async def test_an_error_without_a_place_is_only_a_warning_at_the_mocks_listeners(caplog):
     async with arunning_cluster(nodes="3000=4.4", broker_listen="127.0.0.1:0") as cluster:
         cluster.fault("Metadata error=LEADER_NOT_AVAILABLE")
-        await exchange(cluster, messages.MetadataRequest(topics=None), 12)
+        await exchange(cluster, messages.MetadataRequest(topics=None), version=12)
     assert "names no item that can carry LEADER_NOT_AVAILABLE" in caplog.text
 
 
 def test_failed_partition_has_unknown_offsets_and_empty_records():
-    response = inject(build_request(ApiKey.FETCH, 12), "OFFSET_OUT_OF_RANGE")
+    response = inject(build_request(ApiKey.FETCH, version=12), "OFFSET_OUT_OF_RANGE")
     partition = response.responses[0].partitions[0]
     assert partition.high_watermark == -1
     assert partition.records == b""
 
 
 def test_nested_struct_of_a_failed_partition_names_no_leader():
-    response = inject(build_request(ApiKey.SHARE_FETCH, 1), "NOT_LEADER_OR_FOLLOWER")
+    response = inject(build_request(ApiKey.SHARE_FETCH, version=1), "NOT_LEADER_OR_FOLLOWER")
     assert response.responses[0].partitions[0].current_leader.leader_id == -1
 
 
@@ -136,17 +138,17 @@ def test_failed_join_has_a_null_protocol_in_the_versions_that_allow_it(version, 
 
 
 def test_results_skip_the_directories_around_the_requested_topics():
-    request = build_request(ApiKey.ALTER_REPLICA_LOG_DIRS, 2)
+    request = build_request(ApiKey.ALTER_REPLICA_LOG_DIRS, version=2)
     requested_names = [topic.name for directory in request.body.dirs for topic in directory.topics]
     response = inject(request, "KAFKA_STORAGE_ERROR")
     assert [topic.topic_name for topic in response.results] == requested_names
 
 
 def test_topic_can_carry_an_error_without_listing_partitions():
-    assert can_deliver_error(CODEC, build_request(ApiKey.METADATA, 12), ErrorCode.LEADER_NOT_AVAILABLE)
+    assert can_deliver_error(CODEC, build_request(ApiKey.METADATA, version=12), ErrorCode.LEADER_NOT_AVAILABLE)
 
 
 def test_topic_whose_partitions_all_fail_is_not_forwarded():
     pattern = {"topic": "a0", "partitions": [{"partition": 0}, {"partition": 1}]}
-    errors = ItemErrors(CODEC, build_request(ApiKey.FETCH, 12), pattern, ErrorCode.OFFSET_OUT_OF_RANGE, "text")
+    errors = ItemErrors(CODEC, build_request(ApiKey.FETCH, version=12), pattern, ErrorCode.OFFSET_OUT_OF_RANGE, "text")
     assert [topic.topic for topic in errors.remainder.body.topics] == ["a1"]

@@ -21,15 +21,21 @@ from mockcontroller.options.listener_config import LISTENER_KINDS
 from tests.unit.controller.harness import NOW_S
 from tests.unit.faults.sample_requests import Client, SampleExchange, connect, iter_sample_exchanges
 
+DELAY_S = 5
+THROTTLE_S = 7
+THROTTLE_MS = 1000 * THROTTLE_S
+TRUNCATED_BYTES = 2
+NO_LEADER = -1
+
 
 async def check_delayed(sample: SampleExchange, client: Client) -> None:
     assert await client.receive() == sample.response
-    assert 5 <= client.elapsed_s < 6
+    assert DELAY_S <= client.elapsed_s < DELAY_S + 1
 
 
 async def check_held(sample: SampleExchange, client: Client) -> None:
     assert await client.receives_nothing()
-    assert client.written == []
+    assert client.written_record_types == []
     await check_released(sample, client)
 
 
@@ -37,31 +43,31 @@ async def check_released(sample: SampleExchange, client: Client) -> None:
     assert client.fault is not None
     client.fault.release()
     assert await client.receive() == sample.response
-    assert client.written == sample.written
+    assert client.written_record_types == sample.written_record_types
 
 
 async def check_leader_changed(sample: SampleExchange, client: Client) -> None:
     """A follower rejects changes, whereas a broker forwards them to the new leader."""
     response = await client.receive()
     assert client.cluster.active_id == 3001
-    if sample.written and sample.listener == "controller":
+    if sample.written_record_types and sample.listener == "controller":
         assert errors_of(sample.decode(response)) == [ErrorCode.NOT_CONTROLLER]
-        assert client.written == []
+        assert client.written_record_types == []
     else:
         # The content may change with the leader, but it must decode.
         sample.decode(response)
-        assert client.written == sample.written
+        assert client.written_record_types == sample.written_record_types
 
 
 async def check_leader_killed(sample: SampleExchange, client: Client) -> None:
     assert await client.receive() == b""
-    assert client.cluster.active_id == -1
-    assert client.written == []
+    assert client.cluster.active_id == NO_LEADER
+    assert client.written_record_types == []
     assert await client.cluster.wait_for(lambda: client.cluster.active_id == 3001)
 
 
 async def check_commit_held(sample: SampleExchange, client: Client) -> None:
-    if sample.written:
+    if sample.written_record_types:
         await check_held(sample, client)
     else:
         assert await client.receive() == sample.response
@@ -70,33 +76,33 @@ async def check_commit_held(sample: SampleExchange, client: Client) -> None:
 async def check_commit_failed(sample: SampleExchange, client: Client) -> None:
     """A controller reports the failed commit, whereas a broker retries."""
     response = await client.receive()
-    if sample.written and sample.listener == "controller":
+    if sample.written_record_types and sample.listener == "controller":
         assert errors_of(sample.decode(response)) == [ErrorCode.NOT_CONTROLLER]
-        assert client.written == []
+        assert client.written_record_types == []
     else:
         assert response == sample.response
-        assert client.written == sample.written
+        assert client.written_record_types == sample.written_record_types
 
 
 async def check_rejected(sample: SampleExchange, client: Client) -> None:
     response = sample.decode(await client.receive())
     assert errors_of(response) == [ErrorCode.POLICY_VIOLATION]
-    assert client.written == []
+    assert client.written_record_types == []
 
 
 async def check_dropped_before(sample: SampleExchange, client: Client) -> None:
     assert await client.receive() == b""
-    assert client.written == []
+    assert client.written_record_types == []
 
 
 async def check_dropped_after(sample: SampleExchange, client: Client) -> None:
     assert await client.receive() == b""
-    assert client.written == sample.written
+    assert client.written_record_types == sample.written_record_types
 
 
 async def check_dropped_within(sample: SampleExchange, client: Client) -> None:
     assert await client.receive() == sample.response[: len(sample.response) // 2]
-    assert client.written == sample.written
+    assert client.written_record_types == sample.written_record_types
 
 
 async def check_throttled(sample: SampleExchange, client: Client) -> None:
@@ -104,13 +110,13 @@ async def check_throttled(sample: SampleExchange, client: Client) -> None:
     body = sample.decode(await client.receive())
     unthrottled = sample.decode(sample.response)
     if body != unthrottled:
-        assert body.throttle_time_ms == 7000  # type: ignore[attr-defined]
+        assert body.throttle_time_ms == THROTTLE_MS  # type: ignore[attr-defined]
         body.throttle_time_ms = unthrottled.throttle_time_ms  # type: ignore[attr-defined]
     assert body == unthrottled
     assert client.elapsed_s < 1
     await client.send(sample.frame)
     assert await client.receive()
-    assert 7 <= client.elapsed_s < 8
+    assert THROTTLE_S <= client.elapsed_s < THROTTLE_S + 1
 
 
 async def check_corrupted(sample: SampleExchange, client: Client) -> None:
@@ -122,17 +128,17 @@ async def check_corrupted(sample: SampleExchange, client: Client) -> None:
 
 
 async def check_truncated(sample: SampleExchange, client: Client) -> None:
-    assert await client.receive() == with_length(sample.response[LENGTH_BYTES:-2])
+    assert await client.receive() == with_length(sample.response[LENGTH_BYTES:-TRUNCATED_BYTES])
 
 
 async def check_unchanged(sample, client):
     assert await client.receive() == sample.response
-    assert client.written == sample.written
+    assert client.written_record_types == sample.written_record_types
 
 
 CHECKS_BY_ACTION: dict[str, Callable[[SampleExchange, Client], Awaitable[None]]] = {
     'edit={"where":{}}': check_unchanged,
-    "delay=5": check_delayed,
+    f"delay={DELAY_S}": check_delayed,
     "hold": check_held,
     "elect": check_leader_changed,
     "elect=3001": check_leader_changed,
@@ -143,9 +149,9 @@ CHECKS_BY_ACTION: dict[str, Callable[[SampleExchange, Client], Awaitable[None]]]
     "drop=before": check_dropped_before,
     "drop=after": check_dropped_after,
     "drop=within": check_dropped_within,
-    "throttle_time_ms=7000": check_throttled,
+    f"throttle_time_ms={THROTTLE_MS}": check_throttled,
     "corrupt=3": check_corrupted,
-    "truncate=2": check_truncated,
+    f"truncate={TRUNCATED_BYTES}": check_truncated,
 }
 
 
@@ -177,9 +183,9 @@ async def test_action_has_its_effect_on_every_api(
             assert fault.hits == 1, description
             assert cluster.received[0].api_key == sample.key, description
             fault.remove()
-            if client.written or cluster.active_id != 3000:
+            if client.written_record_types or cluster.active_id != 3000:
                 await cluster.reset()
-            if sample.written:
+            if sample.written_record_types:
                 listeners_with_writes.add(sample.listener)
     assert listeners_with_writes == {*LISTENER_KINDS}
 

@@ -28,7 +28,9 @@ def build_creation(*names):
 
 
 def encode_envelope(*names, **fields):
-    return CODEC.encode_request(build_envelope(build_creation(*names), VERSION, **fields), 0, client_id="broker")
+    return CODEC.encode_request(
+        build_envelope(build_creation(*names), VERSION, **fields), version=0, client_id="broker"
+    )
 
 
 async def send_envelope(cluster, *names, **fields):
@@ -36,7 +38,7 @@ async def send_envelope(cluster, *names, **fields):
     async with connect(cluster, "controller") as client:
         await client.send(encode_envelope(*names, **fields))
         frame = await client.receive()
-    return CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body if frame else None
+    return CODEC.decode_response(frame, ApiKey.ENVELOPE, version=0).body if frame else None
 
 
 def read_inner(envelope):
@@ -107,7 +109,7 @@ async def test_throttling_one_client_does_not_mute_the_broker(cluster):
         for name in "ab":
             await client.send(encode_envelope(name))
             frames.append(await client.receive())
-    envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body for frame in frames]
+    envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, version=0).body for frame in frames]
     assert [read_inner(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]
 
 

@@ -5,6 +5,7 @@ from contextlib import aclosing
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -26,20 +27,20 @@ async def cluster():
         yield running_cluster
 
 
-async def call(cluster, api, version, **form):
-    body = CODEC.from_json(f"{api}Request", version, form)
+async def send_request(cluster, api, version, **json_fields):
+    body = CODEC.from_json(f"{api}Request", version, json_fields)
     return CODEC.decode_response(await exchange(cluster, body, version), body.schema().api_key, version).body
 
 
 async def list_topics(cluster):
-    response = await call(cluster, "Metadata", 4, topics=None, allowAutoTopicCreation=False)
+    response = await send_request(cluster, "Metadata", version=4, topics=None, allowAutoTopicCreation=False)
     return {topic.name: len(topic.partitions) for topic in response.topics}
 
 
 async def test_a_failed_item_changes_nothing(cluster):
     cluster.fault('DeleteTopics item=a error=POLICY_VIOLATION message="not that one"')
-    await call(cluster, "DeleteTopics", 5, topicNames=["other"], timeoutMs=1000)
-    response = await call(cluster, "DeleteTopics", 5, topicNames=["a", "b"], timeoutMs=1000)
+    await send_request(cluster, "DeleteTopics", version=5, topicNames=["other"], timeoutMs=1000)
+    response = await send_request(cluster, "DeleteTopics", version=5, topicNames=["a", "b"], timeoutMs=1000)
     results = [(result.name, result.error_code, result.error_message) for result in response.responses]
     assert results == [("a", ErrorCode.POLICY_VIOLATION, "not that one"), ("b", ErrorCode.NONE, None)]
     assert await list_topics(cluster) == {"a": 3}
@@ -48,7 +49,9 @@ async def test_a_failed_item_changes_nothing(cluster):
 async def test_one_partition_fails_below_a_top_level_error_code(cluster):
     cluster.fault("ElectLeaders", item={"topic": "a", "partitions": [1]}, error="POLICY_VIOLATION")
     topics = [{"topic": "a", "partitions": [0, 1, 2]}]
-    response = await call(cluster, "ElectLeaders", 2, electionType=0, topicPartitions=topics, timeoutMs=1000)
+    response = await send_request(
+        cluster, "ElectLeaders", version=2, electionType=0, topicPartitions=topics, timeoutMs=1000
+    )
     [topic] = response.replica_election_results
     assert response.error_code == ErrorCode.NONE
     codes = {result.partition_id: result.error_code for result in topic.partition_result}
@@ -57,10 +60,16 @@ async def test_one_partition_fails_below_a_top_level_error_code(cluster):
 
 async def test_results_without_names_keep_their_positions(cluster):
     cluster.fault("CreateAcls", item="second", error="POLICY_VIOLATION")
-    # Allows User:a to read a literal topic.
-    acl = {"resourceType": 2, "resourcePatternType": 3, "principal": "User:a", "host": "*", "operation": 3}
-    creations = [{**acl, "permissionType": 3, "resourceName": name} for name in ("first", "second", "third")]
-    response = await call(cluster, "CreateAcls", 3, creations=creations)
+    acl = {
+        "resourceType": AclResourceType.TOPIC.value,
+        "resourcePatternType": PatternType.LITERAL.value,
+        "principal": "User:a",
+        "host": "*",
+        "operation": AclOperation.READ.value,
+        "permissionType": AclPermission.ALLOW.value,
+    }
+    creations = [{**acl, "resourceName": name} for name in ("first", "second", "third")]
+    response = await send_request(cluster, "CreateAcls", version=3, creations=creations)
     assert [result.error_code for result in response.results] == [
         ErrorCode.SECURITY_DISABLED,
         ErrorCode.POLICY_VIOLATION,
@@ -71,7 +80,7 @@ async def test_results_without_names_keep_their_positions(cluster):
 async def test_failing_the_only_item_does_not_describe_all_items(cluster):
     cluster.fault("DescribeTopicPartitions", item="a", error="POLICY_VIOLATION")
     fields = {"topics": [{"name": "a"}], "responsePartitionLimit": 10, "cursor": None}
-    response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
+    response = await send_request(cluster, "DescribeTopicPartitions", version=0, **fields)
     assert [(topic.name, topic.error_code) for topic in response.topics] == [("a", ErrorCode.POLICY_VIOLATION)]
 
 
@@ -98,7 +107,7 @@ async def test_an_edit_affects_only_its_own_response(cluster, edit):
 )
 async def test_a_failing_edit_is_reported(cluster, edit, reason, caplog):
     cluster.fault("DescribeCluster", edit=edit)
-    response = await call(cluster, "DescribeCluster", 2, **DESCRIBE_BROKERS)
+    response = await send_request(cluster, "DescribeCluster", version=2, **DESCRIBE_BROKERS)
     assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
     assert reason in response.error_message
     assert reason in caplog.text
@@ -110,7 +119,7 @@ async def test_a_failed_edit_is_reported_after_its_removal_unless_it_is_optional
     for optional in (True, False):
         cluster.check_faults()
         fault = cluster.fault("DescribeCluster", edit=lambda response: 1 / 0, optional=optional)
-        await call(cluster, "DescribeCluster", 2, **DESCRIBE_BROKERS)
+        await send_request(cluster, "DescribeCluster", version=2, **DESCRIBE_BROKERS)
         fault.remove()
     with pytest.raises(FaultFailedError, match="ZeroDivisionError"):
         cluster.check_faults()
@@ -118,7 +127,7 @@ async def test_a_failed_edit_is_reported_after_its_removal_unless_it_is_optional
 
 async def test_an_edit_accepts_error_names(cluster):
     cluster.fault("Metadata", edit={"topics": {"where": {"errorCode": "NONE"}, "errorCode": "LEADER_NOT_AVAILABLE"}})
-    response = await call(cluster, "Metadata", 4, topics=None, allowAutoTopicCreation=False)
+    response = await send_request(cluster, "Metadata", version=4, topics=None, allowAutoTopicCreation=False)
     assert [topic.error_code for topic in response.topics] == [
         ErrorCode.LEADER_NOT_AVAILABLE,
         ErrorCode.LEADER_NOT_AVAILABLE,
@@ -130,8 +139,8 @@ async def test_every_real_response_is_a_valid_edit(cluster):
         samples = [sample async for sample in exchanges if sample.response]
     assert samples
     for sample in samples:
-        form = CODEC.to_json(sample.decode(sample.response), sample.version)
-        assert cluster.fault(sample.key, edit=form, optional=True).hits == 0
+        json_fields = CODEC.to_json(sample.decode(sample.response), sample.version)
+        assert cluster.fault(sample.key, edit=json_fields, optional=True).hits == 0
 
 
 @pytest.mark.parametrize(
@@ -167,9 +176,9 @@ async def test_the_name_of_a_topic_matches_its_id(cluster, fault, codes):
 
 async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
     cluster.fault("lag node=3001 optional")
-    await call(cluster, "DeleteTopics", 5, topicNames=["b"], timeoutMs=1000)
+    await send_request(cluster, "DeleteTopics", version=5, topicNames=["b"], timeoutMs=1000)
     lag = cluster.fault("lag node=3000")
-    await call(cluster, "DeleteTopics", 5, topicNames=["a"], timeoutMs=1000)
+    await send_request(cluster, "DeleteTopics", version=5, topicNames=["a"], timeoutMs=1000)
     cluster.fault("Metadata", edit={"topics": {"name": "edited"}})
     assert await list_topics(cluster) == {"edited": 3}
     assert await list_topics(cluster) == {"a": 3}
@@ -178,17 +187,17 @@ async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
 
 
 async def test_narrowed_versions_are_advertised_and_enforced(cluster):
-    response = await call(cluster, "ApiVersions", 0)
+    response = await send_request(cluster, "ApiVersions", version=0)
     ranges = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
     assert ranges[ApiKey.METADATA] == (4, 8)
     assert ApiKey.DESCRIBE_ACLS not in ranges
-    assert await exchange(cluster, messages.MetadataRequest(), 9) == b""
-    assert await exchange(cluster, messages.DescribeAclsRequest(), 3) == b""
+    assert await exchange(cluster, messages.MetadataRequest(), version=9) == b""
+    assert await exchange(cluster, messages.DescribeAclsRequest(), version=3) == b""
 
 
 async def test_unsupported_version_uses_version_0(cluster):
     cluster.fault("ApiVersions error=UNSUPPORTED_VERSION")
-    response = await exchange(cluster, messages.ApiVersionsRequest(), 3)
+    response = await exchange(cluster, messages.ApiVersionsRequest(), version=3)
     # The length, the correlation id, the error, and one range: ApiVersions 0 to 5.
     assert response == bytes.fromhex("00000010 00000000 0023 00000001 0012 0000 0005")
 
@@ -220,7 +229,9 @@ def test_invalid_fault_or_version_option_reports_reason(options, reason):
 
 
 async def test_an_edit_that_changes_nothing_logs_a_warning(cluster, caplog):
-    cluster.fault("Metadata", edit={"topics": {"where": {"name": "missing"}, "errorCode": 5}})
+    cluster.fault(
+        "Metadata", edit={"topics": {"where": {"name": "missing"}, "errorCode": ErrorCode.LEADER_NOT_AVAILABLE.value}}
+    )
     await list_topics(cluster)
     assert "changed nothing" in caplog.text
 
@@ -228,15 +239,15 @@ async def test_an_edit_that_changes_nothing_logs_a_warning(cluster, caplog):
 async def test_failing_the_only_topic_leaves_no_cursor_to_others(cluster):
     cluster.fault("DescribeTopicPartitions item=b error=TOPIC_AUTHORIZATION_FAILED")
     fields = {"topics": [{"name": "b"}], "responsePartitionLimit": 1, "cursor": None}
-    response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
+    response = await send_request(cluster, "DescribeTopicPartitions", version=0, **fields)
     assert [topic.error_code for topic in response.topics] == [ErrorCode.TOPIC_AUTHORIZATION_FAILED]
     assert response.next_cursor is None
 
 
 async def test_an_error_at_a_mock_broker_keeps_its_released_form(cluster):
     cluster.fault("error=CLUSTER_AUTHORIZATION_FAILED times=2")
-    quotas = await call(cluster, "DescribeClientQuotas", 1, components=[], strict=False)
-    credentials = await call(cluster, "DescribeUserScramCredentials", 0, users=[{"name": "alice"}])
+    quotas = await send_request(cluster, "DescribeClientQuotas", version=1, components=[], strict=False)
+    credentials = await send_request(cluster, "DescribeUserScramCredentials", version=0, users=[{"name": "alice"}])
     assert quotas.entries == []
     assert credentials.results == []
 

@@ -16,6 +16,7 @@ NO_LEADER = -1
 """The leader of a partition without one."""
 
 _PARTITION_COUNT = 3
+_ELECTION_TYPE_COUNT = 2  # Preferred and unclean.
 _HEARTBEAT_INTERVAL_S = 3
 _HEARTBEATS_PER_SESSION = 4
 _UNCLEAN_SHUTDOWN_EPOCH = -1
@@ -37,7 +38,7 @@ async def take_step(cluster: Cluster, rng: random.Random, running_ids: set[int])
             # None cancels a reassignment.
             await cluster.reassign(rng.choice([replicas, None]), index=index)
         case "elect":
-            await cluster.elect(rng.randrange(2), index=index)
+            await cluster.elect(election_type=rng.randrange(_ELECTION_TYPE_COUNT), index=index)
         case "stop or start" if broker_id in running_ids:
             await _shut_down(cluster, broker_id, running_ids)
         case "stop or start" | "start" if broker_id not in running_ids:

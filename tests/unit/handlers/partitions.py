@@ -77,15 +77,16 @@ class Cluster:
         response = await self.peer.ask(AlterPartitionResponse, body, version=3)
         return response.error_code or response.topics[0].partitions[0].error_code
 
-    async def reassign(self, replicas: list[int] | None, *, index: int = 0, same_number: bool = False) -> int:
-        """Reassign the partition, or with ``None`` cancel that, and return its error code.
-
-        ``same_number`` forbids a change of the replication factor.
-        """
+    async def reassign(
+        self, replicas: list[int] | None, *, index: int = 0, keep_replication_factor: bool = False
+    ) -> int:
+        """Reassign the partition, or with ``None`` cancel that, and return its error code."""
         topic = ReassignableTopic(
             name="t", partitions=[ReassignablePartition(partition_index=index, replicas=replicas)]
         )
-        body = AlterPartitionReassignmentsRequest(topics=[topic], allow_replication_factor_change=not same_number)
+        body = AlterPartitionReassignmentsRequest(
+            topics=[topic], allow_replication_factor_change=not keep_replication_factor
+        )
         response = await self.peer.ask(AlterPartitionReassignmentsResponse, body, version=1)
         return response.responses[0].partitions[0].error_code
 

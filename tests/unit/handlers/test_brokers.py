@@ -93,7 +93,7 @@ async def test_broker_epoch_is_the_offset_of_the_registration_record():
     async with running(CLUSTER_OPTIONS) as peer:
         offset = peer.controller.log.end_offset
 
-        epoch = await register(peer, 7, rack="r")
+        epoch = await register(peer, broker_id=7, rack="r")
 
         record = peer.records[-1]
     assert epoch == offset
@@ -178,7 +178,7 @@ async def test_request_version_with_log_directories_is_accepted(version):
 )
 async def test_invalid_registration_is_rejected_without_a_record(fields, expected_error):
     async with running(CLUSTER_OPTIONS) as peer:
-        await register(peer, 2, log_dirs=[DIRECTORY_OF_BROKER_2])
+        await register(peer, broker_id=2, log_dirs=[DIRECTORY_OF_BROKER_2])
         record_count = len(peer.records)
 
         assert await try_register(peer, **fields) == expected_error
@@ -210,8 +210,8 @@ async def test_unusual_registration_is_accepted(fields):
 async def test_static_quorum_accepts_a_broker_only_if_it_supports_kraft_version_0():
     dynamic_only = {**RANGES_4_4, "kraft.version": (1, 1)}
     async with running(CLUSTER_OPTIONS, quorum="static") as peer:
-        assert await try_register(peer, 1, RANGES_WITHOUT_KRAFT_VERSION) == ErrorCode.NONE
-        assert await try_register(peer, 2, dynamic_only) == ErrorCode.UNSUPPORTED_VERSION
+        assert await try_register(peer, broker_id=1, ranges=RANGES_WITHOUT_KRAFT_VERSION) == ErrorCode.NONE
+        assert await try_register(peer, broker_id=2, ranges=dynamic_only) == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_another_incarnation_is_rejected_from_the_first_heartbeat_on():
@@ -220,7 +220,7 @@ async def test_another_incarnation_is_rejected_from_the_first_heartbeat_on():
         # Without a heartbeat, the first incarnation has no session that would block this one.
         epoch = await register(peer)
 
-        assert await send_heartbeat(peer, 1, epoch, offset=0) == CATCHING_UP
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=0) == CATCHING_UP
 
         assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
         assert await try_register(peer, is_migrating_zk_broker=True) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
@@ -230,7 +230,7 @@ async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_
     request = build_broker_registration()
     async with running(CLUSTER_OPTIONS) as peer:
         _, epoch = await register_broker(peer, request)
-        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch) == UNFENCED
         request.rack = "other"
 
         assert await register_broker(peer, request) == (ErrorCode.NONE, epoch)
@@ -245,23 +245,23 @@ async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_
 async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
     upgrade = ("metadata.version", 29)
     async with running(CLUSTER_OPTIONS, metadata_version=21) as peer:
-        epoch = await register(peer, 5, ranges=release_facts("4.0").feature_ranges())
+        epoch = await register(peer, broker_id=5, ranges=release_facts("4.0").feature_ranges())
         assert await update_features(peer, upgrade) == ErrorCode.INVALID_UPDATE_VERSION
 
-        assert await send_heartbeat(peer, 5, epoch) == UNFENCED
+        assert await send_heartbeat(peer, broker_id=5, epoch=epoch) == UNFENCED
         assert await update_features(peer, upgrade) == ErrorCode.INVALID_UPDATE_VERSION
 
-        await unregister(peer, 5)
+        await unregister(peer, broker_id=5)
         assert await update_features(peer, upgrade) == ErrorCode.NONE
 
 
 async def test_heartbeat_with_another_epoch_or_an_unknown_id_is_stale():
     stale = CATCHING_UP._replace(error_code=ErrorCode.STALE_BROKER_EPOCH)
     async with running(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer, 1)
+        epoch = await register(peer, broker_id=1)
 
-        assert await send_heartbeat(peer, 1, epoch + 1) == stale
-        assert await send_heartbeat(peer, 2, epoch) == stale
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch + 1) == stale
+        assert await send_heartbeat(peer, broker_id=2, epoch=epoch) == stale
 
 
 async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_that():
@@ -269,9 +269,9 @@ async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_th
         epoch = await register(peer)
         record_count = len(peer.records)
 
-        assert await send_heartbeat(peer, 1, epoch, offset=epoch - 1) == CATCHING_UP
-        assert await send_heartbeat(peer, 1, epoch, offset=epoch, want_fence=True) == FENCED
-        assert await send_heartbeat(peer, 1, epoch, offset=epoch) == UNFENCED
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch - 1) == CATCHING_UP
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch, want_fence=True) == FENCED
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch) == UNFENCED
 
         assert [record.fenced for record in peer.records[record_count:]] == [UNFENCE]
 
@@ -281,7 +281,7 @@ async def test_unfenced_broker_that_falls_behind_stays_unfenced():
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
-        assert await send_heartbeat(peer, 1, epoch, offset=0) == UNFENCED._replace(is_caught_up=False)
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=0) == UNFENCED._replace(is_caught_up=False)
 
         assert len(peer.records) == record_count
 
@@ -291,8 +291,8 @@ async def test_broker_can_ask_to_be_fenced_and_unfenced_again():
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
-        assert await send_heartbeat(peer, 1, epoch, want_fence=True) == FENCED
-        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_fence=True) == FENCED
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch) == UNFENCED
 
         assert [record.fenced for record in peer.records[record_count:]] == [FENCE, UNFENCE]
 
@@ -302,9 +302,11 @@ async def test_each_shutdown_heartbeat_writes_a_fencing_record():
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
-        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
-        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
-        lagging_result = await send_heartbeat(peer, 1, epoch, offset=0, want_fence=True, want_shut_down=True)
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_shut_down=True) == SHUT_DOWN
+        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_shut_down=True) == SHUT_DOWN
+        lagging_result = await send_heartbeat(
+            peer, broker_id=1, epoch=epoch, offset=0, want_fence=True, want_shut_down=True
+        )
 
         assert lagging_result == SHUT_DOWN._replace(is_caught_up=False)
         assert [record.fenced for record in peer.records[record_count:]] == [FENCE] * 3
@@ -326,7 +328,7 @@ async def test_each_change_of_offline_or_cordoned_directories_writes_one_record(
         start_offset = peer.controller.log.end_offset
 
         for fields in reports:
-            assert await send_heartbeat(peer, 1, epoch, **fields) == UNFENCED
+            assert await send_heartbeat(peer, broker_id=1, epoch=epoch, **fields) == UNFENCED
 
         record_versions = []
         for batch in peer.controller.log:
@@ -344,29 +346,29 @@ async def test_cordoned_directories_are_ignored_below_metadata_version_30():
         epoch = await start_broker(peer, log_dirs=[directory])
         record_count = len(peer.records)
 
-        await send_heartbeat(peer, 1, epoch, cordoned_log_dirs=[directory])
+        await send_heartbeat(peer, broker_id=1, epoch=epoch, cordoned_log_dirs=[directory])
 
         assert len(peer.records) == record_count
 
 
 async def test_unregistering_writes_a_record_and_makes_the_epoch_stale():
     async with running(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer, 7)
+        epoch = await register(peer, broker_id=7)
 
-        response = await unregister(peer, 7)
+        response = await unregister(peer, broker_id=7)
 
         assert response.error_code == ErrorCode.NONE
         assert response.error_message == ""
         assert peer.records[-1] == UnregisterBrokerRecord(broker_id=7, broker_epoch=epoch)
-        assert (await send_heartbeat(peer, 7, epoch)).error_code == ErrorCode.STALE_BROKER_EPOCH
+        assert (await send_heartbeat(peer, broker_id=7, epoch=epoch)).error_code == ErrorCode.STALE_BROKER_EPOCH
 
 
 async def test_unregistering_twice_fails_and_names_the_broker():
     async with running(CLUSTER_OPTIONS) as peer:
-        await register(peer, 7)
-        await unregister(peer, 7)
+        await register(peer, broker_id=7)
+        await unregister(peer, broker_id=7)
 
-        response = await unregister(peer, 7)
+        response = await unregister(peer, broker_id=7)
 
     assert response.error_code == ErrorCode.BROKER_ID_NOT_REGISTERED
     assert "7" in response.error_message
@@ -407,28 +409,28 @@ async def test_allocation_fails_when_producer_ids_are_exhausted():
 
 async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_clock):
     async with running(CLUSTER_OPTIONS) as peer:
-        await start_broker(peer, 1)
-        epoch_2 = await start_broker(peer, 2)
+        await start_broker(peer, broker_id=1)
+        epoch_2 = await start_broker(peer, broker_id=2)
         await trio.sleep(SESSION_S - 0.1)
-        assert await send_heartbeat(peer, 2, epoch_2) == UNFENCED
-        assert not is_fenced(peer, 1)
+        assert await send_heartbeat(peer, broker_id=2, epoch=epoch_2) == UNFENCED
+        assert not is_fenced(peer, broker_id=1)
 
         # Only broker 1's session expires, which frees its id for a new incarnation.
         await trio.sleep(0.2)
-        assert is_fenced(peer, 1)
-        assert not is_fenced(peer, 2)
+        assert is_fenced(peer, broker_id=1)
+        assert not is_fenced(peer, broker_id=2)
         record = peer.records[-1]
         assert isinstance(record, BrokerRegistrationChangeRecord)
         assert record.broker_id == 1
         assert record.fenced == FENCE
-        assert await try_register(peer, 1) == ErrorCode.NONE
-        assert await try_register(peer, 2) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
+        assert await try_register(peer, broker_id=1) == ErrorCode.NONE
+        assert await try_register(peer, broker_id=2) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
 
         # Broker 2's renewed session expires too, and its next heartbeat unfences it.
         await trio.sleep(SESSION_S)
-        assert is_fenced(peer, 1)
-        assert is_fenced(peer, 2)
-        assert await send_heartbeat(peer, 2, epoch_2) == UNFENCED
+        assert is_fenced(peer, broker_id=1)
+        assert is_fenced(peer, broker_id=2)
+        assert await send_heartbeat(peer, broker_id=2, epoch=epoch_2) == UNFENCED
 
 
 async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
@@ -449,7 +451,7 @@ async def test_jump_of_the_wall_clock_neither_shortens_nor_extends_a_session(jum
         await start_broker(peer)
         peer.controller.state.clock = lambda: NOW_S + jump_s
         # Any commit makes the controller check the sessions.
-        await register(peer, 2)
+        await register(peer, broker_id=2)
 
         await trio.sleep(SESSION_S - 0.1)
         assert not is_fenced(peer)

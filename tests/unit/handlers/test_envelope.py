@@ -28,7 +28,7 @@ async def forward_unregistration(peer):
     """Forward a request to unregister the stale controller, and return the error code of the inner response."""
     outer = await peer.ask(EnvelopeResponse, UNREGISTER_STALE)
     assert outer.error_code == ErrorCode.NONE
-    inner = kafkaproto.decode_response(with_length(outer.response_data), UnregisterControllerResponse, 0)
+    inner = kafkaproto.decode_response(with_length(outer.response_data), UnregisterControllerResponse, version=0)
     assert inner.correlation_id == 3
     return inner.body.error_code
 

@@ -20,19 +20,19 @@ INCARNATION = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 HIGHEST_LEVEL = 32767
 SSL = 1
 
-MARKER = FeatureRange("__decommissioned_controller", 1, 1)
+MARKER = FeatureRange("__decommissioned_controller", lowest=1, highest=1)
 FEATURES_OF_4_0 = (
-    FeatureRange("metadata.version", 7, 25),
-    FeatureRange("kraft.version", 0, 1),
-    FeatureRange("transaction.version", 0, 2),
-    FeatureRange("group.version", 0, 1),
-    FeatureRange("eligible.leader.replicas.version", 0, 1),
+    FeatureRange("metadata.version", lowest=7, highest=25),
+    FeatureRange("kraft.version", lowest=0, highest=1),
+    FeatureRange("transaction.version", lowest=0, highest=2),
+    FeatureRange("group.version", lowest=0, highest=1),
+    FeatureRange("eligible.leader.replicas.version", lowest=0, highest=1),
 )
 WIDENED_BY_4_0 = tuple(FeatureRange(feature.name, feature.lowest, HIGHEST_LEVEL) for feature in FEATURES_OF_4_0)
 WIDENED_SINCE_4_1 = (
     *WIDENED_BY_4_0,
-    FeatureRange("share.version", 0, HIGHEST_LEVEL),
-    FeatureRange("streams.version", 0, HIGHEST_LEVEL),
+    FeatureRange("share.version", lowest=0, highest=HIGHEST_LEVEL),
+    FeatureRange("streams.version", lowest=0, highest=HIGHEST_LEVEL),
 )
 
 BYTES_BEFORE_FEATURES = "0000270600112233445566778899aabbccddeeff01020b434f4e54524f4c4c455202682385000100"
@@ -55,7 +55,7 @@ def spell_record(features):
 
 
 def encode_record(record):
-    return kafkaproto.encode(record, 0).hex()
+    return kafkaproto.encode(record, version=0).hex()
 
 
 def test_unmarked_record_has_the_registered_features():
@@ -83,11 +83,11 @@ def test_d12_marked_record_has_the_writing_releases_features_and_the_marker_last
 
 
 UNUSUAL_FEATURES = (
-    FeatureRange("group.version", 0, 1),
-    FeatureRange("of.the.future", 3, 5),
-    FeatureRange("metadata.version", 7, 30),
-    FeatureRange("of.the.future", 4, 6),
-    FeatureRange("metadata.version", 7, 31),
+    FeatureRange("group.version", lowest=0, highest=1),
+    FeatureRange("of.the.future", lowest=3, highest=5),
+    FeatureRange("metadata.version", lowest=7, highest=30),
+    FeatureRange("of.the.future", lowest=4, highest=6),
+    FeatureRange("metadata.version", lowest=7, highest=31),
 )
 
 
@@ -95,10 +95,10 @@ def test_d12_repeated_feature_keeps_its_first_position_and_its_last_range():
     marked = mark_decommissioned(build_registration(UNUSUAL_FEATURES), "A", release_facts("4.0"))
 
     assert list(marked.features) == [
-        FeatureRange("group.version", 0, 1),
-        FeatureRange("of.the.future", 4, 6),
-        FeatureRange("metadata.version", 7, 31),
-        FeatureRange(DECOMMISSION_MARKER, 1, 1),
+        FeatureRange("group.version", lowest=0, highest=1),
+        FeatureRange("of.the.future", lowest=4, highest=6),
+        FeatureRange("metadata.version", lowest=7, highest=31),
+        FeatureRange(DECOMMISSION_MARKER, lowest=1, highest=1),
     ]
 
 
@@ -106,13 +106,13 @@ def test_d12_widening_keeps_unknown_features_and_appends_missing_ones():
     marked = mark_decommissioned(build_registration(UNUSUAL_FEATURES), "A+G", release_facts("4.0"))
 
     assert list(marked.features) == [
-        FeatureRange("group.version", 0, HIGHEST_LEVEL),
-        FeatureRange("of.the.future", 4, 6),
-        FeatureRange("metadata.version", 7, HIGHEST_LEVEL),
-        FeatureRange("kraft.version", 0, HIGHEST_LEVEL),
-        FeatureRange("transaction.version", 0, HIGHEST_LEVEL),
-        FeatureRange("eligible.leader.replicas.version", 0, HIGHEST_LEVEL),
-        FeatureRange(DECOMMISSION_MARKER, 1, 1),
+        FeatureRange("group.version", lowest=0, highest=HIGHEST_LEVEL),
+        FeatureRange("of.the.future", lowest=4, highest=6),
+        FeatureRange("metadata.version", lowest=7, highest=HIGHEST_LEVEL),
+        FeatureRange("kraft.version", lowest=0, highest=HIGHEST_LEVEL),
+        FeatureRange("transaction.version", lowest=0, highest=HIGHEST_LEVEL),
+        FeatureRange("eligible.leader.replicas.version", lowest=0, highest=HIGHEST_LEVEL),
+        FeatureRange(DECOMMISSION_MARKER, lowest=1, highest=1),
     ]
 
 

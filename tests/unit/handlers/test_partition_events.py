@@ -99,14 +99,14 @@ async def create_partitions(cluster, *, count, assignments=(), name="t", validat
 
 async def test_expired_session_moves_leadership_before_the_broker_is_fenced(autojump_clock):
     async with run_cluster(brokers=[1, 2], replicas=[1, 2]) as cluster:
-        await expire_all_sessions_but(cluster, 2)
+        await expire_all_sessions_but(cluster, broker_id=2)
 
         assert cluster.take_records() == [build_change(isr=[2], leader=2), FENCE_RECORD]
 
 
 async def test_last_in_sync_replica_stays_eligible_and_leads_when_it_returns(autojump_clock):
     async with run_cluster(brokers=[1, 2], replicas=[1, 2]) as cluster:
-        await expire_all_sessions_but(cluster, 2)
+        await expire_all_sessions_but(cluster, broker_id=2)
         cluster.take_records()
 
         await trio.sleep(SESSION_S)
@@ -158,7 +158,7 @@ async def test_brokers_that_shut_down_are_fenced_again_when_their_sessions_expir
         await cluster.send_heartbeat(3, want_shut_down=True)
         cluster.take_records()
 
-        await expire_all_sessions_but(cluster, 2)
+        await expire_all_sessions_but(cluster, broker_id=2)
 
         assert cluster.take_records() == [FENCE_RECORD, FENCE_RECORD]
 
@@ -277,16 +277,16 @@ async def test_fenced_broker_cannot_join_the_isr():
 
 
 @pytest.mark.parametrize(
-    ("replicas", "same_number", "expected_error"),
+    ("replicas", "keep_replication_factor", "expected_error"),
     [
         pytest.param(None, False, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, id="nothing to cancel"),
         pytest.param([3, 9], False, ErrorCode.INVALID_REPLICA_ASSIGNMENT, id="unknown broker"),
         pytest.param([3], True, ErrorCode.INVALID_REPLICATION_FACTOR, id="other replication factor"),
     ],
 )
-async def test_invalid_reassignment_is_rejected(replicas, same_number, expected_error):
+async def test_invalid_reassignment_is_rejected(replicas, keep_replication_factor, expected_error):
     async with run_cluster(brokers=[1, 2, 3], replicas=[1, 2]) as cluster:
-        assert await cluster.reassign(replicas, same_number=same_number) == expected_error
+        assert await cluster.reassign(replicas, keep_replication_factor=keep_replication_factor) == expected_error
 
 
 async def test_reassignment_in_progress_lists_the_new_replicas_first():

@@ -51,8 +51,8 @@ def build_describe_quorum(topic_name=METADATA_TOPIC):
 REQUEST_BUILDERS = {
     ApiKey.FETCH: lambda epoch: build_fetch_request(epoch, replica_id=-1),
     ApiKey.FETCH_SNAPSHOT: build_fetch_snapshot,
-    ApiKey.VOTE: lambda epoch: build_vote(3, epoch),
-    ApiKey.BEGIN_QUORUM_EPOCH: lambda epoch: build_begin_epoch(3, epoch),
+    ApiKey.VOTE: lambda epoch: build_vote(candidate_id=3, epoch=epoch),
+    ApiKey.BEGIN_QUORUM_EPOCH: lambda epoch: build_begin_epoch(leader_id=3, epoch=epoch),
     ApiKey.END_QUORUM_EPOCH: lambda epoch: build_end_epoch(LEADER, epoch),
 }
 

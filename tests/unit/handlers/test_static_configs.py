@@ -10,7 +10,7 @@ ANY_PORT = "127.0.0.1:0"
 def describe_static_configs(server, node_id):
     """Return the static broker configs that the listener at ``server`` describes, by name."""
     resource = {"resource_type": ConfigResourceType.BROKER, "resource_name": str(node_id)}
-    response = send(server, "DescribeConfigs", 4, resources=[resource], include_synonyms=True)
+    response = send(server, "DescribeConfigs", version=4, resources=[resource], include_synonyms=True)
     static_configs = {}
     for config in response.results[0].configs:
         for synonym in config.synonyms:
@@ -40,14 +40,14 @@ def test_every_node_lists_an_absent_voter_at_its_registered_address():
 
 def test_leftover_voter_list_has_the_address_of_a_node_that_is_not_a_voter():
     with running_cluster(nodes="1=4.4/static-voters=1+2,2=4.4", voters="1") as mock:
-        configs = describe_static_configs(mock.node(1).bootstrap, 1)
+        configs = describe_static_configs(mock.node(1).bootstrap, node_id=1)
         assert configs["controller.quorum.voters"] == f"1@{mock.node(1).bootstrap},2@{mock.node(2).bootstrap}"
 
 
 def test_all_controller_listeners_are_described():
     override = [f"listeners=FIRST://{ANY_PORT},SECOND://{ANY_PORT}", "controller.listener.names=FIRST,SECOND"]
     with running(override=override) as mock:
-        configs = describe_static_configs(mock.bootstrap, 3000)
+        configs = describe_static_configs(mock.bootstrap, node_id=3000)
         endpoints = mock.registrations[3000].end_points
         assert configs["controller.listener.names"] == "FIRST,SECOND"
         assert configs["listeners"] == ",".join(f"{point.name}://{point.host}:{point.port}" for point in endpoints)

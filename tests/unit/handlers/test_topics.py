@@ -119,7 +119,7 @@ async def test_create_without_brokers_is_rejected() -> None:
 )
 async def test_create_validates_the_topic(topic: CreatableTopic, error_code: int) -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
         assert await create_topics(peer, build_topic("a.b")) == [ErrorCode.NONE]
 
         assert await create_topics(peer, topic) == [error_code]
@@ -127,14 +127,14 @@ async def test_create_validates_the_topic(topic: CreatableTopic, error_code: int
 
 async def test_create_rejects_a_duplicate_name_once_and_creates_the_other_topics() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, *DUPLICATES, build_topic("e")) == [ErrorCode.INVALID_REQUEST, ErrorCode.NONE]
 
 
 async def test_validate_only_writes_nothing() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
         records_before = peer.records
 
         assert await create_topics(peer, build_topic("t"), validate_only=True) == [ErrorCode.NONE]
@@ -151,14 +151,14 @@ async def test_validate_only_writes_nothing() -> None:
 )
 async def test_exceeding_the_partition_limit_fails_every_entry(topics: list[CreatableTopic]) -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, *topics) == [ErrorCode.POLICY_VIOLATION] * len(topics)
 
 
 async def test_expired_timeout_fails_every_entry() -> None:
     async with running(CLUSTER_OPTIONS, topic="t") as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         create_errors = await create_topics(peer, build_topic("u"), *DUPLICATES, timeout_ms=0)
         delete_errors = await delete_topics(peer, "t", None, "nope", "nope", timeout_ms=-1)
@@ -198,8 +198,8 @@ async def test_inactive_controller_reports_entry_errors_if_there_is_nothing_to_w
 async def test_broker_with_only_cordoned_directories_gets_no_replicas() -> None:
     """KIP-1066 applies to automatic and manual assignments."""
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        await add_broker(peer, 2, cordoned=True)
+        await add_broker(peer, broker_id=1)
+        await add_broker(peer, broker_id=2, cordoned=True)
 
         assert await create_topics(peer, build_topic("t", replicas=2)) == [ErrorCode.INVALID_REPLICATION_FACTOR]
         assert await create_topics(peer, build_assigned_topic("u", [2])) == [ErrorCode.INVALID_REPLICA_ASSIGNMENT]
@@ -211,7 +211,7 @@ async def test_broker_with_only_cordoned_directories_gets_no_replicas() -> None:
 async def test_colliding_names_in_one_request_are_both_created() -> None:
     """Kafka checks for dot and underscore collisions only against the topics that already exist."""
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         first_errors = await create_topics(peer, build_topic("a.b"), build_topic("a_b"))
         second_errors = await create_topics(peer, build_topic("a.b"), build_topic("a-b"), build_topic("a_b"))
@@ -223,8 +223,8 @@ async def test_colliding_names_in_one_request_are_both_created() -> None:
 async def test_create_writes_topic_then_configs_then_partitions_on_unfenced_brokers() -> None:
     topic = build_topic("t", partitions=2, replicas=2, retention_ms="5000")
     async with running(CLUSTER_OPTIONS) as peer:
-        directories = [await add_broker(peer, 1), await add_broker(peer, 2)]
-        await add_broker(peer, 3, fenced=True)
+        directories = [await add_broker(peer, broker_id=1), await add_broker(peer, broker_id=2)]
+        await add_broker(peer, broker_id=3, fenced=True)
         record_count = len(peer.records)
 
         assert await create_topics(peer, topic) == [ErrorCode.NONE]
@@ -241,9 +241,9 @@ async def test_create_writes_topic_then_configs_then_partitions_on_unfenced_brok
 
 async def test_fenced_broker_is_last_replica_and_outside_the_isr() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        await add_broker(peer, 2)
-        await add_broker(peer, 3, fenced=True)
+        await add_broker(peer, broker_id=1)
+        await add_broker(peer, broker_id=2)
+        await add_broker(peer, broker_id=3, fenced=True)
 
         assert await create_topics(peer, build_topic("t", replicas=3)) == [ErrorCode.NONE]
 
@@ -255,8 +255,8 @@ async def test_fenced_broker_is_last_replica_and_outside_the_isr() -> None:
 
 async def test_assignment_to_only_fenced_brokers_is_rejected() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
-        await add_broker(peer, 3, fenced=True)
+        await add_broker(peer, broker_id=1)
+        await add_broker(peer, broker_id=3, fenced=True)
 
         codes = await create_topics(peer, build_topic("valid"), build_assigned_topic("t", [3]))
 
@@ -267,7 +267,7 @@ async def test_create_response_lists_all_configs_with_their_source() -> None:
     """KIP-525 adds the list. A topic of release 4.4.0 has 37 configs."""
     request = CreateTopicsRequest(topics=[build_topic("t", partitions=3, retention_ms="5000")])
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         response = await peer.ask(CreateTopicsResponse, request, version=7)
 
@@ -310,7 +310,7 @@ async def test_delete_version_5_takes_a_list_of_names() -> None:
 async def test_delete_removes_the_topics_configs() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
         state = peer.controller.state
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
         await create_topics(peer, build_topic("t", retention_ms="5000"))
         assert Resource(TOPIC, "t") in state.committed.configs
 
@@ -363,7 +363,7 @@ async def test_setting_min_insync_replicas_writes_clear_elr_record() -> None:
     """Eligible leader replicas (KIP-966) are valid only for the min.insync.replicas that they were chosen under."""
     topics = [build_topic("t"), build_topic("u", min_insync_replicas="1", retention_ms="5")]
     async with running(CLUSTER_OPTIONS) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
         record_count = len(peer.records)
 
         assert await create_topics(peer, *topics) == [ErrorCode.NONE, ErrorCode.NONE]
@@ -376,7 +376,7 @@ async def test_setting_min_insync_replicas_writes_clear_elr_record() -> None:
 
 async def test_new_partitions_start_at_epoch_0() -> None:
     async with running(CLUSTER_OPTIONS, topic="from-option") as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         await create_topics(peer, build_assigned_topic("assigned", [1]), build_topic("placed"))
 
@@ -388,8 +388,8 @@ async def test_new_partitions_start_at_epoch_0() -> None:
 
 async def test_replica_directory_is_unassigned_if_the_broker_has_several() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
-        only_directory = await add_broker(peer, 1)
-        await add_broker(peer, 2, log_dirs=[draw_uuid(), draw_uuid()])
+        only_directory = await add_broker(peer, broker_id=1)
+        await add_broker(peer, broker_id=2, log_dirs=[draw_uuid(), draw_uuid()])
 
         assert await create_topics(peer, build_assigned_topic("t", [1, 2])) == [ErrorCode.NONE]
 
@@ -401,7 +401,7 @@ async def test_replica_directory_is_unassigned_if_the_broker_has_several() -> No
 @pytest.mark.parametrize(("release", "error_code"), [("4.2", ErrorCode.INVALID_CONFIG), ("4.4", ErrorCode.NONE)])
 async def test_create_accepts_only_configs_of_the_release(release: str, error_code: int) -> None:
     async with running(CLUSTER_OPTIONS, release=release) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [error_code]
 
@@ -410,7 +410,7 @@ async def test_create_accepts_only_configs_of_the_release(release: str, error_co
 async def test_create_response_lists_only_configs_of_the_release(release: str, is_listed: bool) -> None:
     request = CreateTopicsRequest(topics=[build_topic("t")], timeout_ms=1000)
     async with running(CLUSTER_OPTIONS, release=release) as peer:
-        await add_broker(peer, 1)
+        await add_broker(peer, broker_id=1)
 
         response = await peer.ask(CreateTopicsResponse, request, version=7)
 

@@ -65,7 +65,7 @@ def build_version_range(lowest: int, highest: int) -> KRaftVersionFeature:
 
 
 async def test_add_commits_one_control_record_with_all_voters() -> None:
-    async with running(DYNAMIC_QUORUM, dial=build_probe(0, 1)) as peer:
+    async with running(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=1)) as peer:
         offset_before = peer.controller.log.end_offset
 
         assert await add_voter(peer) == ErrorCode.NONE
@@ -182,7 +182,7 @@ async def test_exception_while_contacting_new_voter_fails_only_that_request(capl
 
 
 async def test_add_rejects_voter_that_does_not_support_the_finalized_kraft_version() -> None:
-    async with running(DYNAMIC_QUORUM, dial=build_probe(0, 0)) as peer:
+    async with running(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=0)) as peer:
         assert await add_voter(peer) == ErrorCode.INVALID_REQUEST
         assert list_voter_ids(peer) == [SELF, OTHER]
 
@@ -358,11 +358,14 @@ async def test_update_of_the_leader_itself_is_accepted() -> None:
         ({"voter_directory_id": ZERO_UUID}, ErrorCode.INVALID_REQUEST),
         ({"listeners": []}, ErrorCode.INVALID_REQUEST),
         ({"listeners": [UpdateListener(name="OTHER", host="x", port=1)]}, ErrorCode.INVALID_REQUEST),
-        ({"kraft_version_feature": build_version_range(1, 0)}, ErrorCode.INVALID_REQUEST),
-        ({"kraft_version_feature": build_version_range(-1, 1)}, ErrorCode.INVALID_REQUEST),
-        ({"kraft_version_feature": build_version_range(0, 0)}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(lowest=1, highest=0)}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(lowest=-1, highest=1)}, ErrorCode.INVALID_REQUEST),
+        ({"kraft_version_feature": build_version_range(lowest=0, highest=0)}, ErrorCode.INVALID_REQUEST),
         (
-            {"kraft_version_feature": build_version_range(2, 3), "voter_directory_id": NEW_VOTER_DIRECTORY},
+            {
+                "kraft_version_feature": build_version_range(lowest=2, highest=3),
+                "voter_directory_id": NEW_VOTER_DIRECTORY,
+            },
             ErrorCode.INVALID_REQUEST,
         ),
         ({"voter_directory_id": NEW_VOTER_DIRECTORY}, ErrorCode.VOTER_NOT_FOUND),

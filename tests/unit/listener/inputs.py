@@ -7,6 +7,8 @@ from typing import NamedTuple
 
 from kafkaproto import SchemaSet
 from kafkaproto.messages import UnregisterControllerResponse
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.listener.connection import Closed, Connection
 
@@ -19,6 +21,7 @@ GATE = {
 }
 """The API versions that a 4.4 controller accepts."""
 MAX_FRAME = 104_857_600
+"""Kafka's default socket.request.max.bytes."""
 
 
 class RequestEvent(NamedTuple):
@@ -46,14 +49,16 @@ def build_connection(max_frame: int = MAX_FRAME) -> Connection:
 def build_frame(payload: str | bytes) -> bytes:
     """Prefix a payload, given as hex or bytes, with its length."""
     data = bytes.fromhex(payload) if isinstance(payload, str) else payload
-    return len(data).to_bytes(4, "big") + data
+    return len(data).to_bytes(LENGTH_BYTES, "big") + data
 
 
 def build_unregister(controller_id: int, correlation_id: int = 7) -> bytes:
     """Build an UnregisterController v0 frame with the client id ``raw``, without using the codec."""
-    key_and_version = b"\x00\x5e\x00\x00"
+    api_key = ApiKey.UNREGISTER_CONTROLLER.to_bytes(2, "big")
+    version = b"\x00\x00"
+    client_id = b"\x00\x03raw"
     no_tags = b"\x00"
-    header = key_and_version + correlation_id.to_bytes(4, "big", signed=True) + b"\x00\x03raw" + no_tags
+    header = api_key + version + correlation_id.to_bytes(4, "big", signed=True) + client_id + no_tags
     body = controller_id.to_bytes(4, "big", signed=True) + no_tags
     return build_frame(header + body)
 
@@ -80,11 +85,11 @@ def drive(pieces: Iterable[bytes], *, connection: Connection | None = None) -> l
                 break
             events.append(
                 RequestEvent(
-                    event.api_key,
-                    event.api_version,
-                    event.correlation_id,
-                    repr(event.body),
-                    connection.unsupported_version,
+                    api_key=event.api_key,
+                    api_version=event.api_version,
+                    correlation_id=event.correlation_id,
+                    body=repr(event.body),
+                    unsupported_version=connection.unsupported_version,
                 )
             )
             respond(connection)
@@ -94,8 +99,8 @@ def drive(pieces: Iterable[bytes], *, connection: Connection | None = None) -> l
 def feed_whole_and_split(data: bytes, *, end: bool = False, max_frame: int = MAX_FRAME) -> list[Event]:
     """Return the events of an input, and check that splitting it changes nothing. ``end`` appends an EOF."""
     ending = [b""] if end else []
-    whole = drive([data, *ending], connection=build_connection(max_frame))
+    whole_events = drive([data, *ending], connection=build_connection(max_frame))
     for size in (1, 3):
-        cut = drive([*iter_pieces(data, size), *ending], connection=build_connection(max_frame))
-        assert cut == whole, f"cut into pieces of {size}"
-    return whole
+        split_events = drive([*iter_pieces(data, size), *ending], connection=build_connection(max_frame))
+        assert split_events == whole_events, f"cut into pieces of {size}"
+    return whole_events

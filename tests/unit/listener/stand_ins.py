@@ -29,7 +29,10 @@ from mockcontroller.logs import formatters
 from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
 from tests.unit.listener.inputs import GATE, SCHEMA_SET, build_frame, build_unregister, iter_pieces
 
+# Each frame starts with its API key, version, correlation id, the client id "raw", and empty tags.
+# Version 2, for the controllers' endpoints.
 DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
+# The unsupported version 99, from the software "x" in version "1".
 API_VERSIONS_99 = build_frame("0012 0063 00000009 0003 726177 00 02 78 02 31 00")
 HELD_ID = 1
 """The controller id whose requests tests delay through ``StandIn.held``."""
@@ -99,6 +102,7 @@ class ImmediateStandIn(StandIn):
     def answer(self, context: RequestContext) -> Reply:  # type: ignore[override]
         self.handled.append(context.request.correlation_id)
         try:
+            # Run the coroutine without an event loop. If it never waits, its first step returns the reply.
             self._reply(context).send(None)
         except StopIteration as stop:
             reply: Reply = stop.value
@@ -131,7 +135,9 @@ def build_response(correlation_id: int) -> bytes:
 
 
 def build_requests(*correlation_ids: int) -> bytes:
-    return b"".join(build_unregister(9990, correlation_id) for correlation_id in correlation_ids)
+    return b"".join(
+        build_unregister(controller_id=9990, correlation_id=correlation_id) for correlation_id in correlation_ids
+    )
 
 
 def build_responses(*correlation_ids: int) -> bytes:

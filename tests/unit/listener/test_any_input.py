@@ -9,7 +9,9 @@ import random
 
 import pytest
 
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from tests.unit.listener.inputs import (
+    MAX_FRAME,
     CloseEvent,
     Event,
     RequestEvent,
@@ -25,33 +27,48 @@ INPUTS_PER_SEED = 25
 
 VALID_FRAMES = [
     build_unregister(9990),
+    # DescribeCluster v2.
     build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00"),
+    # ApiVersions v3, and the unsupported v99.
     build_frame("0012 0003 00000007 0003 726177 00 0a 7261772d70726f6265 04 312e30 00"),
     build_frame("0012 0063 00000007 0003 726177 00 02 78 02 31 00"),
+    # UpdateFeatures v2 for metadata.version.
     build_frame("0039 0002 00000007 0003 726177 00 000003e8 02 11 6d657461646174612e76657273696f6e 0000 03 00 01 00"),
+    # DescribeQuorum v2 for the topic "foo".
     build_frame("0037 0002 00000007 0003 726177 00 02 04 666f6f 02 00000000 00 00 00"),
+    # CreateTopics v2, which is not a flexible version, with a null client id.
     build_frame("0013 0002 00000007 ffff 00000000 00000001 00"),
 ]
-ODD_LENGTHS = [0, 1, 2, 3, 4, 7, -1, -(2**31), 2**31 - 1, 104_857_600, 104_857_601, 0x16030100]
+TLS_RECORD_START = 0x16030100
+ODD_LENGTHS = [0, 1, 2, 3, 4, 7, -1, -(2**31), 2**31 - 1, MAX_FRAME, MAX_FRAME + 1, TLS_RECORD_START]
+BOUNDARY_BYTES = [0, 1, 0x7F, 0x80, 0xFF]
+VARINT_CONTINUATION = b"\x80"
+SERVED_KEYS_AND_VERSIONS = [
+    b"\x00\x5e\x00\x00",  # UnregisterController v0
+    b"\x00\x12\x00\x04",  # ApiVersions v4
+    b"\x00\x3c\x00\x02",  # DescribeCluster v2
+]
+DAMAGE_KINDS = ("replace byte", "delete", "insert noise", "write length", "insert frame start", "insert varint")
 
 
 def build_damaged_pipeline(rng: random.Random) -> bytes:
     data = bytearray(b"".join(rng.choices(VALID_FRAMES, k=rng.randint(1, 4))))
     for _ in range(rng.randint(0, 4)):
         position = rng.randrange(len(data) + 1)
-        match rng.randrange(6):
-            case 0 if position < len(data):
-                data[position] = rng.choice([0, 1, 0x7F, 0x80, 0xFF, rng.randrange(256)])
-            case 1:
+        match rng.choice(DAMAGE_KINDS):
+            case "replace byte" if position < len(data):
+                data[position] = rng.choice([*BOUNDARY_BYTES, rng.randrange(256)])
+            case "delete":
                 del data[position : position + rng.randint(1, 6)]
-            case 2:
+            case "insert noise":
                 data[position:position] = rng.randbytes(rng.randint(1, 6))
-            case 3:
-                data[position : position + 4] = (rng.choice(ODD_LENGTHS) & 0xFFFFFFFF).to_bytes(4, "big")
-            case 4:
+            case "write length":
+                length = rng.choice(ODD_LENGTHS)
+                data[position : position + LENGTH_BYTES] = length.to_bytes(LENGTH_BYTES, "big", signed=True)
+            case "insert frame start":
                 data[position:position] = rng.choice(VALID_FRAMES)[: rng.randint(1, 40)]
-            case _:
-                data[position:position] = b"\x80" * rng.randint(1, 12)
+            case _:  # "insert varint", or there is no byte to replace.
+                data[position:position] = VARINT_CONTINUATION * rng.randint(1, 12)
     return bytes(data)
 
 
@@ -83,7 +100,7 @@ def test_noise_parses_or_closes(seed: int) -> None:
         data = rng.randbytes(rng.randint(0, 200))
         if data and rng.random() < 0.7:
             # A true length gets noise past the first check, and a key that is served past the second.
-            key_and_version = rng.choice([b"\x00\x5e\x00\x00", b"\x00\x12\x00\x04", b"\x00\x3c\x00\x02", b""])
+            key_and_version = rng.choice([*SERVED_KEYS_AND_VERSIONS, b""])
             data = build_frame(key_and_version + data) * 2
         if data:
             events = feed_whole_and_split(data, end=True)
@@ -91,7 +108,7 @@ def test_noise_parses_or_closes(seed: int) -> None:
 
 
 def test_long_pipeline_gives_the_same_events_for_every_piece_size() -> None:
-    data = b"".join(build_unregister(number, number) for number in range(60))
+    data = b"".join(build_unregister(controller_id=index, correlation_id=index) for index in range(60))
     whole = drive([data])
     assert len(whole) == 60
     for size in (1, 2, 5, 22, 23, 24, 100, 1_000):

@@ -9,6 +9,7 @@ import trio.testing
 from kafkaproto.messages import UnregisterControllerResponse
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.listener.server import Server
+from tests.unit.listener.exchanges import ZERO_LENGTH
 from tests.unit.listener.stand_ins import (
     ImmediateStandIn,
     SlowStandIn,
@@ -20,19 +21,23 @@ from tests.unit.listener.stand_ins import (
     open_client,
 )
 
-BURST = 1000
+BURST_SIZE = 1000
+OTHER_CORRELATION_ID = -1
+MAX_REQUESTS_BEFORE_OTHER = 50
 
 
 async def test_long_burst_does_not_keep_others_waiting(mock_clock: trio.testing.MockClock) -> None:
     controller = SlowStandIn(mock_clock)
     server = Server(controller)
     async with open_client(server) as busy, open_client(server) as other:
-        await busy.stream.send_all(build_requests(*range(BURST)))
-        await other.stream.send_all(build_requests(-1))
-        await other.expect(build_responses(-1))
-        await busy.expect(build_responses(*range(BURST)))
-        assert controller.handled.index(-1) < 50
-        assert [number for number in controller.handled if number >= 0] == list(range(BURST))
+        await busy.stream.send_all(build_requests(*range(BURST_SIZE)))
+        await other.stream.send_all(build_requests(OTHER_CORRELATION_ID))
+        await other.expect(build_responses(OTHER_CORRELATION_ID))
+        await busy.expect(build_responses(*range(BURST_SIZE)))
+        assert controller.handled.index(OTHER_CORRELATION_ID) < MAX_REQUESTS_BEFORE_OTHER
+        assert [correlation_id for correlation_id in controller.handled if correlation_id >= 0] == list(
+            range(BURST_SIZE)
+        )
 
 
 async def test_request_is_logged_before_its_response_is_sent() -> None:
@@ -43,7 +48,8 @@ async def test_request_is_logged_before_its_response_is_sent() -> None:
         await client.expect(build_responses(1, 2, 3))
         assert log.getvalue().count(" UnregisterController v0 NONE") == 3
         logging.getLogger("mockcontroller").warning("in between")
-        await client.stream.send_all(build_requests(4) + bytes(4))
+        # The invalid length closes the connection with a warning.
+        await client.stream.send_all(build_requests(4) + ZERO_LENGTH)
         await client.receive_rest()
     kinds = ["WARNING" if " WARNING " in line else "request" for line in log.getvalue().splitlines()]
     assert kinds == ["request"] * 3 + ["WARNING", "request", "WARNING"]

@@ -10,9 +10,10 @@ from kafkaproto.messages import ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.frames import Request
+from kafkaproto.protocol.frames import LENGTH_BYTES, Request
 from mockcontroller.exchange.requests import RequestCheck
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection, ConnectionState, LocalProtocolError
+from tests.unit.listener.exchanges import OVERSIZED_LENGTH, UNKNOWN_API_REQUEST, ZERO_LENGTH
 from tests.unit.listener.inputs import (
     MAX_FRAME,
     SCHEMA_SET,
@@ -26,9 +27,13 @@ from tests.unit.listener.inputs import (
     iter_pieces,
     respond,
 )
+from tests.unit.listener.stand_ins import build_response
 
+# A request in hex starts with its API key, version, correlation id and client id ("0003 726177" is "raw").
+# In flexible versions the header's tags follow, and then comes the body.
 DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
 UNDECODABLE_UNREGISTER = "UNREGISTER_CONTROLLER (94) version 0: "
+MAX_LENGTH_PREFIX = MAX_FRAME.to_bytes(LENGTH_BYTES, "big")
 
 
 def take_request(connection: Connection) -> Request:
@@ -56,7 +61,7 @@ def test_next_request_is_available_only_after_the_response() -> None:
     assert connection.state.name == "MUTED"
     with pytest.raises(LocalProtocolError):
         connection.next_request()
-    assert respond(connection) == build_frame("00000001 00  00000000 0000 01 00")
+    assert respond(connection) == build_response(correlation_id=1)
     assert take_request(connection).api_key == ApiKey.DESCRIBE_CLUSTER
     respond(connection)
     assert take_request(connection).correlation_id == 2
@@ -89,7 +94,7 @@ def test_bytes_after_eof_are_a_local_error() -> None:
 @pytest.mark.parametrize("correlation_id", [0, -1, -(2**31), 2**31 - 1])
 def test_any_correlation_id_is_echoed(correlation_id: int) -> None:
     connection = build_connection()
-    connection.receive(build_unregister(1, correlation_id))
+    connection.receive(build_unregister(controller_id=1, correlation_id=correlation_id))
     take_request(connection)
     response = respond(connection)
     assert response[4:8] == correlation_id.to_bytes(4, "big", signed=True)
@@ -112,16 +117,21 @@ def test_any_correlation_id_is_echoed(correlation_id: int) -> None:
         (bytes.fromhex("7fffffff"), "frame length 2147483647 is over the limit"),
         (build_frame("00"), "too short"),
         (build_frame("005e 00"), "too short"),
+        # Truncated in the header, in the controller id, and before the body's tags.
         (build_frame("005e 0000"), UNDECODABLE_UNREGISTER),
         (build_frame("005e 0000 00000007 0003 726177 00 0000 27"), UNDECODABLE_UNREGISTER),
         (build_frame("005e 0000 00000007 0003 726177 00 0000270f"), UNDECODABLE_UNREGISTER),
+        # The client id, a tag of the body, and a tag of the header are longer than the frame.
         (build_frame("005e 0000 00000007 0064 000000270f00"), UNDECODABLE_UNREGISTER),
         (build_frame("005e 0000 00000007 0003 726177 00 0000270f 01 00 7f 6162"), UNDECODABLE_UNREGISTER),
         (build_frame("005e 0000 00000007 0003 726177 01 00 7f 61 0000270f 00"), UNDECODABLE_UNREGISTER),
+        # The tag count is an overlong varint.
         (build_frame("005e 0000 00000007 0003 726177 80808080808000 0000270f 00"), UNDECODABLE_UNREGISTER),
         (build_frame("deadbeef cafebabe 0102030405060708"), "API key -8531 is not served"),
+        # The header lacks its tags.
         (build_frame("0012 0063 00000007 0003 726177"), "API_VERSIONS (18) version 99: "),
         (bytes.fromhex("0000000e 0032 3030 30303030 0000 30303030"), "(50) version 12336 is not"),
+        # The array of topics is longer than the frame.
         (build_frame("0013 0007 00000007 ffff 00 7fffffff"), "CREATE_TOPICS (19) version 7: "),
         (build_frame("0013 0002 00000007 ffff 7fffffff"), "CREATE_TOPICS (19) version 2: "),
     ],
@@ -130,9 +140,7 @@ def test_invalid_frame_closes_the_connection(invalid: bytes, message: str) -> No
     assert message in get_close_reason(invalid)
 
 
-@pytest.mark.parametrize(
-    "invalid", [bytes(4), bytes.fromhex("7fffffff"), build_frame("00c8 0000 00000007 0003 726177 00")]
-)
+@pytest.mark.parametrize("invalid", [ZERO_LENGTH, OVERSIZED_LENGTH, UNKNOWN_API_REQUEST])
 def test_only_requests_before_an_invalid_frame_are_handled(invalid: bytes) -> None:
     events = feed_whole_and_split(
         build_unregister(1, correlation_id=1)
@@ -147,14 +155,14 @@ def test_only_requests_before_an_invalid_frame_are_handled(invalid: bytes) -> No
 def test_large_frame_within_the_limit_is_waited_for_whatever_its_key() -> None:
     """Like Kafka, the connection inspects a request only once it is complete."""
     connection = build_connection()
-    connection.receive(bytes.fromhex("06400000") + bytes(16))
+    connection.receive(MAX_LENGTH_PREFIX + bytes(16))
     assert connection.next_request() is NEED_DATA
     assert connection.state is ConnectionState.READING
 
 
 def test_frame_limit_counts_the_bytes_after_the_length() -> None:
     data = build_unregister(1)
-    size = len(data) - 4
+    size = len(data) - LENGTH_BYTES
     assert [type(event) for event in feed_whole_and_split(data, max_frame=size)] == [RequestEvent]
     assert f"frame length {size} is over the limit of {size - 1} bytes" in get_close_reason(data, max_frame=size - 1)
 
@@ -201,7 +209,7 @@ def test_unsupported_api_versions_request_is_returned_undecoded(version: str, re
 
 def test_response_to_unsupported_api_versions_has_version_0() -> None:
     connection = build_connection()
-    connection.receive(bytes.fromhex("0000001300120063000000070003726177000278023100"))
+    connection.receive(build_frame("0012 0063 00000007 0003 726177 00 02 78 02 31 00"))
     event = take_request(connection)
     assert event.client_id == "raw"
     assert event.header_version == 2
@@ -210,7 +218,8 @@ def test_response_to_unsupported_api_versions_has_version_0() -> None:
         error_code=ErrorCode.UNSUPPORTED_VERSION,
         api_keys=[ApiVersion(api_key=ApiKey.API_VERSIONS, min_version=0, max_version=5)],
     )
-    assert connection.send_response(body, version=0).hex() == "0000001000000007002300000001001200000005"
+    # The correlation id, the error code, and one range, without any tags.
+    assert connection.send_response(body, version=0) == build_frame("00000007 0023 00000001 0012 0000 0005")
 
 
 def test_unsupported_api_versions_closes_a_listener_without_that_api() -> None:
@@ -254,10 +263,14 @@ def test_failed_request_check_closes_the_connection() -> None:
 @pytest.mark.parametrize(
     ("payload", "client_id"),
     [
+        # Trailing bytes.
         ("005e 0000 00000007 0003 726177 00 0000270f 00 616263", "raw"),
+        # Duplicate tags, and descending tags, in the body.
         ("005e 0000 00000007 0003 726177 00 0000270f 02 00 01 61 00 01 62", "raw"),
         ("005e 0000 00000007 0003 726177 00 0000270f 02 09 01 61 03 01 62", "raw"),
+        # An unknown tag in the header.
         ("005e 0000 00000007 0003 726177 01 07 02 6162 0000270f 00", "raw"),
+        # Client ids of the lengths -1, -2 and 0, and one that is invalid UTF-8.
         ("005e 0000 00000007 ffff 00 0000270f 00", None),
         ("005e 0000 00000007 fffe 00 0000270f 00", None),
         ("005e 0000 00000007 0000 00 0000270f 00", ""),
@@ -265,7 +278,6 @@ def test_failed_request_check_closes_the_connection() -> None:
     ],
 )
 def test_irregular_frames_that_kafka_accepts_are_accepted(payload: str, client_id: str | None) -> None:
-    """Trailing bytes; unknown, duplicate and descending tags in body and header; odd client ids."""
     (event,) = feed_whole_and_split(build_frame(payload))
     assert event.api_key == ApiKey.UNREGISTER_CONTROLLER
     assert event.api_version == 0
@@ -306,7 +318,7 @@ def test_eof_may_arrive_while_a_request_is_pending() -> None:
 
 def test_closed_is_final_and_keeps_nothing() -> None:
     connection = build_connection()
-    connection.receive(bytes(4))
+    connection.receive(ZERO_LENGTH)
     first = connection.next_request()
     connection.receive(b"x" * 100_000)
     assert connection.next_request() is first
@@ -319,7 +331,7 @@ def test_announced_frame_length_allocates_no_memory() -> None:
     connection = build_connection()
     tracemalloc.start()
     try:
-        connection.receive(bytes.fromhex("06400000"))
+        connection.receive(MAX_LENGTH_PREFIX)
         for _ in range(16):
             connection.receive(bytes(65_536))
             assert connection.next_request() is NEED_DATA
@@ -341,11 +353,11 @@ def test_claimed_array_length_takes_no_memory() -> None:
 
 def test_thousands_of_frames_in_one_piece_are_cut_in_place() -> None:
     """K5: the rest is not copied for each frame; the piece itself stays, and each frame is one small slice of it."""
-    data = b"".join(build_unregister(1, number) for number in range(5_000))
+    data = b"".join(build_unregister(controller_id=1, correlation_id=correlation_id) for correlation_id in range(5_000))
     connection = build_connection()
     connection.receive(data)
-    for number in range(5_000):
-        assert take_request(connection).correlation_id == number
+    for correlation_id in range(5_000):
+        assert take_request(connection).correlation_id == correlation_id
         # White box, since copies can't be seen from outside: the piece given is still the buffer.
         assert connection._buffer is data
         respond(connection)
@@ -356,7 +368,7 @@ def test_big_frame_in_small_pieces_moves_each_byte_a_bounded_number_of_times() -
     connection = build_connection()
     connection.receive((8_000_000).to_bytes(4, "big"))
     buffers = set()
-    for piece in iter_pieces(bytes(4_000_000), 1_000):
+    for piece in iter_pieces(bytes(4_000_000), size=1_000):
         connection.receive(piece)
         assert connection.next_request() is NEED_DATA
         buffers.add(id(connection._buffer))

@@ -9,6 +9,7 @@ import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.node.node import Node
 from mockcontroller.options.node import NodeConfig
@@ -17,10 +18,10 @@ from tests.unit.command.process import MockProcess
 from tests.unit.listener.inputs import build_frame, build_unregister
 from tests.unit.listener.stand_ins import build_responses, open_client
 
-CLIENTS = 100
-REQUESTS = 100
+CLIENT_COUNT = 100
+REQUESTS_PER_CLIENT = 100
 ROUNDS = 2
-GROWTH_BYTES = 4_000_000
+MAX_GROWTH_BYTES = 4_000_000
 """Less than a hundredth of what it would be if 20,000 requests with their responses were kept."""
 
 # The API key and version that start a request header, and the client id and empty tags that end it.
@@ -31,45 +32,46 @@ DESCRIBE_CONTROLLERS_BODY = b"\x00\x02\x00\x00"
 NO_TAGS = b"\x00"
 
 
-def build_client_requests(client: int) -> bytes:
+def build_client_requests(client_index: int) -> bytes:
     """Alternate UnregisterController, each for a unique id, and DescribeCluster. Correlation ids count up."""
     frames = []
-    for number in range(REQUESTS):
-        correlation_id = struct.pack(">i", number)
-        if number % 2:
+    for request_index in range(REQUESTS_PER_CLIENT):
+        correlation_id = struct.pack(">i", request_index)
+        if request_index % 2:
             frames.append(build_frame(DESCRIBE_CLUSTER_V2 + correlation_id + HEADER_END + DESCRIBE_CONTROLLERS_BODY))
         else:
-            controller_id = struct.pack(">i", compute_controller_id(client, number))
+            controller_id = struct.pack(">i", compute_controller_id(client_index, request_index))
             frames.append(build_frame(UNREGISTER_CONTROLLER_V0 + correlation_id + HEADER_END + controller_id + NO_TAGS))
     return b"".join(frames)
 
 
-def compute_controller_id(client: int, number: int) -> int:
-    return 100_000 + client * REQUESTS + number
+def compute_controller_id(client_index: int, request_index: int) -> int:
+    return 100_000 + client_index * REQUESTS_PER_CLIENT + request_index
 
 
-def check_response(client: int, number: int, response: bytes, cluster_id: bytes) -> None:
+def check_response(client_index: int, request_index: int, response: bytes, cluster_id: bytes) -> None:
     correlation_id, tag_count, _throttle_ms, error = struct.unpack_from(">iBih", response)
-    assert correlation_id == number
+    assert correlation_id == request_index
     assert tag_count == 0
-    if number % 2:
+    if request_index % 2:
         assert error == ErrorCode.NONE
         assert cluster_id in response
     else:
         assert error == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
-        assert str(compute_controller_id(client, number)).encode() in response
+        assert str(compute_controller_id(client_index, request_index)).encode() in response
 
 
-async def run_client(port: int, client: int, cluster_id: bytes) -> None:
+async def run_client(port: int, client_index: int, cluster_id: bytes) -> None:
     async with await trio.open_tcp_stream("127.0.0.1", port) as stream:
-        await stream.send_all(build_client_requests(client))
+        await stream.send_all(build_client_requests(client_index))
         await stream.send_eof()
         data = b"".join([piece async for piece in stream])
     offset = 0
-    for number in range(REQUESTS):
+    for request_index in range(REQUESTS_PER_CLIENT):
         (length,) = struct.unpack_from(">i", data, offset)
-        check_response(client, number, data[offset + 4 : offset + 4 + length], cluster_id)
-        offset += 4 + length
+        offset += LENGTH_BYTES
+        check_response(client_index, request_index, data[offset : offset + length], cluster_id)
+        offset += length
     assert offset == len(data)
 
 
@@ -79,12 +81,12 @@ async def test_many_pipelining_clients_are_served_in_constant_memory() -> None:
         peaks = []
         for _ in range(ROUNDS):
             async with trio.open_nursery() as nursery:
-                for client in range(CLIENTS):
-                    nursery.start_soon(run_client, mock.port, client, cluster_id)
+                for client_index in range(CLIENT_COUNT):
+                    nursery.start_soon(run_client, mock.port, client_index, cluster_id)
             peaks.append(mock.peak_memory() or 0)
         print(f"peak memory after each round: {peaks}")
         # The first round pays once for what every connection needs.
-        assert peaks[-1] - peaks[0] < GROWTH_BYTES
+        assert peaks[-1] - peaks[0] < MAX_GROWTH_BYTES
         assert mock.end().returncode == 0
         assert mock.log() == ""
 
@@ -92,13 +94,15 @@ async def test_many_pipelining_clients_are_served_in_constant_memory() -> None:
 @pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)])
 async def test_responses_to_a_burst_of_writes_go_out_in_one_send(committer: HeldCommitter | None) -> None:
     """Each write waits for its commit, but not long enough to flush the earlier responses."""
-    register = [f"{9_000 + number}=4.0" for number in range(32)]
+    register = [f"{9_000 + request_index}=4.0" for request_index in range(32)]
     node = Node(NodeConfig.of(register=register), committer=committer)
     async with trio.open_nursery() as nursery:
         await nursery.start(node.controller.run)
         await node.controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 1))
         async with open_client(node.server) as client:
-            await client.send(b"".join(build_unregister(9_000 + number, number) for number in range(32)))
+            await client.send(
+                b"".join(build_unregister(9_000 + request_index, request_index) for request_index in range(32))
+            )
             await client.expect(build_responses(*range(32)))
             assert len(client.served.sent) == 1
         nursery.cancel_scope.cancel()

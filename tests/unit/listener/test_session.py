@@ -13,8 +13,8 @@ import trio.testing
 
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server
-from tests.unit.listener.exchanges import EXCHANGES
-from tests.unit.listener.inputs import build_frame, build_unregister
+from tests.unit.listener.exchanges import EXCHANGES, UNKNOWN_API_REQUEST
+from tests.unit.listener.inputs import build_unregister
 from tests.unit.listener.stand_ins import (
     DESCRIBE_CLUSTER,
     HELD_ID,
@@ -185,7 +185,7 @@ async def test_session_ends_when_early_responses_cannot_be_sent(caplog: pytest.L
     [
         (b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "it looks like HTTP"),
         (bytes.fromhex("16030100c8010000c40303"), "it looks like TLS"),
-        (build_frame("00c8 0000 00000007 0003 726177 00"), "API key 200 is not served"),
+        (UNKNOWN_API_REQUEST, "API key 200 is not served"),
         (bytes.fromhex("0000000e 0032 3030 30303030 0000 30303030"), "version 12336 is not supported"),
     ],
 )
@@ -215,10 +215,10 @@ async def test_idle_connection_is_closed(
     caplog.set_level(logging.INFO, "mockcontroller.server")
     async with open_client(StandIn(), limits=Limits(idle_timeout=600)) as client:
         start = trio.current_time()
-        for number in range(3):
+        for correlation_id in range(3):
             await trio.sleep(400)
-            await client.send(build_requests(number))
-            await client.expect(build_responses(number))
+            await client.send(build_requests(correlation_id))
+            await client.expect(build_responses(correlation_id))
         assert await client.receive_rest() == b""
         assert trio.current_time() - start == pytest.approx(3 * 400 + 600, abs=1)
         await client.ended.wait()

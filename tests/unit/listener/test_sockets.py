@@ -36,7 +36,7 @@ from tests.unit.listener.stand_ins import (
 
 pytestmark = pytest.mark.skipif(SocketWatch.made() is None, reason="there is no watch on this system")
 
-SERVERS = [pytest.param(ImmediateStandIn, id="at once"), pytest.param(StandIn, id="awaited")]
+STAND_INS = [pytest.param(ImmediateStandIn, id="at once"), pytest.param(StandIn, id="awaited")]
 """The watch sends an immediate reply itself, and leaves an awaitable one to the session's task."""
 
 
@@ -55,7 +55,7 @@ async def wait_for_connections(server: Server, connections: int) -> None:
         await trio.lowlevel.checkpoint()
 
 
-@pytest.mark.parametrize("stand_in", SERVERS)
+@pytest.mark.parametrize("stand_in", STAND_INS)
 @pytest.mark.parametrize(("data", "expected", "client_closes"), EXCHANGES)
 async def test_exchange_gives_its_responses_on_a_watched_socket(
     stand_in: type[StandIn], data: bytes, expected: bytes, client_closes: bool
@@ -67,13 +67,13 @@ async def test_exchange_gives_its_responses_on_a_watched_socket(
         assert await receive_rest(client) == expected
 
 
-@pytest.mark.parametrize("stand_in", SERVERS)
+@pytest.mark.parametrize("stand_in", STAND_INS)
 async def test_session_alternates_between_the_watch_and_its_own_task(stand_in: type[StandIn]) -> None:
     """The client sends single requests, then a burst, then single bytes."""
     async with serving(Server(stand_in())) as port, await connect(port) as client:
-        for number in range(5):
-            await client.send_all(build_requests(number))
-            await expect(client, build_responses(number))
+        for correlation_id in range(5):
+            await client.send_all(build_requests(correlation_id))
+            await expect(client, build_responses(correlation_id))
         burst = range(1_000)
         await client.send_all(build_requests(*burst))
         await expect(client, build_responses(*burst))
@@ -107,18 +107,18 @@ async def test_late_reader_gets_all_responses_in_order() -> None:
             raw_socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4_096)
             await raw_socket.connect(("127.0.0.1", port))
             client = trio.SocketStream(raw_socket)
-            numbers = range(20_000)
-            nursery.start_soon(client.send_all, build_requests(*numbers))
+            correlation_ids = range(20_000)
+            nursery.start_soon(client.send_all, build_requests(*correlation_ids))
 
             # Wait until the server has started and then stalled.
             handled_count = 0
             while handled_count != len(controller.handled) or not handled_count:
                 handled_count = len(controller.handled)
                 await trio.testing.wait_all_tasks_blocked(0.01)
-            assert handled_count < len(numbers)
-            await expect(client, build_responses(*numbers))
+            assert handled_count < len(correlation_ids)
+            await expect(client, build_responses(*correlation_ids))
         nursery.cancel_scope.cancel()
-    assert controller.handled == list(numbers)
+    assert controller.handled == list(correlation_ids)
 
 
 async def test_one_busy_client_does_not_keep_others_waiting(mock_clock: trio.testing.MockClock) -> None:
@@ -141,14 +141,14 @@ async def test_new_clients_do_not_wait_one_by_one_for_a_busy_one(mock_clock: tri
     async with serving(Server(controller)) as port, await connect(port) as busy:
         await busy.send_all(build_requests(*range(1, 2_000)))
         with ExitStack() as clients:
-            for number in range(-30, 0):
+            for correlation_id in range(-30, 0):
                 client = clients.enter_context(socket.create_connection(("127.0.0.1", port)))
-                client.sendall(build_requests(number))
+                client.sendall(build_requests(correlation_id))
             await expect(busy, build_responses(*range(1, 2_000)))
-        assert max(controller.handled.index(number) for number in range(-30, 0)) < 200
+        assert max(controller.handled.index(correlation_id) for correlation_id in range(-30, 0)) < 200
 
 
-@pytest.mark.parametrize("stand_in", SERVERS)
+@pytest.mark.parametrize("stand_in", STAND_INS)
 async def test_reset_ends_only_its_own_session_and_is_logged(
     stand_in: type[StandIn], caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -160,9 +160,9 @@ async def test_reset_ends_only_its_own_session_and_is_logged(
         await expect(client, build_responses(1))
         # With a linger time of 0, closing the socket resets the connection.
         client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        await wait_for_connections(server, 2)
+        await wait_for_connections(server, connections=2)
         await client.aclose()
-        await wait_for_connections(server, 1)
+        await wait_for_connections(server, connections=1)
         await other.send_all(build_requests(2))
         await expect(other, build_responses(2))
     assert len(caplog.records) == 1
@@ -185,13 +185,13 @@ async def test_stop_closes_watched_connections() -> None:
 async def test_reused_descriptor_has_no_state_of_its_previous_connection(caplog: pytest.LogCaptureFixture) -> None:
     server = Server(ImmediateStandIn())
     async with serving(server) as port, await connect(port) as long_lived:
-        for number in range(50):
+        for correlation_id in range(50):
             async with await connect(port) as client:
-                await client.send_all(build_requests(number))
-                await expect(client, build_responses(number))
-            await long_lived.send_all(build_requests(number))
-            await expect(long_lived, build_responses(number))
-            await wait_for_connections(server, 1)
+                await client.send_all(build_requests(correlation_id))
+                await expect(client, build_responses(correlation_id))
+            await long_lived.send_all(build_requests(correlation_id))
+            await expect(long_lived, build_responses(correlation_id))
+            await wait_for_connections(server, connections=1)
     assert caplog.records == []
 
 
@@ -230,7 +230,7 @@ async def test_closed_socket_can_leave_the_watch_repeatedly() -> None:
 async def test_request_is_logged_before_its_response_is_sent() -> None:
     log = capture_log()
     async with serving(Server(ImmediateStandIn())) as port, await connect(port) as client:
-        for number in range(1, 4):
-            await client.send_all(build_requests(number, number))
-            await expect(client, build_responses(number, number))
-            assert log.getvalue().count(" UnregisterController v0 NONE") == 2 * number
+        for round_number in range(1, 4):
+            await client.send_all(build_requests(round_number, round_number))
+            await expect(client, build_responses(round_number, round_number))
+            assert log.getvalue().count(" UnregisterController v0 NONE") == 2 * round_number

@@ -21,7 +21,8 @@ from tests.soak.handshakes import HELLO
 from tests.unit.listener.stand_ins import CONTROLLER, Client, build_requests, build_responses, open_client
 from tests.unit.listener.witness import PrincipalRecorder
 
-ALERT = bytes.fromhex("15 03 03 00 02 02 50")
+# An alert record of TLS 1.2 with two bytes: fatal, internal_error.
+INTERNAL_ERROR_ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 
 
 @pytest.fixture(scope="module")
@@ -76,7 +77,7 @@ async def test_plaintext_client_gets_the_alert_of_a_real_node(
         caplog.clear()
         async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
             await client.send(data)
-            assert await client.receive_rest() == ALERT
+            assert await client.receive_rest() == INTERNAL_ERROR_ALERT
             await client.stream.send_eof()
             await client.ended.wait()
         lines = ["client:1: closed: it does not use TLS, which this listener requires"]

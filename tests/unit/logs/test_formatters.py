@@ -35,6 +35,10 @@ from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.logs import formatters
 from tests.unit.listener.stand_ins import log_request
 
+GREEN = "\x1b[32m"
+RED = "\x1b[31m"
+RESET = "\x1b[0m"
+
 DECOMMISSIONED = RegisterControllerRecord(
     controller_id=9990,
     incarnation_id=uuid.UUID(int=1),
@@ -63,7 +67,7 @@ def format_request(
     )
     request = Request(header, header_version=2, body=body or UnregisterControllerRequest(controller_id=9990))
     response = UnregisterControllerResponse(error_code=int(error))
-    log_request(RequestContext(request, Client("127.0.0.1:40123")), Reply(response, 0, records))
+    log_request(RequestContext(request, Client("127.0.0.1:40123")), Reply(response, version=0, records=records))
     formatters.flush_requests()
     return stream.getvalue().splitlines()
 
@@ -205,10 +209,10 @@ def test_json_line_of_an_exception_includes_its_traceback() -> None:
     assert entry["traceback"].endswith("ValueError: badly formed hexadecimal UUID string")
 
 
-@pytest.mark.parametrize(("error", "colour"), [(ErrorCode.NONE, "\x1b[32m"), (ErrorCode.INVALID_REQUEST, "\x1b[31m")])
+@pytest.mark.parametrize(("error", "colour"), [(ErrorCode.NONE, GREEN), (ErrorCode.INVALID_REQUEST, RED)])
 def test_colours_mark_the_outcome(error: ErrorCode, colour: str) -> None:
     (line,) = format_request("text", error=error, colour=True, records=(UnregisterControllerRecord(),))
-    assert f" v0 {colour}{error.name}\x1b[0m UnregisterControllerRecord(" in line
+    assert f" v0 {colour}{error.name}{RESET} UnregisterControllerRecord(" in line
 
 
 class Terminal(io.StringIO):
@@ -279,7 +283,7 @@ def test_polling_of_nodes_is_logged_for_debugging_only(
         formatters.configure("json", stream=stream, level=threshold)
         if another_handler:
             logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
-        log_request(context, Reply(response, 1, records))
+        log_request(context, Reply(response, version=1, records=records))
         formatters.flush_requests()
         logging.getLogger("mockcontroller").handlers.clear()
         levels = [json.loads(line)["level"] for line in stream.getvalue().splitlines()]

@@ -42,10 +42,15 @@ from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.metadata.topics import Topics
 
-TOPIC = uuid.UUID(int=1)
-OTHER_TOPIC = uuid.UUID(int=2)
+TOPIC_ID = uuid.UUID(int=1)
+OTHER_TOPIC_ID = uuid.UUID(int=2)
 DIR_1 = uuid.UUID(int=101)
 DIR_2 = uuid.UUID(int=102)
+
+# Levels of metadata.version.
+LOG_DIRS_LEVEL = 17
+CORDONED_DIRS_LEVEL = 30
+LEVEL_4_4 = 33
 
 # Values of the field ``fenced`` in a BrokerRegistrationChangeRecord.
 FENCE = 1
@@ -53,7 +58,7 @@ UNCHANGED = 0
 UNFENCE = -1
 
 
-def replay(*records: Message, level: int = 33) -> Image:
+def replay(*records: Message, level: int = LEVEL_4_4) -> Image:
     log = InMemoryLog()
     level_record = FeatureLevelRecord(name="metadata.version", feature_level=level)
     for record in (level_record, *records):
@@ -64,15 +69,15 @@ def replay(*records: Message, level: int = 33) -> Image:
     return image
 
 
-def take_snapshot(*log_records: Message, level: int = 33) -> list[Message]:
+def take_snapshot(*log_records: Message, level: int = LEVEL_4_4) -> list[Message]:
     """Replay records, and return the snapshot without its metadata.version. Check that the snapshot reads back."""
     image = replay(*log_records, level=level)
     _metadata_version, *records = image.records()
     for record in records:
         version = record_version(record, level)
         assert kafkaproto.decode(type(record), version, kafkaproto.encode(record, version)) == record
-    # Below level 30, the record versions cannot hold every field.
-    if level >= 30:
+    # At lower levels, the record versions cannot hold every field.
+    if level >= CORDONED_DIRS_LEVEL:
         assert replay(*records, level=level).same_content(image)
     return records
 
@@ -144,14 +149,14 @@ def test_broker_record_version_follows_the_level(level: int, version: int) -> No
     (registration,) = take_snapshot(build_broker(cordoned_log_dirs=[DIR_1]), level=level)
     assert record_version(registration, level) == version
     assert isinstance(registration, RegisterBrokerRecord)
-    assert bool(registration.log_dirs) is (level >= 17)
-    assert (registration.cordoned_log_dirs is None) is (level < 30)
+    assert bool(registration.log_dirs) is (level >= LOG_DIRS_LEVEL)
+    assert (registration.cordoned_log_dirs is None) is (level < CORDONED_DIRS_LEVEL)
 
 
 def build_partition(**overrides: object) -> PartitionRecord:
     fields: dict[str, object] = {
         "partition_id": 0,
-        "topic_id": TOPIC,
+        "topic_id": TOPIC_ID,
         "replicas": [1, 2, 3],
         "isr": [1, 2],
         "leader": 1,
@@ -164,7 +169,7 @@ def build_partition(**overrides: object) -> PartitionRecord:
 
 
 def test_topic_and_partition_reach_the_snapshot() -> None:
-    records = [TopicRecord(name="t", topic_id=TOPIC), build_partition()]
+    records = [TopicRecord(name="t", topic_id=TOPIC_ID), build_partition()]
     assert take_snapshot(*records) == records
 
 
@@ -181,40 +186,40 @@ def test_topic_and_partition_reach_the_snapshot() -> None:
     ],
 )
 def test_partition_change_updates_fields_and_epochs(changes, side_effects) -> None:
-    topic = TopicRecord(name="t", topic_id=TOPIC)
-    change = PartitionChangeRecord(partition_id=0, topic_id=TOPIC, **changes)
+    topic = TopicRecord(name="t", topic_id=TOPIC_ID)
+    change = PartitionChangeRecord(partition_id=0, topic_id=TOPIC_ID, **changes)
     expected = build_partition(partition_epoch=9, **(changes | side_effects))
     assert take_snapshot(topic, build_partition(), change) == [topic, expected]
 
 
 def test_clear_elr_applies_to_all_topics_or_the_named_one() -> None:
-    topic = TopicRecord(name="t", topic_id=TOPIC)
+    topic = TopicRecord(name="t", topic_id=TOPIC_ID)
     cleared = build_partition(partition_epoch=9, eligible_leader_replicas=None)
     for name, expected in (("", cleared), ("t", cleared), ("u", build_partition())):
         assert take_snapshot(topic, build_partition(), ClearElrRecord(topic_name=name)) == [topic, expected]
 
 
 def test_partition_at_level_16_has_no_elr_or_directories() -> None:
-    _, at_16 = take_snapshot(TopicRecord(name="t", topic_id=TOPIC), build_partition(), level=16)
-    assert at_16 == build_partition(eligible_leader_replicas=None, directories=[])
+    _, partition = take_snapshot(TopicRecord(name="t", topic_id=TOPIC_ID), build_partition(), level=16)
+    assert partition == build_partition(eligible_leader_replicas=None, directories=[])
 
 
 def test_change_of_a_partition_loses_no_field() -> None:
     """The image names each field, so this fails if a later release of Kafka adds one that it doesn't know."""
     before = PartitionRecord()
-    for number, name in enumerate(PartitionRecord.FIELDS, 10):
-        setattr(before, name, [number] if name in ("isr", "replicas") else number)
-    before.topic_id = TOPIC
+    for distinct_value, name in enumerate(PartitionRecord.FIELDS, 10):
+        setattr(before, name, [distinct_value] if name in ("isr", "replicas") else distinct_value)
+    before.topic_id = TOPIC_ID
     before.partition_id = 0
-    before.directories = [TOPIC]
+    before.directories = [TOPIC_ID]
 
     def apply_change(change: PartitionChangeRecord) -> dict[str, object]:
         topics = Topics()
         topics.set_partition(before)
-        change.topic_id = TOPIC
+        change.topic_id = TOPIC_ID
         change.partition_id = 0
         topics.change_partition(change)
-        after = topics.partitions(TOPIC)[0]
+        after = topics.partitions(TOPIC_ID)[0]
         return {name: getattr(after, name) for name in after.FIELDS}
 
     unchanged = {name: getattr(before, name) for name in before.FIELDS}
@@ -229,12 +234,12 @@ def test_change_of_a_partition_loses_no_field() -> None:
 
 
 def test_removing_a_topic_removes_its_configs() -> None:
-    topic = TopicRecord(name="t", topic_id=TOPIC)
-    other_topic = TopicRecord(name="u", topic_id=OTHER_TOPIC)
+    topic = TopicRecord(name="t", topic_id=TOPIC_ID)
+    other_topic = TopicRecord(name="u", topic_id=OTHER_TOPIC_ID)
     topic_config = ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="n", value="v")
     broker_config = ConfigRecord(resource_type=ConfigResourceType.BROKER, resource_name="t", name="n", value="v")
     unknown_topic_id = uuid.UUID(int=101)
-    removals = [RemoveTopicRecord(topic_id=TOPIC), RemoveTopicRecord(topic_id=unknown_topic_id)]
+    removals = [RemoveTopicRecord(topic_id=TOPIC_ID), RemoveTopicRecord(topic_id=unknown_topic_id)]
 
     snapshot = take_snapshot(topic, other_topic, build_partition(), topic_config, broker_config, *removals)
 
@@ -274,21 +279,21 @@ def test_zk_migration_state_is_dropped() -> None:
 
 
 def test_unknown_tags_do_not_reach_the_snapshot() -> None:
-    tags = [UnknownTag(9, b"x")]
+    tags = [UnknownTag(tag=9, data=b"x")]
     quota = ClientQuotaRecord(
         entity=[EntityData(entity_type="u", unknown_tagged_fields=tags)], unknown_tagged_fields=tags
     )
     assert take_snapshot(quota) == [ClientQuotaRecord(entity=[EntityData(entity_type="u")])]
     assert quota.entity[0].unknown_tagged_fields == tags
 
-    topic = TopicRecord(name="t", topic_id=TOPIC)
+    topic = TopicRecord(name="t", topic_id=TOPIC_ID)
     assert take_snapshot(build_partition(unknown_tagged_fields=tags), topic) == [topic, build_partition()]
 
 
 def test_aborted_transaction_rolls_back_every_section() -> None:
     records: list[Message] = [
         build_broker(),
-        TopicRecord(name="t", topic_id=TOPIC),
+        TopicRecord(name="t", topic_id=TOPIC_ID),
         build_partition(),
         ProducerIdsRecord(next_producer_id=5),
         UserScramCredentialRecord(name="u"),

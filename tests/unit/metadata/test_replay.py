@@ -44,6 +44,7 @@ def _replay(log: InMemoryLog) -> Image:
 def _build_registration(
     controller_id: int, *features: tuple[str, int, int], **fields: object
 ) -> RegisterControllerRecord:
+    """Build a registration whose features are given as ``(name, minimum, maximum)``."""
     return RegisterControllerRecord(
         controller_id=controller_id,
         features=[
@@ -55,7 +56,7 @@ def _build_registration(
 
 
 def _encode(messages: list[Message]) -> list[str]:
-    return [kafkaproto.encode(message, 0).hex() for message in messages]
+    return [kafkaproto.encode(message, version=0).hex() for message in messages]
 
 
 @pytest.mark.parametrize("encoding", ["A", "A+G"])
@@ -112,7 +113,7 @@ def test_d17_marking_keeps_the_registration_findable() -> None:
 
 def test_unknown_tags_do_not_reach_the_image() -> None:
     """K1: declared fields only, as in Kafka."""
-    record = _build_registration(7, ("metadata.version", 7, 25), unknown_tagged_fields=[UnknownTag(9, b"x")])
+    record = _build_registration(7, ("metadata.version", 7, 25), unknown_tagged_fields=[UnknownTag(tag=9, data=b"x")])
     log = _build_log(PendingBatch.data(record))
     snapshot = list(_replay(log).records())
     assert snapshot == [_build_registration(7, ("metadata.version", 7, 25))]
@@ -164,7 +165,7 @@ def test_unknown_record_is_reported_with_its_offset() -> None:
         _replay(_build_log(PendingBatch.data(NoOpRecord(), EndTxnMarker())))
 
 
-def test_offsets_have_no_gaps() -> None:
+def test_offsets_stay_contiguous_through_append_replay_and_truncation() -> None:
     log = _build_log(PendingBatch.data(NoOpRecord(), NoOpRecord()), PendingBatch.data(NoOpRecord()))
     batches = list(log)
     offsets = [(batch.base_offset, batch.last_offset, batch.end_offset) for batch in batches]

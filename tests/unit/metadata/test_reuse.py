@@ -18,8 +18,8 @@ from tests.unit.handlers.history_steps import BROKERS, list_directories, take_st
 from tests.unit.handlers.partitions import Cluster
 from tests.unit.handlers.topic_requests import build_topic, create_topics
 
-NAMES = ["a.b", "a_b", *"cdefghijkl"]
-RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *NAMES)]
+TOPIC_NAMES = ["a.b", "a_b", *"cdefghijkl"]
+RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *TOPIC_NAMES)]
 READS = [
     (messages.MetadataRequest(topics=None, include_topic_authorized_operations=True), 12),
     (messages.MetadataRequest(topics=None), 12),
@@ -29,6 +29,9 @@ READS = [
     (messages.ListPartitionReassignmentsRequest(), 0),
 ]
 """Requests whose responses use cached results, each with its version."""
+
+# A change that is listed several times is that much more likely.
+CHANGES = ["create topic"] * 2 + ["delete topic", "create ACL", "delete ACLs", "set config"] + ["history step"] * 4
 
 
 async def send_reads(peer, principal):
@@ -43,24 +46,24 @@ def replay(peer, end_offset):
     return image
 
 
-async def make_random_change(cluster, rng, alive):
+async def make_random_change(cluster, rng, running_ids):
     peer = cluster.peer
-    name = rng.choice(NAMES)
-    match rng.randrange(10):
-        case 0 | 1:
-            await create_topics(peer, build_topic(name, rng.randint(1, 3)))
-        case 2:
+    name = rng.choice(TOPIC_NAMES)
+    match rng.choice(CHANGES):
+        case "create topic":
+            await create_topics(peer, build_topic(name, partitions=rng.randint(1, 3)))
+        case "delete topic":
             await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), version=5)
-        case 3:
+        case "create ACL":
             operation = rng.choice([AclOperation.READ, AclOperation.WRITE, AclOperation.DESCRIBE_CONFIGS])
             await acl_requests.create_acls(peer, acl_requests.build_acl(resource_name=name, operation=operation))
-        case 4:
+        case "delete ACLs":
             await acl_requests.delete_acls(peer, acl_requests.build_delete_filter(resource_name_filter=name))
-        case 5:
-            kind, owner, config = rng.choice([(TOPIC, name, "retention.ms"), (BROKER, "", "log.retention.ms")])
-            await alter_configs(peer, kind, owner, (config, str(rng.randrange(1000)), SET))
-        case _:
-            await take_step(cluster, rng, alive)
+        case "set config":
+            resource_type, owner, config = rng.choice([(TOPIC, name, "retention.ms"), (BROKER, "", "log.retention.ms")])
+            await alter_configs(peer, resource_type, owner, (config, str(rng.randrange(1000)), SET))
+        case "history step":
+            await take_step(cluster, rng, running_ids)
 
 
 @pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER])
@@ -70,14 +73,14 @@ async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypa
     async with running({**CLUSTER_OPTIONS, **options}) as peer:
         cluster = Cluster(peer)
         state = peer.controller.state
-        alive = set(BROKERS)
+        running_ids = set(BROKERS)
         for broker_id in BROKERS:
             await cluster.start(broker_id, log_dirs=list_directories(broker_id))
         await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
-        await create_topics(peer, *map(build_topic, NAMES))
+        await create_topics(peer, *map(build_topic, TOPIC_NAMES))
 
         for _ in range(80):
-            await make_random_change(cluster, rng, alive)
+            await make_random_change(cluster, rng, running_ids)
             if rng.random() < 0.2:
                 clones.append(state.committed.clone())
             principal = rng.choice(["User:a", "User:ANONYMOUS"])
@@ -94,5 +97,5 @@ async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypa
         for clone in clones:
             fresh = replay(peer, clone.end_offset)
             assert clone == fresh
-            for name in NAMES:
+            for name in TOPIC_NAMES:
                 assert clone.acls.about(TOPIC, name) == fresh.acls.about(TOPIC, name)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 import trio
 import trio.testing
@@ -36,6 +37,19 @@ CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 EPOCH = 537
 FIRST = Address("one.example", 9093)
 SECOND = Address("other.example", 9093)
+METADATA_VERSION_4_4 = 33
+
+
+class ReceivedRequest(NamedTuple):
+    time: float
+    controller: Address
+    request: Request
+
+
+class Heartbeat(NamedTuple):
+    time: float
+    controller: Address
+    body: BrokerHeartbeatRequest
 
 
 @dataclass
@@ -51,14 +65,14 @@ class Cluster:
     reachable: set[Address] = field(default_factory=lambda: {FIRST, SECOND})
     registration_versions: tuple[int, int] = (0, 4)
     heartbeat_versions: tuple[int, int] = (0, 2)
-    metadata_version: int | None = 33
+    metadata_version: int | None = METADATA_VERSION_4_4
     describe_code: int = ErrorCode.NONE
     registration_codes: list[int] = field(default_factory=list)
     heartbeat_codes: list[int] = field(default_factory=list)
     catches_up_after: int = 1
     allows_shutdown_after: int = 1
     unregistered: bool = False
-    received: list[tuple[float, Address, Request]] = field(default_factory=list)
+    received: list[ReceivedRequest] = field(default_factory=list)
     streams: list[trio.abc.Stream] = field(default_factory=list)
     nursery: trio.Nursery | None = None
 
@@ -84,10 +98,9 @@ class Cluster:
     def list_requests(self, api_key: int) -> list[Request]:
         return [request for _, _, request in self.received if request.api_key == api_key]
 
-    def heartbeats(self) -> list[tuple[float, Address, BrokerHeartbeatRequest]]:
-        """Return the time, controller and body of each heartbeat."""
+    def heartbeats(self) -> list[Heartbeat]:
         return [
-            (time, address, request.body)
+            Heartbeat(time, address, request.body)
             for time, address, request in self.received
             if request.api_key == ApiKey.BROKER_HEARTBEAT
         ]
@@ -97,7 +110,7 @@ class Cluster:
             try:
                 while frame := await read_frame(stream):
                     request = SCHEMA_SET.decode_request(frame)
-                    self.received.append((trio.current_time(), address, request))
+                    self.received.append(ReceivedRequest(trio.current_time(), address, request))
                     response = self._respond(address, request)
                     encoded = SCHEMA_SET.encode_response(
                         response, request.api_version, correlation_id=request.correlation_id
@@ -177,6 +190,6 @@ def build_settings(**changes: object) -> BrokerSettings:
 def build_broker(
     cluster: Cluster, nursery: trio.Nursery, on_ready: Callable[[ReadyInfo], None] = lambda _: None, **changes: object
 ) -> MockBroker:
-    """Build a broker that connects to ``cluster``, without running it."""
+    """Let ``cluster`` serve in ``nursery``, and build a broker that connects to it, without running the broker."""
     cluster.nursery = nursery
     return MockBroker(build_settings(**changes), on_ready=on_ready, connect=cluster.connect)

@@ -21,6 +21,12 @@ class ExitResult(NamedTuple):
     stdout: str
 
 
+class RunResult(NamedTuple):
+    code: int
+    stdout: str
+    stderr: str
+
+
 class Process:
     """A running mock broker whose stderr goes to ``log``."""
 
@@ -62,10 +68,10 @@ def running_broker_process(*options: str) -> Iterator[Process]:
             process.popen.stdout.close()
 
 
-def run(*options: str) -> tuple[int, str, str]:
+def run(*options: str) -> RunResult:
     """Run a mock broker that exits by itself, and return its exit code, stdout and stderr."""
     result = subprocess.run([*COMMAND, *options], capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    return result.returncode, result.stdout, result.stderr
+    return RunResult(result.returncode, result.stdout, result.stderr)
 
 
 def poll_until(condition: Callable[[], bool]) -> None:

@@ -116,7 +116,9 @@ def test_formatted_directories_supply_their_ids(tmp_path: Path) -> None:
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
         ids.append(BrokerSettings.of(**BOOTSTRAP, broker_id=1).log_dirs[0])
-        write_meta_properties(tmp_path / name / "meta.properties", MetaProperties(CLUSTER_ID, 1, ids[-1]))
+        write_meta_properties(
+            tmp_path / name / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1, directory_id=ids[-1])
+        )
     settings = load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **BOOTSTRAP)
     assert settings.cluster_id == CLUSTER_ID
     assert settings.log_dirs[:2] == tuple(ids)
@@ -134,7 +136,7 @@ def test_directory_of_another_node_or_cluster_is_rejected(
     tmp_path: Path, node_id: int, cluster_id: str, text: str
 ) -> None:
     for name, meta in (
-        ("a", MetaProperties(CLUSTER_ID, 1, uuid.UUID(int=4711))),
+        ("a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=uuid.UUID(int=4711))),
         ("b", MetaProperties(cluster_id, node_id, uuid.UUID(int=4712))),
     ):
         (tmp_path / name).mkdir()

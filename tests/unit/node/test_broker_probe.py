@@ -16,21 +16,23 @@ OFFSET = 20
 
 
 @pytest.mark.parametrize(
-    ("epoch", "leader", "error_code", "applied"),
+    ("features_epoch", "leader_id", "error_code", "applied"),
     [
-        (OFFSET, 1, ErrorCode.NONE, True),
-        (OFFSET - 1, 1, ErrorCode.NONE, False),
-        (None, 1, ErrorCode.NONE, False),
-        (OFFSET, 1, ErrorCode.NOT_LEADER_OR_FOLLOWER, False),
-        (OFFSET, 1, None, False),
-        (OFFSET, 2, ErrorCode.NOT_LEADER_OR_FOLLOWER, True),
+        pytest.param(OFFSET, 1, ErrorCode.NONE, True, id="ready"),
+        pytest.param(OFFSET - 1, 1, ErrorCode.NONE, False, id="behind the offset"),
+        pytest.param(None, 1, ErrorCode.NONE, False, id="no ApiVersions response"),
+        pytest.param(OFFSET, 1, ErrorCode.NOT_LEADER_OR_FOLLOWER, False, id="does not serve its partition"),
+        pytest.param(OFFSET, 1, None, False, id="no ListOffsets response"),
+        pytest.param(OFFSET, 2, ErrorCode.NOT_LEADER_OR_FOLLOWER, True, id="another broker leads"),
     ],
 )
-async def test_broker_must_have_the_offset_and_serve_its_partitions(monkeypatch, epoch, leader, error_code, applied):
-    """An ``epoch`` or ``error_code`` of None means that the broker does not respond to that request."""
+async def test_broker_must_have_the_offset_and_serve_its_partitions(
+    monkeypatch, features_epoch, leader_id, error_code, applied
+):
+    """A broker reports the metadata offset that it has applied as its finalized features epoch."""
 
     async def respond_to_api_versions(*_):
-        return None if epoch is None else ApiVersionsResponse(finalized_features_epoch=epoch)
+        return None if features_epoch is None else ApiVersionsResponse(finalized_features_epoch=features_epoch)
 
     async def respond_to_list_offsets(*_):
         topic = SimpleNamespace(partitions=[SimpleNamespace(error_code=error_code)])
@@ -41,5 +43,7 @@ async def test_broker_must_have_the_offset_and_serve_its_partitions(monkeypatch,
     topics = Topics()
     topic_id = uuid.UUID(int=7)
     topics.add_topic(TopicRecord(name="orders", topic_id=topic_id))
-    topics.set_partition(PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1, 2], isr=[1, 2], leader=leader))
+    topics.set_partition(
+        PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1, 2], isr=[1, 2], leader=leader_id)
+    )
     assert await broker_probe.has_applied({}, BROKER, OFFSET, topics) == applied

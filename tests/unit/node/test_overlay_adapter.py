@@ -20,13 +20,15 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 PAGE = (ROOT / "docs/schema-overlays.md").read_text("utf-8")
+# Captures the file name after the opening fence, and the block's content.
+JSON_FILE_BLOCK = re.compile(r"^```json (\S+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture
 def overlay_dir(tmp_path: Path) -> Path:
     """A directory with the definitions from the documentation page."""
     (tmp_path / "kip").mkdir()
-    for name, text in re.findall(r"^```json (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL):
+    for name, text in JSON_FILE_BLOCK.findall(PAGE):
         (tmp_path / name).write_text(text, "utf-8")
     return tmp_path / "kip"
 

@@ -65,9 +65,9 @@ def test_metadata_version_may_be_a_level_or_a_name(text: int | str, level: int) 
 def test_register_option_gives_id_release_and_address() -> None:
     config = NodeConfig.of(register=["9990=4.0", "9991=4.2@[::1]:9095", "9992=4.3@h.example:1234"])
     assert config.registrations == (
-        StaleRegistration(9990, "4.0"),
-        StaleRegistration(9991, "4.2", "::1", 9095),
-        StaleRegistration(9992, "4.3", "h.example", 1234),
+        StaleRegistration(node_id=9990, release="4.0"),
+        StaleRegistration(node_id=9991, release="4.2", host="::1", port=9095),
+        StaleRegistration(node_id=9992, release="4.3", host="h.example", port=1234),
     )
 
 

@@ -19,15 +19,24 @@ DIRECTORY_ID = uuid.UUID(int=77)
 
 
 def build_replica(node_id, *, fetched_ms=NOW_MS, caught_up_ms=NOW_MS, end_offset=HIGH_WATERMARK):
-    return Replica(node_id, DIRECTORY_ID, end_offset, fetched_ms, caught_up_ms)
+    """Build a replica, which by default has just fetched and is caught up."""
+    return Replica(
+        replica_id=node_id,
+        directory_id=DIRECTORY_ID,
+        log_end_offset=end_offset,
+        last_fetch_timestamp=fetched_ms,
+        last_caught_up_timestamp=caught_up_ms,
+    )
 
 
 def build_quorum(*followers, observers=(), now_ms=NOW_MS, epoch=EPOCH):
+    """Build the leader's description of the quorum. Its own fetch timestamp is its current time."""
     voters = (build_replica(LEADER_ID, fetched_ms=now_ms), *followers)
     return QuorumInfo(LEADER_ID, epoch, HIGH_WATERMARK, voters, tuple(observers), endpoints={})
 
 
 def build_activity(*followers, observers=()):
+    """Build two successive descriptions, of which only the later one has these replicas."""
     return FetchActivity(before=build_quorum(now_ms=START_MS), after=build_quorum(*followers, observers=observers))
 
 

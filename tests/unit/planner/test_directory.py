@@ -24,12 +24,12 @@ def write_election(root, *, leader_id, epoch):
 
 def write_single_voter(root, *, registered_host):
     registration = build_registration(VOTER_ID, host=registered_host)
-    return write_cluster_directory(root, voters=[VOTER_ID], leader_id=VOTER_ID, more=[registration])
+    return write_cluster_directory(root, voters=[VOTER_ID], leader_id=VOTER_ID, extra_records=[registration])
 
 
 @pytest.mark.parametrize(("has_meta", "problem"), [(True, "belongs to cluster"), (False, "has no cluster id")])
 def test_directory_without_the_expected_cluster_id_is_rejected(tmp_path, has_meta, problem):
-    write_cluster_directory(tmp_path, meta=has_meta)
+    write_cluster_directory(tmp_path, with_meta_properties=has_meta)
     with pytest.raises(DirectoryError, match=problem):
         inspect_directory(tmp_path, config=ClientConfig(expect_cluster_id="another"))
 
@@ -53,7 +53,9 @@ def test_records_are_missing_if_a_leader_was_elected_after_the_log_ends(tmp_path
 
 
 def test_open_transaction_does_not_count(tmp_path):
-    write_cluster_directory(tmp_path, level=LEVEL_3_9, more=[BeginTransactionRecord(), build_feature(level=LEVEL_4_0)])
+    write_cluster_directory(
+        tmp_path, level=LEVEL_3_9, extra_records=[BeginTransactionRecord(), build_feature(level=LEVEL_4_0)]
+    )
     assert inspect_directory(tmp_path).levels == {METADATA_VERSION: LEVEL_3_9}
 
 

@@ -13,7 +13,7 @@ from mockcontroller.planner.node_files import NodeFile, read_node_files
 from mockcontroller.upgrade.unknown import Unknown
 
 SECRET = "hunter2"
-META = "#\n#Fri Dec 25 09:19:10 UTC 2026\nnode.id=0\nversion=1\ncluster.id=abc\n"
+META_PROPERTIES = "#\n#Fri Dec 25 09:19:10 UTC 2026\nnode.id=0\nversion=1\ncluster.id=abc\n"
 FETCHERS = "num.replica.fetchers"
 
 
@@ -22,7 +22,7 @@ def in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str = "utf-8") -> NodeFile:
+def write_and_read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str = "utf-8") -> NodeFile:
     """Write a file and read it as the argument ``ID=FILE``. An empty ``prefix`` omits the id."""
     Path(name).write_bytes(text.encode(encoding))
     (file,) = read_node_files([prefix + name])
@@ -30,7 +30,7 @@ def read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str =
 
 
 def read_configs(text: str) -> Mapping[str, str | Unknown]:
-    file = read(text)
+    file = write_and_read(text)
     assert file.not_understood == ()
     assert not isinstance(file.properties, Unknown)
     return file.properties
@@ -42,7 +42,9 @@ def list_reasons(file: NodeFile) -> list[str]:
 
 
 def test_properties_file_gives_its_id_and_stripped_values() -> None:
-    file = read(f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix="")
+    file = write_and_read(
+        f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix=""
+    )
     assert file.path == Path("node.conf")
     assert file.node_id == 3
     assert file.declared_node_id == 3
@@ -55,7 +57,7 @@ def test_properties_file_gives_its_id_and_stripped_values() -> None:
 
 @pytest.mark.parametrize("text", ["node.id=3", "KAFKA_NODE_ID=3", "KAFKA_CFG_BROKER_ID=3"])
 def test_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
-    file = read(text)
+    file = write_and_read(text)
     assert file.node_id == 0
     assert file.declared_node_id == 3
 
@@ -63,7 +65,9 @@ def test_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
 def test_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NODE", "4")
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
-    file = read(f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix="")
+    file = write_and_read(
+        f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix=""
+    )
     assert file.node_id == 4
     assert file.declared_node_id is None
 
@@ -159,13 +163,13 @@ def test_value_that_only_the_node_can_resolve_is_inherently_unknown(text: str) -
         ("environment:\n- KAFKA_NUM_REPLICA_FETCHERS=0\n", "is YAML"),
         ("  controller.quorum.voters=1@a:1 sensitive=false synonyms={}\n", "is output of kafka-configs"),
         (f"security.protocol=SSL\nssl.key.password={SECRET}\n", "configures a client"),
-        (META, "is a meta.properties"),
+        (META_PROPERTIES, "is a meta.properties"),
         ("log4j.rootLogger=INFO\n", "sets no config"),
         ("KAFKA_HEAP_OPTS=-Xmx1g\n", "sets no config"),
     ],
 )
 def test_another_kind_of_file_is_unknown_as_a_whole(text: str, finding: str) -> None:
-    unknown = read(text).properties
+    unknown = write_and_read(text).properties
     assert isinstance(unknown, Unknown)
     assert not unknown.inherent
     assert unknown.reason.startswith(f"node.conf {finding}")
@@ -180,7 +184,7 @@ def test_client_configs_in_a_nodes_file_are_tolerated() -> None:
     ["{% if big %}", "{{ extra }}", "${EXTRA}", "export num.replica.fetchers=0", "KAFKA_NUM_REPLICA_FETCHERS=0"],
 )
 def test_line_that_may_set_a_config_is_reported(line: str) -> None:
-    file = read(f"node.id=0\n[kafka]\n{line}\nport=9092\n")
+    file = write_and_read(f"node.id=0\n[kafka]\n{line}\nport=9092\n")
     assert file.properties == {"node.id": "0"}
     (skipped,) = file.not_understood
     assert skipped.reason.startswith("line 3 of node.conf ")
@@ -206,7 +210,7 @@ def test_environment_file_gives_configs_and_the_cluster_id(encoding: str, newlin
         "KAFKA_JMX_PORT=9999",
         "PATH=$PATH:/opt/kafka/bin",
     ]
-    file = read(newline.join(lines), prefix="", encoding=encoding)
+    file = write_and_read(newline.join(lines), prefix="", encoding=encoding)
     assert file.node_id == 7
     assert file.cluster_id == "abc"
     assert file.not_understood == ()
@@ -219,7 +223,7 @@ def test_environment_file_gives_configs_and_the_cluster_id(encoding: str, newlin
 
 
 def test_bitnamis_own_variables_are_not_configs() -> None:
-    file = read(
+    file = write_and_read(
         "KAFKA_CFG_NODE_ID=0\nKAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=none\nKAFKA_NODE_ID=0\n"
         "KAFKA_KRAFT_CLUSTER_ID=abc\nKAFKA_CLIENT_USERS=a\nKAFKA_LOG_DIR=/opt/bitnami/kafka/logs\n"
     )
@@ -255,13 +259,13 @@ def test_variable_that_is_not_understood_is_unknown(value: str) -> None:
     ],
 )
 def test_other_parts_of_an_environment_file_are_reported(line: str, reason: str) -> None:
-    (skipped,) = read(f"KAFKA_NODE_ID=0\nCLUSTER_ID=abc\n{line}\n").not_understood
+    (skipped,) = write_and_read(f"KAFKA_NODE_ID=0\nCLUSTER_ID=abc\n{line}\n").not_understood
     assert reason in skipped.reason
 
 
 @pytest.mark.parametrize("cluster_id", ["abc", ""])
 def test_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: str) -> None:
-    Path("meta").write_text(META.replace("abc", cluster_id))
+    Path("meta").write_text(META_PROPERTIES.replace("abc", cluster_id))
     Path("a=b").write_text("node.id=0")
     meta, configuration = read_node_files(["meta", "a=b"])
     assert meta.node_id == 0
@@ -271,7 +275,7 @@ def test_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: st
     assert configuration.is_meta_properties is False
 
 
-@pytest.mark.parametrize(("first", "second"), [(META, META), ("node.id=0", "KAFKA_NODE_ID=0")])
+@pytest.mark.parametrize(("first", "second"), [(META_PROPERTIES, META_PROPERTIES), ("node.id=0", "KAFKA_NODE_ID=0")])
 def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
     Path("first").write_text(first)
     Path("second").write_text(second)
@@ -294,7 +298,7 @@ def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
 )
 def test_invalid_file_is_rejected(text: str, message: str) -> None:
     with pytest.raises(ToolError, match=f"^--server-properties node.conf: {message}"):
-        read(text, prefix="")
+        write_and_read(text, prefix="")
 
 
 def test_missing_file_is_rejected() -> None:
@@ -313,7 +317,7 @@ def test_no_reason_quotes_a_value() -> None:
             name = rng.choice(names)
             value = "".join(rng.choices(parts, k=4))
             lines.append(f"{name}={value}")
-        reasons += list_reasons(read("\n".join(lines)))
+        reasons += list_reasons(write_and_read("\n".join(lines)))
     assert len(reasons) > 300
     for reason in reasons:
         assert SECRET not in reason

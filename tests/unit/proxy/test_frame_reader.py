@@ -8,8 +8,9 @@ import pytest
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.proxy.frame_reader import FrameReader, InvalidFrameError
 
-LARGE = 5 * 2**20
-SIZES = [0, 1, 9, 16_380, 70_000] * 4 + [LARGE]
+MAX_FRAME_BYTES = 5 * 2**20
+# The small sizes are repeated, so that few frames have the maximum size.
+PAYLOAD_SIZES = [0, 1, 9, 16_380, 70_000] * 4 + [MAX_FRAME_BYTES]
 
 
 def build_reader(data, rng, max_frame_bytes):
@@ -26,9 +27,9 @@ async def test_only_whole_frames_are_returned_however_the_stream_is_cut(seed):
     rng = random.Random(seed)
     for _ in range(50):
         frame_count = rng.randrange(1, 8)
-        frames = [with_length(rng.randbytes(rng.choice(SIZES))) for _ in range(frame_count)]
+        frames = [with_length(rng.randbytes(rng.choice(PAYLOAD_SIZES))) for _ in range(frame_count)]
         incomplete = frames[0][: rng.randrange(len(frames[0]))]
-        reader = build_reader(b"".join(frames) + incomplete, rng, LARGE)
+        reader = build_reader(b"".join(frames) + incomplete, rng, MAX_FRAME_BYTES)
 
         for frame in frames:
             assert await reader.read() == frame

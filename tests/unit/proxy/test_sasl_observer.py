@@ -9,8 +9,10 @@ from kafkaproto.protocol.frames import with_length
 from tests.unit.proxy.harness import CODEC, run_proxy
 
 AUTHENTICATIONS = [
+    # The authorization id, the user and the password.
     ("PLAIN", [b"\0alice\0secret"], "User:alice"),
     ("PLAIN", ["zoë\0zoë\0secret".encode()], "User:zoë"),
+    # The client's first and final messages. In a name, "=2C" escapes a comma and "=3D" an equals sign.
     ("SCRAM-SHA-256", [b"n,,n=alice,r=nonce", b"c=biws,r=nonce,p=proof"], "User:alice"),
     ("SCRAM-SHA-512", [b"n,a=a=2Cb=3D2C,n=a=2Cb=3D2C,r=nonce", b"c=biws,r=nonce,p=proof"], "User:a,b=2C"),
 ]
@@ -80,6 +82,6 @@ async def test_injected_authentication_failure_closes_the_connection():
         proxy.mock.fault("SaslAuthenticate error=SASL_AUTHENTICATION_FAILED")
         await send_handshake(link, "PLAIN", version=1)
         await link.client.send(CODEC.encode_request(messages.SaslAuthenticateRequest(), version=2))
-        response = CODEC.decode_response(await link.client.read(), ApiKey.SASL_AUTHENTICATE, 2)
+        response = CODEC.decode_response(await link.client.read(), ApiKey.SASL_AUTHENTICATE, version=2)
         assert response.body.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
         assert await link.client.read() is None

@@ -18,6 +18,7 @@ from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
 
 PRODUCE_VERSION = 9
 HEARTBEAT_VERSION = 4
+TLS_HANDSHAKE_HEADER = b"\x16\x03\x01\x02\x00"
 
 
 @pytest.fixture
@@ -80,7 +81,7 @@ async def test_injected_response_keeps_its_place_among_pipelined_requests(proxy,
     responses = [await link.client.read() for _ in range(3)]
     assert responses == [
         build_heartbeat_response(1),
-        build_heartbeat_response(2, ErrorCode.NOT_COORDINATOR),
+        build_heartbeat_response(correlation_id=2, error_code=ErrorCode.NOT_COORDINATOR),
         build_heartbeat_response(3),
     ]
 
@@ -194,7 +195,11 @@ async def test_client_is_disconnected_if_the_broker_accepts_no_connection(proxy)
         assert await Peer(stream).read() is None
 
 
-@pytest.mark.parametrize("payload", [b"", b"\x00", b"\x7f\x00\x00\x00", build_heartbeat()[LENGTH_BYTES:-3]])
+@pytest.mark.parametrize(
+    "payload",
+    [b"", b"\x00", b"\x7f\x00\x00\x00", build_heartbeat()[LENGTH_BYTES:-3]],
+    ids=["empty", "truncated header", "unknown API key", "truncated body"],
+)
 async def test_broker_decides_about_an_unreadable_request(proxy, link, payload, caplog):
     await link.exchange(with_length(payload), with_length(b"the broker's response"))
     assert proxy.received == []
@@ -202,7 +207,7 @@ async def test_broker_decides_about_an_unreadable_request(proxy, link, payload, 
 
 
 async def test_tls_is_named_and_never_reaches_the_broker(link, caplog):
-    await link.client.send(b"\x16\x03\x01\x02\x00")
+    await link.client.send(TLS_HANDSHAKE_HEADER)
     assert await link.client.read() is None
     assert await link.broker.read() is None
     assert "it looks like TLS" in caplog.text

@@ -50,7 +50,13 @@ def test_without_a_leader_there_is_nothing_to_join() -> None:
 
 def test_broker_gets_the_given_properties_and_a_matching_heartbeat_interval() -> None:
     with running(broker_session_timeout_ms=400) as mock:
-        node = join_mock(mock, "broker", "4.4.0", 5, {"log_retention_ms": 1000, "auto_create_topics_enable": False})
+        node = join_mock(
+            mock,
+            "broker",
+            "4.4.0",
+            node_id=5,
+            server_properties={"log_retention_ms": 1000, "auto_create_topics_enable": False},
+        )
         properties = node.properties()
     assert properties["node.id"] == "5"
     assert properties["process.roles"] == "broker"
@@ -81,7 +87,12 @@ def test_addresses_and_directories_of_the_original_cluster_are_replaced(tmp_path
     }
     with running() as mock:
         node = JoiningNode(
-            "4.4.0", "broker", find_quorum(mock.bootstrap), 1, properties=original_properties, data_dirs=[tmp_path]
+            "4.4.0",
+            "broker",
+            find_quorum(mock.bootstrap),
+            node_id=1,
+            properties=original_properties,
+            data_dirs=[tmp_path],
         )
     properties = node.properties()
     assert properties["log.retention.ms"] == "1000"
@@ -94,7 +105,7 @@ def test_the_metadata_of_a_copy_are_not_used(tmp_path: Path) -> None:
     """N4: they name the controllers of the real cluster, where the copy would take the real broker's place."""
     copies = [tmp_path / "a", tmp_path / "b"]
     with running() as mock:
-        node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), 1, data_dirs=copies)
+        node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), node_id=1, data_dirs=copies)
         node.format()
         assert node.properties()["log.dirs"] == f"{copies[0]},{copies[1]}"
         assert Path(node.properties()["metadata.log.dir"]) not in copies
@@ -107,7 +118,7 @@ def test_the_metadata_of_a_copy_are_not_used(tmp_path: Path) -> None:
 def test_a_broker_can_not_have_the_id_of_a_voter() -> None:
     """N4: as in a rehearsal of a combined node whose id the mock has."""
     with running() as mock, pytest.raises(ValueError, match="--node-id 3000: a voter of the quorum has this id"):
-        join_mock(mock, "broker", "4.4.0", 3000, {})
+        join_mock(mock, "broker", "4.4.0", node_id=3000, server_properties={})
 
 
 def test_copied_node_takes_its_id_from_its_directory_and_loads_no_plugins(
@@ -116,7 +127,7 @@ def test_copied_node_takes_its_id_from_its_directory_and_loads_no_plugins(
     """N4: plugins and remote storage could reach the production systems."""
     nodes: list[JoiningNode] = []
     monkeypatch.setattr(command, "_run", nodes.append)
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties("cluster", 0))
+    write_meta_properties(tmp_path / "meta.properties", MetaProperties("cluster", node_id=0))
     config = tmp_path / "server.properties"
     config.write_text(
         "node.id=7\nauthorizer.class.name=A\nremote.log.storage.system.enable=true\nmetric.reporters=M\n"

@@ -42,7 +42,7 @@ def test_only_super_users_are_allowed_without_acls() -> None:
     authorizer = StandardAuthorizer(frozenset({"User:root"}))
     assert not authorizer(build_acls(), ALICE, AclOperation.ALTER, CLUSTER).allowed
     decision = authorizer(build_acls(), Requester("User:root", "1.2.3.4"), AclOperation.ALTER, CLUSTER)
-    assert decision == Decision(True, "a super user")
+    assert decision == Decision(allowed=True, reason="a super user")
 
 
 def test_super_user_is_not_denied() -> None:
@@ -125,7 +125,7 @@ def test_host_ranges_apply_from_4_4() -> None:
 def test_decision_names_the_deciding_acl() -> None:
     denial = build_acl(AclOperation.ALL, DENY, on=AclPattern(AclResourceType.TOPIC, "or", PatternType.PREFIXED))
     decision = StandardAuthorizer()(build_acls(denial), ALICE, AclOperation.READ, ORDERS)
-    assert decision == Decision(False, "DENY ALL on TOPIC PREFIXED or for User:alice from *")
+    assert decision == Decision(allowed=False, reason="DENY ALL on TOPIC PREFIXED or for User:alice from *")
 
 
 @pytest.mark.parametrize(

@@ -11,11 +11,14 @@ from mockcontroller.security.hosts import client_host, is_in_range, parse_range
     ("text", "inside", "outside"),
     [
         ("10.0.0.0/8", ["10.1.2.3", "10.0.0.0", "10.255.255.255"], ["11.0.0.1", "0:0:0:0:0:0:0:1", "?", ""]),
+        # Host bits and leading zeros are ignored.
         ("10.0.0.7/8", ["10.1.2.3"], []),
         ("010.0.0.0/08", ["10.1.2.3"], []),
+        # The widest and narrowest ranges. Not even the widest contains 0.0.0.0.
         ("0.0.0.0/0", ["1.2.3.4", "255.255.255.255"], ["0.0.0.0"]),
         ("10.0.0.0/31", ["10.0.0.0", "10.0.0.1"], ["10.0.0.2"]),
         ("10.0.0.1/32", ["10.0.0.1"], ["10.0.0.2"]),
+        # An IPv6 range ignores a host's zone, and contains no IPv4 host.
         (
             "fe80::/10",
             ["fe80:0:0:0:0:0:0:1", "fe80:0:0:0:0:0:0:1%eth0", "febf:0:0:0:0:0:0:1"],
@@ -23,6 +26,7 @@ from mockcontroller.security.hosts import client_host, is_in_range, parse_range
         ),
         ("::/0", ["0:0:0:0:0:0:0:0", "1:2:3:4:5:6:7:8"], ["1.2.3.4"]),
         ("::1/128", ["0:0:0:0:0:0:0:1"], ["0:0:0:0:0:0:0:2"]),
+        # Signed prefix lengths, brackets and numeric zones are accepted.
         ("fe80::/+010", ["fe80:0:0:0:0:0:0:1"], []),
         ("[2001:DB8::]/32", ["2001:db8:0:0:0:0:0:1"], []),
         ("fe80::1%1/64", ["fe80:0:0:0:0:0:0:2"], []),

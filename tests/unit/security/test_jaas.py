@@ -13,13 +13,17 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 @pytest.mark.parametrize(
     ("text", "options"),
     [
+        # Quotes protect delimiters. Escapes apply only within them.
         ('username="alice" password="a b;c=d"', {"username": "alice", "password": "a b;c=d"}),
         (r'password="a\"b\\c\x\n\101\0" ', {"password": 'a"b\\cx\nA\0'}),
         (r"password=a\nb", {"password": r"a\nb"}),
         ("password=1234", {"password": "1234"}),
+        # Comments. Even a single slash starts one, up to the end of the line.
         ("password=a/b\n user_a='x' user_b=\"y\"", {"password": "a", "user_a": "x", "user_b": "y"}),
         ("/* a=b */ a = c // d=e", {"a": "c"}),
+        # A quoted name, and an empty value.
         ('"a b"=c password=""', {"a b": "c", "password": ""}),
+        # The last value of a name wins.
         ("a=b a=c", {"a": "c"}),
         ("password=ключ€", {"password": "ключ€"}),
         ("", {}),

@@ -14,7 +14,7 @@ from tests.stores import STORES, use_key_store, use_trust_store
 
 CA = ssl.PEM_cert_to_DER_cert((STORES / "ca.pem").read_text())
 SUITE = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"
-OPTION = "-Djavax.net.ssl.trustStore"
+TRUST_STORE_OPTION = "-Djavax.net.ssl.trustStore"
 
 
 def list_warned_settings(settings):
@@ -37,7 +37,10 @@ def test_every_key_is_loaded_with_its_chain(store):
 
 def test_invalid_certificate_version_is_a_config_error(tmp_path):
     [identity] = load_identities(use_key_store("alice.p12"))
-    data = pkcs12.serialize_key_and_certificates(None, identity.key, identity.chain[0], None, NoEncryption())
+    data = pkcs12.serialize_key_and_certificates(
+        name=None, key=identity.key, cert=identity.chain[0], cas=None, encryption_algorithm=NoEncryption()
+    )
+    # The certificate's version field in DER. Its last byte is the version minus one.
     version_3 = bytes.fromhex("a003020102")
     version_9 = bytes.fromhex("a003020108")
     store = Pfx.load(data.replace(version_3, version_9))
@@ -115,10 +118,10 @@ def test_system_properties_lose_only_enclosing_quotes(options, value, monkeypatc
 @pytest.mark.parametrize(
     ("options", "warned"),
     [
-        (f"{OPTION}=trust.jks", []),
-        (f"{OPTION}=trust.p12 {OPTION}Password=changeit {OPTION}Type=jks", []),
-        (f"{OPTION}=trust.jks {OPTION}Type=other", ["javax.net.ssl.trustStoreType"]),
-        (f"{OPTION}=ca.pem", ["javax.net.ssl.trustStore"]),
+        (f"{TRUST_STORE_OPTION}=trust.jks", []),
+        (f"{TRUST_STORE_OPTION}=trust.p12 {TRUST_STORE_OPTION}Password=changeit {TRUST_STORE_OPTION}Type=jks", []),
+        (f"{TRUST_STORE_OPTION}=trust.jks {TRUST_STORE_OPTION}Type=other", ["javax.net.ssl.trustStoreType"]),
+        (f"{TRUST_STORE_OPTION}=ca.pem", ["javax.net.ssl.trustStore"]),
     ],
 )
 def test_trust_store_in_kafka_opts_replaces_the_system_cas(options, warned, monkeypatch):
@@ -130,20 +133,20 @@ def test_trust_store_in_kafka_opts_replaces_the_system_cas(options, warned, monk
 
 def test_settings_override_kafka_opts_and_its_key_store_is_ignored(monkeypatch):
     monkeypatch.chdir(STORES)
-    monkeypatch.setenv("KAFKA_OPTS", f"{OPTION}=other-ca.pem -Djavax.net.ssl.keyStore=alice.p12")
+    monkeypatch.setenv("KAFKA_OPTS", f"{TRUST_STORE_OPTION}=other-ca.pem -Djavax.net.ssl.keyStore=alice.p12")
     assert load_trusted(use_trust_store()).certificates == [CA]
     assert load_identities({}) == []
 
 
 def test_missing_trust_store_in_kafka_opts_leaves_the_system_cas(monkeypatch):
-    monkeypatch.setenv("KAFKA_OPTS", f"{OPTION}=missing.jks")
+    monkeypatch.setenv("KAFKA_OPTS", f"{TRUST_STORE_OPTION}=missing.jks")
     assert load_trusted({}) is None
     assert list_warned_settings({}) == ["javax.net.ssl.trustStore"]
 
 
 def test_incorrect_password_in_kafka_opts_is_named_but_not_shown(monkeypatch):
     monkeypatch.chdir(STORES)
-    monkeypatch.setenv("KAFKA_OPTS", f"{OPTION}=trust.p12 {OPTION}Password=secret")
+    monkeypatch.setenv("KAFKA_OPTS", f"{TRUST_STORE_OPTION}=trust.p12 {TRUST_STORE_OPTION}Password=secret")
     with pytest.raises(ConfigError, match=r"KAFKA_OPTS: trust\.p12 .* javax\.net\.ssl\.trustStorePassword") as error:
         load_trusted({})
     assert "secret" not in str(error.value)

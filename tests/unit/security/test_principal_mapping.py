@@ -31,9 +31,11 @@ SIX_PARTS = "^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$"
             ],
             r"CN=kafka-admin,OU=R\+D,O=Example\, Inc.,L=München,ST=Bayern,C=DE",
         ),
+        # Outer spaces and special characters are escaped.
         ([(CN, " lead"), (ORG, "trail ")], r"O=trail\ ,CN=\ lead"),
         ([(CN, "#hash"), (ORG, 'a"b\\c<d>e;f=g')], r"O=a\"b\\c\<d\>e\;f\=g,CN=\#hash"),
         ([(CN, "a#b?c/d*e:f\0g")], r"CN=a\#b?c/d*e:f\00g"),
+        # An attribute without a keyword is written as its OID, with its DER value in hex.
         ([(NameOID.EMAIL_ADDRESS, "a@b.c"), (CN, "mail")], "CN=mail,1.2.840.113549.1.9.1=#16056140622e63"),
         ([(NameOID.SERIAL_NUMBER, "42")], "2.5.4.5=#13023432"),
         ([(ObjectIdentifier("1.2.3.4"), "custom")], "1.2.3.4=#0c06637573746f6d"),
@@ -55,26 +57,34 @@ def test_attributes_of_one_part_are_joined_by_a_plus() -> None:
 @pytest.mark.parametrize(
     ("rules", "subject", "name"),
     [
+        # DEFAULT keeps the subject. Spaces and empty rules are ignored.
         ("DEFAULT", "CN=alice,OU=x", "CN=alice,OU=x"),
         (" DEFAULT ,", "CN=a", "CN=a"),
         (",DEFAULT", "CN=a", "CN=a"),
+        # The first matching rule applies. The suffixes L and U change the case.
         ("RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/", "CN=alice,OU=ServiceUsers,O=Org", "alice"),
         ("RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/, DEFAULT", "CN=alice,OU=x", "CN=alice,OU=x"),
         (f"RULE:{SIX_PARTS}/$1@$2/L, DEFAULT", "CN=Alice,OU=Admin,O=O,L=L,ST=S,C=C", "alice@admin"),
         (f"RULE:{SIX_PARTS}/$1@$2/L, RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/L", "cn=Bob,OU=x", "bob"),
         ("RULE:^CN=(.*)$/$1/U", "CN=alice", "ALICE"),
+        # A reference to a missing group stays literal.
         ("RULE:^CN=(.*)$/$2x/", "CN=alice", "$2x"),
+        # Escapes and commas within a rule.
         (r"RULE:^CN=(.*)$/a\/b$1/", "CN=alice", "a/balice"),
         (r"RULE:^CN=(.*)\/x$/$1/", "CN=a/x", "a"),
         (r"RULE:^CN=(.*)$/\$1/", "CN=a", "$1"),
         (r"RULE:CN=(.*)/$1\\/", "CN=A", "A\\"),
         ("RULE:^CN=(.*)$/a b,c/", "CN=a", "a b,c"),
         ("RULE:a,b/x/", "a,b", "x"),
+        # An empty replacement, and the whole match.
         ("RULE:^CN=(.*)$//", "CN=a", ""),
         ("RULE:^CN=(.*)$/$0/", "CN=a", "CN=a"),
+        # The empty match at the end is replaced too.
         ("RULE:a*/x/", "aaa", "xx"),
+        # A reference has two digits only if that group exists.
         ("RULE:(.*)/$12/", "ab", "ab22"),
         ("RULE:(.)(.)(.)(.)(.)(.)(.)(.)(.)(.)/$10$1/", "abcdefghij", "ja"),
+        # An empty rule between two others.
         ("RULE:CN=(.*)/$1/L,,DEFAULT", "CN=A", "a"),
     ],
 )

@@ -40,8 +40,9 @@ from mockcontroller.security.sasl_server import (
 
 SCHEMA_SET = SchemaSet.bundled()
 PASSWORD = "secret-of-alice-9b1e"
-ALICE = b"\0alice\0" + PASSWORD.encode()
-BOB = b"\0bob\0b"
+# A PLAIN token is the authorization id, the user and the password, separated by NUL (RFC 4616).
+ALICE_PLAIN_TOKEN = b"\0alice\0" + PASSWORD.encode()
+BOB_PLAIN_TOKEN = b"\0bob\0b"
 NOW = 1_700_000_000.0
 
 
@@ -57,28 +58,28 @@ def build_scram_factory(mechanism: str) -> Callable[[], ScramExchange]:
     return lambda: ScramExchange(mechanism, {"alice": keys}.get)
 
 
-def verify(token: str) -> Authenticated:
+def verify_bearer_token(token: str) -> Authenticated:
     if token != "good":
         raise InvalidCredentialsError("it is bad")
     return Authenticated("alice", NOW + 100)
 
 
-def build_server(*, session_ms: int = 0, before: Session | None = None) -> SaslServer:
-    """Build a server with all mechanisms. ``before`` is the current session of a client that re-authenticates."""
+def build_server(*, session_ms: int = 0, previous_session: Session | None = None) -> SaslServer:
+    """Build a server with all mechanisms. Only a client that re-authenticates has a previous session."""
     factories: dict[str, Callable[[], object]] = {
         "PLAIN": lambda: PlainExchange({"alice": PASSWORD, "bob": "b"}),
         "SCRAM-SHA-256": build_scram_factory("SCRAM-SHA-256"),
         "SCRAM-SHA-512": build_scram_factory("SCRAM-SHA-512"),
-        "OAUTHBEARER": lambda: BearerExchange(verify),
+        "OAUTHBEARER": lambda: BearerExchange(verify_bearer_token),
     }
     mechanisms = {name: Mechanism(factory, session_ms) for name, factory in factories.items()}  # type: ignore[arg-type]
-    return SaslServer(mechanisms, SCHEMA_SET, lambda: NOW, before=before)
+    return SaslServer(mechanisms, SCHEMA_SET, lambda: NOW, before=previous_session)
 
 
 def build_request(body: Message, version: int) -> Request:
-    key = body.schema().api_key
-    assert key is not None
-    header = RequestHeader(request_api_key=key, request_api_version=version, correlation_id=7)
+    api_key = body.schema().api_key
+    assert api_key is not None
+    header = RequestHeader(request_api_key=api_key, request_api_version=version, correlation_id=7)
     return Request(header, header_version=1, body=body)
 
 
@@ -91,10 +92,10 @@ def build_authenticate(data: bytes) -> Request:
 
 
 def begin_authentication(
-    mechanism: str = "PLAIN", version: int = 1, *, session_ms: int = 0, before: Session | None = None
+    mechanism: str = "PLAIN", version: int = 1, *, session_ms: int = 0, previous_session: Session | None = None
 ) -> SaslServer:
     """Return a server that has accepted the handshake for a mechanism."""
-    server = build_server(session_ms=session_ms, before=before)
+    server = build_server(session_ms=session_ms, previous_session=previous_session)
     response = server.answer(build_handshake(mechanism, version))
     assert response == SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
     return server
@@ -118,9 +119,9 @@ def test_only_one_api_versions_may_precede_the_handshake() -> None:
     server.check(ApiKey.API_VERSIONS)
     server.versions_told()
     server.check(ApiKey.SASL_HANDSHAKE)
-    for key in sorted(set(range(-1, 100)) - {ApiKey.SASL_HANDSHAKE}):
+    for api_key in sorted(set(range(-1, 100)) - {ApiKey.SASL_HANDSHAKE}):
         with pytest.raises(NotAuthenticatedError, match="before authenticating"):
-            server.check(key)
+            server.check(api_key)
 
 
 @pytest.mark.parametrize("body", [SaslHandshakeRequest(mechanism="PLAIN"), DescribeClusterRequest()])
@@ -142,7 +143,7 @@ def test_unknown_mechanism_gets_the_list_of_enabled_ones() -> None:
     assert len(response.mechanisms) == 4
 
 
-@pytest.mark.parametrize("data", [ALICE, b"alice" + ALICE])
+@pytest.mark.parametrize("data", [ALICE_PLAIN_TOKEN, b"alice" + ALICE_PLAIN_TOKEN])
 def test_plain_accepts_a_valid_password(data: bytes) -> None:
     server = begin_authentication()
     assert server.answer(build_authenticate(data)) == SaslAuthenticateResponse()
@@ -158,9 +159,9 @@ def test_plain_accepts_a_valid_password(data: bytes) -> None:
         (b"\0nobody\0x", "there is no user 'nobody'"),
         (b"\0\0x", "there is no user ''"),
         (b"\0\xff\0x", "there is no user '\ufffd'"),
-        (b"bob" + ALICE, "'alice' wants to act as another user"),
+        (b"bob" + ALICE_PLAIN_TOKEN, "'alice' wants to act as another user"),
         (b"alice\0x", "malformed"),
-        (ALICE + b"\0", "malformed"),
+        (ALICE_PLAIN_TOKEN + b"\0", "malformed"),
         (b"", "malformed"),
     ],
 )
@@ -177,7 +178,7 @@ def test_response_does_not_reveal_whether_a_user_exists() -> None:
 def test_version_0_exchanges_raw_tokens() -> None:
     server = begin_authentication(version=0)
     assert server.takes_token
-    assert server.answer_token(ALICE) == b""
+    assert server.answer_token(ALICE_PLAIN_TOKEN) == b""
     assert server.session == Session("User:alice", "PLAIN")
     with pytest.raises(AuthenticationFailedError, match="invalid password") as raised:
         begin_authentication(version=0).answer_token(b"\0alice\0x")
@@ -225,6 +226,7 @@ def test_second_scram_message_alone_proves_nothing() -> None:
         expect_rejection(server, data)
 
 
+# An OAUTHBEARER message is a GS2 header and key=value pairs, separated by the byte 1 (RFC 7628).
 @pytest.mark.parametrize("data", [b"n,,\1auth=Bearer good\1\1", b"n,a=alice,\1x=y\1auth=bearer good\1z=\1\1"])
 def test_token_limits_the_session(data: bytes) -> None:
     server = begin_authentication("OAUTHBEARER")
@@ -248,7 +250,7 @@ def test_bearer_rejects_impersonation_and_malformed_messages() -> None:
 
 def test_session_is_limited_by_the_listener() -> None:
     server = begin_authentication(session_ms=3000)
-    assert server.answer(build_authenticate(ALICE)) == SaslAuthenticateResponse(session_lifetime_ms=3000)
+    assert server.answer(build_authenticate(ALICE_PLAIN_TOKEN)) == SaslAuthenticateResponse(session_lifetime_ms=3000)
     server = begin_authentication("OAUTHBEARER", session_ms=3000)
     server.answer(build_authenticate(b"n,,\1auth=Bearer good\1\1"))
     assert server.session is not None
@@ -256,18 +258,20 @@ def test_session_is_limited_by_the_listener() -> None:
 
 
 def test_reauthentication_must_keep_the_principal_and_mechanism() -> None:
-    before = Session("User:alice", "PLAIN", seconds=3)
-    server = begin_authentication(session_ms=3000, before=before)
-    server.answer(build_authenticate(ALICE))
-    assert server.session == before
+    previous_session = Session("User:alice", "PLAIN", seconds=3)
+    server = begin_authentication(session_ms=3000, previous_session=previous_session)
+    server.answer(build_authenticate(ALICE_PLAIN_TOKEN))
+    assert server.session == previous_session
 
-    rejection = expect_rejection(begin_authentication(before=before), BOB)
+    rejection = expect_rejection(begin_authentication(previous_session=previous_session), BOB_PLAIN_TOKEN)
     assert "cannot change the principal: it was User:alice" in rejection.reason
 
     with pytest.raises(AuthenticationFailedError, match="with another mechanism") as raised:
-        begin_authentication("SCRAM-SHA-512", before=before).answer(build_authenticate(b"n,,n=alice,r=abc"))
+        begin_authentication("SCRAM-SHA-512", previous_session=previous_session).answer(
+            build_authenticate(b"n,,n=alice,r=abc")
+        )
     assert raised.value.answer is None
 
     with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as raised:
-        build_server(before=before).answer(build_handshake("GSSAPI"))
+        build_server(previous_session=previous_session).answer(build_handshake("GSSAPI"))
     assert raised.value.answer is None

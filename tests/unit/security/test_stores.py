@@ -25,6 +25,8 @@ from tests.certificates import PASSWORD, Certificates
 
 Settings = dict[str, str]
 
+JCEKS_MAGIC = b"\xce\xce\xce\xce"
+
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
@@ -57,7 +59,7 @@ def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> 
 def _encode_pem(leaf: trustme.LeafCert, password: str = "") -> tuple[str, str]:
     """Return the key, in the format that Kafka reads, and the certificate chain."""
     encryption = BestAvailableEncryption(password.encode()) if password else NoEncryption()
-    key = load_pem_private_key(leaf.private_key_pem.bytes(), None)
+    key = load_pem_private_key(leaf.private_key_pem.bytes(), password=None)
     text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption).decode()
     return text, "".join(pem.bytes().decode() for pem in leaf.cert_chain_pems)
 
@@ -204,18 +206,18 @@ def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, mo
 def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tmp_path: Path) -> None:
     """C8: neither a password nor a part of a key is in them."""
     key, chain = _encode_pem(certificates.authority.issue_cert("localhost"), PASSWORD)
-    broken = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
-    in_pkcs12 = Path(certificates.write_key_store("localhost")["ssl.keystore.location"]).read_bytes()
+    broken_pem = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
+    pkcs12_data = Path(certificates.write_key_store("localhost")["ssl.keystore.location"]).read_bytes()
     files = {
-        "old store.jks": b"\xce\xce\xce\xce\0\0",
+        "old store.jks": JCEKS_MAGIC + b"\0\0",
         "text": b"hello",
-        "good.p12": in_pkcs12,
-        "cut.p12": in_pkcs12[:99],
+        "good.p12": pkcs12_data,
+        "cut.p12": pkcs12_data[:99],
         "key.pem": key.encode(),
         "chain.pem": chain.encode(),
         "both.pem": (key + chain).encode(),
-        "no-base64.pem": broken.encode(),
-        "no-certificate.pem": broken.replace("AAA", "AAAA").encode(),
+        "no-base64.pem": broken_pem.encode(),
+        "no-certificate.pem": broken_pem.replace("AAA", "AAAA").encode(),
     }
     for name, data in files.items():
         (tmp_path / name).write_bytes(data)

@@ -7,6 +7,7 @@ import uuid
 from types import TracebackType
 from typing import Self
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
@@ -16,11 +17,16 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.messages.decommission import DecommissionControllerRequest
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.sets import SchemaSet
 
 TIMEOUT_S = 30.0
-_CONTROLLER_ENDPOINTS = 2
-_RANGES = {"metadata.version": (7, 33), "kraft.version": (0, 1), "group.version": (0, 1), "share.version": (0, 1)}
+_FEATURE_RANGES = {
+    "metadata.version": (7, 33),
+    "kraft.version": (0, 1),
+    "group.version": (0, 1),
+    "share.version": (0, 1),
+}
 
 
 class Client:
@@ -40,15 +46,15 @@ class Client:
 
     def ask(self, request: Message, version: int) -> Message:
         """Send a request, and return the body of its response."""
-        key = request.schema().api_key
-        assert key is not None
-        return self._codec.decode_response(self.frame(request, version), key, version).body
+        api_key = request.schema().api_key
+        assert api_key is not None
+        return self._codec.decode_response(self.frame(request, version), api_key, version).body
 
     def frame(self, request: Message, version: int) -> bytes:
         """Send a request, and return the raw frame of its response."""
         self._socket.sendall(self._codec.encode_request(request, version, correlation_id=1, client_id="test"))
-        size = self._receive(4)
-        return size + self._receive(int.from_bytes(size, "big"))
+        length_prefix = self._receive(LENGTH_BYTES)
+        return length_prefix + self._receive(int.from_bytes(length_prefix, "big"))
 
     def _receive(self, count: int) -> bytes:
         data = bytearray()
@@ -64,7 +70,7 @@ class Client:
         listener = Listener(name="CONTROLLER", host="there.example", port=port)
         features = [
             Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in _RANGES.items()
+            for name, (low, high) in _FEATURE_RANGES.items()
         ]
         request = ControllerRegistrationRequest(
             controller_id=node_id, incarnation_id=uuid.uuid4(), listeners=[listener], features=features
@@ -80,6 +86,6 @@ class Client:
 
     def list_controller_ports(self) -> dict[int, int]:
         """Return the port of each registered controller, by id."""
-        response = self.ask(DescribeClusterRequest(endpoint_type=_CONTROLLER_ENDPOINTS), version=1)
+        response = self.ask(DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=1)
         assert isinstance(response, DescribeClusterResponse)
         return {node.broker_id: node.port for node in response.brokers}

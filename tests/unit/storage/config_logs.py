@@ -10,6 +10,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
@@ -47,15 +48,16 @@ def exchange(mock: MockController, frame: bytes) -> bytes:
     host, _, port = mock.bootstrap.rpartition(":")
     with socket.create_connection((host, int(port)), timeout=10) as client, client.makefile("rb") as stream:
         client.sendall(frame)
-        length = stream.read(4)
+        length = stream.read(LENGTH_BYTES)
         return length + stream.read(int.from_bytes(length, "big"))
 
 
 def send_request(mock: MockController, body: Message, version: int) -> Any:
+    """Send a request with the static-configs schemas, and return the body of its response."""
     frame = STATIC_CONFIGS_CODEC.encode_request(body, version, correlation_id=1, client_id="broker")
-    key = body.schema().api_key
-    assert key is not None
-    return STATIC_CONFIGS_CODEC.decode_response(exchange(mock, frame), key, version).body
+    api_key = body.schema().api_key
+    assert api_key is not None
+    return STATIC_CONFIGS_CODEC.decode_response(exchange(mock, frame), api_key, version).body
 
 
 def alter(mock: MockController, resource_type: int, name: str, *changes: Change) -> int:

@@ -29,6 +29,8 @@ from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 NOW_MS = 1_790_000_000_000
 PARTITION = "__cluster_metadata-0"
+LEVEL_3_3 = 7
+LEVEL_4_0 = 25
 LOG_EPOCH = 3
 QUORUM_STATE_EPOCH = 5
 END_OFFSET = 9
@@ -40,10 +42,17 @@ def build_directory_id(node_id: int) -> uuid.UUID:
 
 
 def build_registration(
-    node_id: int, *, marked: bool = False, host: str = "there.example", listener: str = "CONTROLLER", highest: int = 25
+    node_id: int,
+    *,
+    marked: bool = False,
+    host: str = "there.example",
+    listener: str = "CONTROLLER",
+    max_level: int = LEVEL_4_0,
 ) -> RegisterControllerRecord:
-    """Build a registration that supports metadata.version up to ``highest``. ``marked`` decommissions it."""
-    features = [ControllerFeature(name="metadata.version", min_supported_version=7, max_supported_version=highest)]
+    """Build a registration that supports metadata.version up to ``max_level``. ``marked`` decommissions it."""
+    features = [
+        ControllerFeature(name="metadata.version", min_supported_version=LEVEL_3_3, max_supported_version=max_level)
+    ]
     if marked:
         features.append(ControllerFeature(name=DECOMMISSION_MARKER, min_supported_version=1, max_supported_version=1))
     return RegisterControllerRecord(
@@ -73,7 +82,7 @@ def build_voters(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersReco
     )
 
 
-def build_feature(name: str = "metadata.version", level: int = 25) -> FeatureLevelRecord:
+def build_feature(name: str = "metadata.version", level: int = LEVEL_4_0) -> FeatureLevelRecord:
     return FeatureLevelRecord(name=name, feature_level=level)
 
 
@@ -94,18 +103,17 @@ def write_cluster_directory(
     *,
     voters: Sequence[int] = (1, 2, 3),
     dynamic: bool = True,
-    level: int = 25,
+    level: int = LEVEL_4_0,
     node_id: int = 1,
     leader_id: int = 2,
-    more: Sequence[Message] = (),
+    extra_records: Sequence[Message] = (),
     listener: str = "CONTROLLER",
-    meta: bool = True,
-    state: bool = True,
+    with_meta_properties: bool = True,
+    with_quorum_state: bool = True,
 ) -> Path:
     """Write a controller's log directory, and return ``root``.
 
-    The log registers the voters, the stale controller 9990 and the decommissioned 9991, and ends with the records in
-    ``more``. ``meta`` and ``state`` select whether meta.properties and quorum-state are written.
+    The log registers the voters, the stale controller 9990 and the decommissioned 9991. ``extra_records`` follow.
     """
     partition = root / PARTITION
     with LogWriter(partition) as log:
@@ -118,13 +126,13 @@ def write_cluster_directory(
         write_batch(
             log, build_registration(9990, listener=listener), build_registration(9991, marked=True, listener=listener)
         )
-        if more:
-            write_batch(log, *more)
-    if meta:
+        if extra_records:
+            write_batch(log, *extra_records)
+    if with_meta_properties:
         write_meta_properties(
             root / "meta.properties", MetaProperties(CLUSTER_ID, node_id, build_directory_id(node_id))
         )
-    if state:
+    if with_quorum_state:
         quorum_state = QuorumStateData(leader_id=leader_id, leader_epoch=QUORUM_STATE_EPOCH, voted_id=-1)
         if not dynamic:
             quorum_state.current_voters = [StateVoter(voter_id=voter_id) for voter_id in voters]

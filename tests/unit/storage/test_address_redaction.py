@@ -54,7 +54,7 @@ def collect_responses(port: int) -> bytes:
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: bool) -> None:
     """The mock's own address replaces them, also after a restart and with several nodes."""
-    root = write_cluster_directory(tmp_path / "source", dynamic=dynamic, more=[BROKER])
+    root = write_cluster_directory(tmp_path / "source", dynamic=dynamic, extra_records=[BROKER])
     copy = tmp_path / "copy"
     starts: list[dict[str, Any]] = [{"from_": root}, {"from_": root, "data_dir": copy}, {"data_dir": copy}]
     for options in starts:

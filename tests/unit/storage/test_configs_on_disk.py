@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import json
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -103,19 +102,19 @@ def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Pat
 def audit_and_fix(mock: MockController) -> None:
     """Check that the audit lists every violation, then fix them and upgrade."""
     for dry_run in (True, False):
-        code, text = upgrade(mock, 31, dry_run=dry_run)
+        code, message = upgrade(mock, level=31, dry_run=dry_run)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
-        assert [violation for violation in VIOLATIONS if violation not in text] == []
-        assert CANARY not in text
+        assert [violation for violation in VIOLATIONS if violation not in message] == []
+        assert CANARY not in message
 
     # Fix the dynamic configs. The static one blocks until its broker is unregistered.
     assert alter(mock, TOPIC, "t", ("retention.ms", None, DELETE)) == ErrorCode.NONE
     assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NONE
-    code, text = upgrade(mock, 31)
+    code, message = upgrade(mock, level=31)
     assert code == ErrorCode.INVALID_UPDATE_VERSION
-    assert [violation in text for violation in VIOLATIONS] == [True, False, False]
+    assert [violation in message for violation in VIOLATIONS] == [True, False, False]
     assert send_request(mock, UnregisterBrokerRequest(broker_id=1), version=0).error_code == ErrorCode.NONE
-    assert upgrade(mock, 31) == (ErrorCode.NONE, "")
+    assert upgrade(mock, level=31) == (ErrorCode.NONE, "")
 
 
 @pytest.mark.parametrize("snapshot", [False, True])
@@ -156,12 +155,12 @@ def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool
 
 
 def assert_only_leader_validates(leader: MockController, follower: MockController) -> None:
-    code, _ = upgrade(follower, 30)
+    code, _ = upgrade(follower, level=30)
     assert code == ErrorCode.NOT_CONTROLLER
     assert alter(follower, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NOT_CONTROLLER
     assert alter(leader, BROKER, "", ("num.io.threads", "abc", SET)) == ErrorCode.INVALID_CONFIG
-    _, text = upgrade(leader, 31, dry_run=True)
-    assert all(violation in text for violation in VIOLATIONS)
+    _, message = upgrade(leader, level=31, dry_run=True)
+    assert all(violation in message for violation in VIOLATIONS)
 
 
 @pytest.mark.parametrize("copied", [False, True])
@@ -211,10 +210,9 @@ def _load_recorded_registrations() -> list[bytes]:
 
 @pytest.mark.parametrize("static_configs", [False, True])
 def test_c1_recorded_registration_of_a_real_broker_is_accepted(static_configs: bool) -> None:
-    decode: Callable[..., object] = SchemaSet.bundled().decode_response
     frames = _load_recorded_registrations()
     assert frames
     cluster_id = SchemaSet.bundled().decode_request(frames[0]).body.cluster_id  # type: ignore[attr-defined]
     with running(static_configs=static_configs, cluster_id=cluster_id) as mock:
-        response = decode(exchange(mock, frames[0]), ApiKey.BROKER_REGISTRATION, 4)
+        response = SchemaSet.bundled().decode_response(exchange(mock, frames[0]), ApiKey.BROKER_REGISTRATION, version=4)
         assert response.body.error_code == ErrorCode.NONE  # type: ignore[attr-defined]

@@ -29,11 +29,11 @@ from mockcontroller.storage.replay import Conflict, LoadResult
 from mockcontroller.storage.unknown_records import UnknownRecords
 from tests.unit.storage.samples import NOW_MS, PARTITION, build_directory_id, build_feature, write_batch
 
-LEVEL = 21
+LEVEL_3_9 = 21
 ARCHIVES = Path(__file__).parents[2] / "golden" / "clusters"
 ID, OTHER_ID, THIRD_ID = (uuid.UUID(int=number, version=4) for number in (1, 2, 3))
-DISK = build_directory_id(5)
-MIGRATING = uuid.UUID(int=0)
+DIRECTORY_ID = build_directory_id(5)
+MIGRATING_DIRECTORY = uuid.UUID(int=0)
 BEGIN = BeginTransactionRecord()
 END = EndTransactionRecord()
 ABORT = AbortTransactionRecord()
@@ -48,7 +48,7 @@ def add_topic(name: str, topic_id: uuid.UUID) -> Message:
 
 
 def add_partition(topic_id: uuid.UUID = ID, **fields: Any) -> Message:
-    defaults = {"partition_id": 0, "replicas": [5], "isr": [5], "leader": 5, "directories": [DISK]}
+    defaults = {"partition_id": 0, "replicas": [5], "isr": [5], "leader": 5, "directories": [DIRECTORY_ID]}
     return messages.PartitionRecord(topic_id=topic_id, **(defaults | fields))
 
 
@@ -77,8 +77,8 @@ def allocate_ids(next_id: int, broker_id: int = 5) -> Message:
     return messages.ProducerIdsRecord(broker_id=broker_id, broker_epoch=7, next_producer_id=next_id)
 
 
-START = [
-    build_feature(level=LEVEL),
+INITIAL_RECORDS = [
+    build_feature(level=LEVEL_3_9),
     messages.RegisterBrokerRecord(broker_id=5, broker_epoch=7),
     add_topic("t", ID),
     add_partition(),
@@ -101,7 +101,7 @@ FATAL = [
     ([messages.RemoveTopicRecord(topic_id=OTHER_ID)], "it removes the topic with id"),
     ([messages.RemoveTopicRecord(topic_id=ID), add_partition()], "it sets partition 0 of the topic with id"),
     ([add_partition(replicas=[5, 6])], "invalid number of directories"),
-    ([add_partition(replicas=[5, 6], directories=[MIGRATING])], "invalid number of directories"),
+    ([add_partition(replicas=[5, 6], directories=[MIGRATING_DIRECTORY])], "invalid number of directories"),
     ([add_partition(leader_recovery_state=7)], "invalid leader recovery state 7"),
     ([change_partition(OTHER_ID, leader=-1)], "it sets partition 0 of the topic with id"),
     ([change_partition(index=3, leader=-1)], "it changes partition 3 of topic 't', which has no such partition"),
@@ -119,21 +119,29 @@ FATAL = [
 ]
 
 TOLERATED = [
+    # A valid change of a broker, and a new registration with a lower epoch.
     [change_broker(fenced=-1, in_controlled_shutdown=1)],
     [messages.RegisterBrokerRecord(broker_id=5, broker_epoch=3)],
+    # A reused topic id, and the reused name of a removed topic.
     [add_topic("u", ID)],
     [messages.RemoveTopicRecord(topic_id=ID), add_topic("t", OTHER_ID), add_partition(OTHER_ID)],
+    # A repeated partition, a gap in the indexes, and an unregistered replica.
     [add_partition(), add_partition(partition_id=5, replicas=[9], isr=[9], leader=9)],
+    # Without assigned directories, their number need not match that of the replicas.
     [add_partition(directories=[]), change_partition(replicas=[5, 6])],
-    [add_partition(directories=[MIGRATING]), change_partition(replicas=[5, 6])],
+    [add_partition(directories=[MIGRATING_DIRECTORY]), change_partition(replicas=[5, 6])],
     [change_partition(replicas=[5, 6], directories=[])],
+    # A recovering leader, and ClearElr for all topics.
     [change_partition(leader_recovery_state=1)],
     [messages.ClearElrRecord(topic_name="")],
+    # Duplicate ACLs.
     [add_acl(ID)],
     [add_acl(OTHER_ID), remove_acl(ID), add_acl(THIRD_ID), remove_acl(OTHER_ID)],
+    # References to an unknown broker, token and topic.
     [allocate_ids(2000, broker_id=9)],
     [messages.RemoveDelegationTokenRecord(token_id="x")],
     [messages.ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="u", name="retention.ms", value="1")],
+    # An aborted transaction has no effect, and the last one may stay open.
     [BEGIN, allocate_ids(2000), ABORT, allocate_ids(2000)],
     [BEGIN, END, BEGIN, add_topic("u", OTHER_ID)],
 ]
@@ -142,7 +150,7 @@ TOLERATED = [
 def load_log(root: Path, records: Sequence[Message]) -> LoadResult:
     with LogWriter(root / PARTITION) as log:
         for record in records:
-            write_batch(log, record, version=record_version(record, LEVEL))
+            write_batch(log, record, version=record_version(record, LEVEL_3_9))
     return load(MetadataDirectory.find(root))
 
 
@@ -150,49 +158,49 @@ def load_snapshot(root: Path, records: Sequence[Message]) -> LoadResult:
     (root / PARTITION).mkdir(exist_ok=True)
     with SnapshotWriter(root / PARTITION, end_offset=len(records), epoch=3, timestamp=NOW_MS) as snapshot:
         for record in records:
-            snapshot.append(record, record_version(record, LEVEL))
+            snapshot.append(record, record_version(record, LEVEL_3_9))
     return load(MetadataDirectory.find(root))
 
 
 @pytest.mark.parametrize(("records", "reason"), FATAL)
 def test_record_that_stops_kafka_is_a_conflict(tmp_path: Path, records: list[Message], reason: str) -> None:
-    loaded = load_log(tmp_path, START + records)
-    (conflict,) = loaded.conflicts
-    assert conflict.offset == len(START + records) - 1
+    load_result = load_log(tmp_path, INITIAL_RECORDS + records)
+    (conflict,) = load_result.conflicts
+    assert conflict.offset == len(INITIAL_RECORDS + records) - 1
     assert conflict.in_snapshot is False
     assert reason in conflict.reason
 
 
 @pytest.mark.parametrize("records", TOLERATED)
 def test_record_that_kafka_tolerates_is_not_a_conflict(tmp_path: Path, records: list[Message]) -> None:
-    assert load_log(tmp_path, START + records).conflicts == ()
+    assert load_log(tmp_path, INITIAL_RECORDS + records).conflicts == ()
 
 
 def test_abort_does_not_undo_a_conflict(tmp_path: Path) -> None:
-    loaded = load_log(tmp_path, [*START, BEGIN, change_broker(epoch=8), ABORT])
-    assert [conflict.offset for conflict in loaded.conflicts] == [len(START) + 1]
+    load_result = load_log(tmp_path, [*INITIAL_RECORDS, BEGIN, change_broker(epoch=8), ABORT])
+    assert [conflict.offset for conflict in load_result.conflicts] == [len(INITIAL_RECORDS) + 1]
 
 
 def test_only_the_first_ten_conflicts_are_kept(tmp_path: Path) -> None:
-    loaded = load_log(tmp_path, [change_broker()] * 12)
-    assert [conflict.offset for conflict in loaded.conflicts] == list(range(10))
-    assert loaded.end_offset == 12
+    load_result = load_log(tmp_path, [change_broker()] * 12)
+    assert [conflict.offset for conflict in load_result.conflicts] == list(range(10))
+    assert load_result.end_offset == 12
 
 
 def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
-    loaded = load_snapshot(tmp_path, [add_topic("t", ID), BEGIN, add_topic("t", OTHER_ID), END])
+    load_result = load_snapshot(tmp_path, [add_topic("t", ID), BEGIN, add_topic("t", OTHER_ID), END])
     marker = "it is a transaction marker, which a snapshot may not contain"
-    assert loaded.conflicts == (
-        Conflict(2, marker, in_snapshot=True),
-        Conflict(3, "it creates topic 't', which already exists", in_snapshot=True),
-        Conflict(4, marker, in_snapshot=True),
+    assert load_result.conflicts == (
+        Conflict(offset=2, reason=marker, in_snapshot=True),
+        Conflict(offset=3, reason="it creates topic 't', which already exists", in_snapshot=True),
+        Conflict(offset=4, reason=marker, in_snapshot=True),
     )
 
 
 @pytest.mark.parametrize(
     ("records", "level"),
     [
-        ([build_feature("group.version", 1)], 0),
+        ([build_feature("group.version", level=1)], 0),
         ([build_feature(level=19), build_feature(level=20), build_feature(level=19)], 20),
         ([build_feature(level=19), BEGIN, build_feature(level=20), ABORT], 20),
     ],
@@ -210,19 +218,19 @@ def test_only_the_damaged_real_directory_has_a_conflict(tmp_path: Path) -> None:
     for path in ARCHIVES.glob("*.tar.xz"):
         with tarfile.open(path) as archive:
             archive.extractall(tmp_path, filter="data")
-    loads = {
+    results_by_name = {
         path.parent.name: load(MetadataDirectory.find(path), unknown=UnknownRecords())
         for path in tmp_path.rglob(PARTITION)
     }
     reason = "it changes broker 1 with epoch 44, but its registration has epoch 37"
-    assert loads.pop("wrong-epoch").conflicts == (Conflict(282, reason, in_snapshot=False),)
-    assert [name for name, loaded in loads.items() if loaded.conflicts] == []
-    assert loads["downgraded"].highest_level == 20
+    assert results_by_name.pop("wrong-epoch").conflicts == (Conflict(offset=282, reason=reason, in_snapshot=False),)
+    assert [name for name, load_result in results_by_name.items() if load_result.conflicts] == []
+    assert results_by_name["downgraded"].highest_level == 20
 
 
 def test_live_read_finds_no_conflict_in_a_mocks_log() -> None:
-    with running(metadata_version=LEVEL, broker_listen="127.0.0.1:0", topic="t") as mock:
-        loaded = read_cluster(mock.bootstrap).loaded
-    assert loaded.image.topics.find("t") is not None
-    assert loaded.conflicts == ()
-    assert loaded.highest_level == LEVEL
+    with running(metadata_version=LEVEL_3_9, broker_listen="127.0.0.1:0", topic="t") as mock:
+        load_result = read_cluster(mock.bootstrap).loaded
+    assert load_result.image.topics.find("t") is not None
+    assert load_result.conflicts == ()
+    assert load_result.highest_level == LEVEL_3_9

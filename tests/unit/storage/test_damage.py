@@ -78,30 +78,31 @@ def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path:
 
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_log_without_meta_properties_is_rejected(tmp_path: Path, dynamic: bool) -> None:
-    root = write_cluster_directory(tmp_path, dynamic=dynamic, meta=False)
+    root = write_cluster_directory(tmp_path, dynamic=dynamic, with_meta_properties=False)
     assert get_start_error(root).startswith(f"{root / 'meta.properties'}: is missing, so the log's owner is unknown")
     assert not (root / ".lock").exists()
 
 
 def test_voter_without_a_directory_id_is_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path)
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1))
+    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1))
     assert "has no directory.id, but the voter 1 in the log has " in get_start_error(root)
 
 
 def damage(data: bytes, rng: random.Random) -> bytes:
     """Return the content of a file with one random kind of damage."""
     position = rng.randrange(len(data) + 1)
-    match rng.randrange(6):
-        case 0:
+    match rng.choice(["truncate", "replace byte", "zero", "insert digits", "insert syntax", "duplicate"]):
+        case "truncate":
             return data[:position]
-        case 1:
+        case "replace byte":
             return data[:position] + rng.randbytes(1) + data[position + 1 :]
-        case 2:
+        case "zero":
             return bytes(len(data))
-        case 3:
+        case "insert digits":
             return data[:position] + b"9" * 5000 + data[position:]
-        case 4:
+        case "insert syntax":
+            # Invalid escapes and UTF-8, delimiters, and deep nesting, for the parsers of properties and JSON.
             insertion = rng.choice([b"\\uD800", b"\\u", b"\xff", b"\n", b'"', b"-", b"[" * 5000])
             return data[:position] + insertion + data[position:]
         case _:

@@ -45,6 +45,7 @@ from tests.unit.storage.samples import (
 
 SELF = 3000
 STALE = 9990
+RECORD_VERSION = 0
 
 
 def list_record_names(mock: MockController) -> list[str]:
@@ -107,14 +108,16 @@ def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) 
     directory = MetadataDirectory.find(tmp_path)
     image = load(directory).image
     record = image.registrations[3001].record()
-    name = "__decommissioned_controller"
-    record.features.append(ControllerFeature(name=name, min_supported_version=1, max_supported_version=1))
+    marker_name = "__decommissioned_controller"
+    record.features.append(ControllerFeature(name=marker_name, min_supported_version=1, max_supported_version=1))
     with LogWriter(directory.partition) as log:
-        log.append(metadata_batch([(record, 0)], base_offset=0, leader_epoch=0, timestamp=1), 1)
+        log.append(
+            metadata_batch([(record, RECORD_VERSION)], base_offset=0, leader_epoch=0, timestamp=1), leader_epoch=1
+        )
     assert not load(directory).image.registrations.counts_for_upgrades(3001)
 
     with running(data_dir=tmp_path, release="4.2") as restarted:
-        assert name not in [feature.name for feature in restarted.registrations[3001].features]
+        assert marker_name not in [feature.name for feature in restarted.registrations[3001].features]
 
 
 @pytest.mark.parametrize("copied", [False, True])
@@ -192,30 +195,30 @@ def test_seeded_voters_have_directories_of_their_own(tmp_path: Path) -> None:
 
 
 def test_u1_response_is_sent_only_after_its_record_is_synced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    synced: list[int] = []
+    synced_sizes: list[int] = []
     real_fsync = os.fsync
 
     def sync(handle: int) -> None:
         real_fsync(handle)
-        synced.append(os.fstat(handle).st_size)
+        synced_sizes.append(os.fstat(handle).st_size)
 
     monkeypatch.setattr(os, "fsync", sync)
     with running(data_dir=tmp_path) as mock, Client(mock.port) as client:
-        for number in range(20):
-            assert client.register(100 + number, port=1) == ErrorCode.NONE
-            assert (tmp_path / PARTITION / "00000000000000000000.log").stat().st_size in synced
-            assert 100 + number in load(MetadataDirectory.of(tmp_path)).image.registrations
+        for index in range(20):
+            assert client.register(100 + index, port=1) == ErrorCode.NONE
+            assert (tmp_path / PARTITION / "00000000000000000000.log").stat().st_size in synced_sizes
+            assert 100 + index in load(MetadataDirectory.of(tmp_path)).image.registrations
 
 
 def test_node_recovers_from_a_temporary_disk_failure(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Failed writes leave no trace, acknowledged ones survive, and the failure is logged once without a traceback."""
-    full = False
+    is_disk_full = False
     real_write = os.write
 
     def write(handle: int, data: memoryview) -> int:
-        if full:
+        if is_disk_full:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
         return real_write(handle, data)
 
@@ -223,13 +226,13 @@ def test_node_recovers_from_a_temporary_disk_failure(
     with caplog.at_level(logging.INFO), running(data_dir=tmp_path) as mock, Client(mock.port) as client:
         assert client.register(1, port=7) == ErrorCode.NONE
 
-        full = True
+        is_disk_full = True
         assert client.register(2, port=7) == ErrorCode.NOT_CONTROLLER
         assert client.register(3, port=7) == ErrorCode.NOT_CONTROLLER
         assert 1 in client.list_controller_ports()
 
-        full = False
-        assert register_when_active(client, 4) == ErrorCode.NONE
+        is_disk_full = False
+        assert register_when_active(client, controller_id=4) == ErrorCode.NONE
         assert set(client.list_controller_ports()) == {SELF, 1, 4}
 
     errors = [record for record in caplog.records if record.levelno >= logging.ERROR]
@@ -248,7 +251,7 @@ def test_injected_commit_failure_leaves_nothing_on_the_disk(tmp_path: Path) -> N
         mock.fail_commits()
         assert client.register(1, port=7) == ErrorCode.NOT_CONTROLLER
         # Writes fail until the new epoch is on the disk too.
-        assert register_when_active(client, 2) == ErrorCode.NONE
+        assert register_when_active(client, controller_id=2) == ErrorCode.NONE
     with running(data_dir=tmp_path) as restarted:
         assert set(restarted.registrations) == {SELF, 2}
 
@@ -301,7 +304,7 @@ def test_d19_patched_and_unpatched_write_equal_snapshots(tmp_path: Path) -> None
         contents[behaviour] = [message for message in messages if not _is_node_specific(message)]
 
     assert contents["patched"] == contents["vanilla"]
-    assert any(_is_registration_of(message, 9991) for message in contents["patched"])
+    assert any(_is_registration_of(message, controller_id=9991) for message in contents["patched"])
 
 
 def _is_registration_of(message: Message | None, controller_id: int) -> bool:
@@ -310,7 +313,7 @@ def _is_registration_of(message: Message | None, controller_id: int) -> bool:
 
 def _is_node_specific(message: Message | None) -> bool:
     # The VotersRecord has the port on which the node listens.
-    return isinstance(message, VotersRecord) or _is_registration_of(message, 1)
+    return isinstance(message, VotersRecord) or _is_registration_of(message, controller_id=1)
 
 
 def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
@@ -322,9 +325,9 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     }
     partition = tmp_path / PARTITION
     with running(data_dir=tmp_path, **options) as mock, Client(mock.port) as client:  # type: ignore[arg-type]
-        for number in range(150):
-            assert client.register(100 + number % 10, port=1 + number) == ErrorCode.NONE
-        listed = client.list_controller_ports()
+        for index in range(150):
+            assert client.register(100 + index % 10, port=1 + index) == ErrorCode.NONE
+        ports = client.list_controller_ports()
 
     snapshot_paths = snapshots(partition)
     oldest = snapshot_id(snapshot_paths[0])
@@ -336,9 +339,9 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     assert not list(partition.glob("*.part"))
 
     with running(data_dir=tmp_path) as restarted, Client(restarted.port) as client:
-        listed_again = client.list_controller_ports()
-        del listed[SELF], listed_again[SELF]
-        assert listed_again == listed
+        ports_after_restart = client.list_controller_ports()
+        del ports[SELF], ports_after_restart[SELF]
+        assert ports_after_restart == ports
 
 
 def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Path) -> None:
@@ -376,7 +379,7 @@ def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
 
 def test_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
     """As in Kafka, the next leader's first record aborts it."""
-    root = write_cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
+    root = write_cluster_directory(tmp_path, extra_records=[BeginTransactionRecord(name="t"), build_registration(7)])
     for preceding_record in ("AbortTransactionRecord", "VotersRecord"):
         with running(data_dir=root) as mock:
             assert 7 not in mock.registrations

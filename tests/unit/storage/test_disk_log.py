@@ -28,8 +28,10 @@ from mockcontroller.storage.recovery import align
 NOW_MS = 1_800_000_000_000
 
 
-def build_batch(number: int) -> PendingBatch:
-    return PendingBatch.data(RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number)))
+def build_batch(controller_id: int) -> PendingBatch:
+    return PendingBatch.data(
+        RegisterControllerRecord(controller_id=controller_id, incarnation_id=uuid.UUID(int=controller_id))
+    )
 
 
 def open_log(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) -> DiskLog:
@@ -118,7 +120,10 @@ def test_quorum_state_and_epochs_are_written_with_each_epochs_first_flush(tmp_pa
     assert state.leader_id == 3001
     assert state.leader_epoch == 7
     assert version == 1
-    assert read_leader_epochs(state_file.with_name("leader-epoch-checkpoint")) == [EpochStart(4, 0), EpochStart(7, 2)]
+    assert read_leader_epochs(state_file.with_name("leader-epoch-checkpoint")) == [
+        EpochStart(epoch=4, offset=0),
+        EpochStart(epoch=7, offset=2),
+    ]
     assert [log.epoch_at(offset) for offset in range(4)] == [4, 4, 7, 7]
 
 
@@ -139,7 +144,10 @@ def test_flush_truncates_before_it_appends(tmp_path: Path) -> None:
     log.flush()
     reopened = open_log(tmp_path)
     assert [batch.epoch for batch in reopened] == [1, 1, 1, 2, 2]
-    assert read_leader_epochs(log.partition / "leader-epoch-checkpoint") == [EpochStart(1, 0), EpochStart(2, 3)]
+    assert read_leader_epochs(log.partition / "leader-epoch-checkpoint") == [
+        EpochStart(epoch=1, offset=0),
+        EpochStart(epoch=2, offset=3),
+    ]
 
 
 def test_memory_holds_only_recent_batches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -147,9 +155,9 @@ def test_memory_holds_only_recent_batches(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 8)
     log = open_log(tmp_path, segment_bytes=1000)
     batches = []
-    for number in range(100):
-        batches += append(log, build_batch(number))
-        if number % 3 == 0:
+    for controller_id in range(100):
+        batches += append(log, build_batch(controller_id))
+        if controller_id % 3 == 0:
             log.flush()
     assert len(log) < 20
     assert list(log) == batches
@@ -176,11 +184,11 @@ def test_unflushed_batches_are_never_evicted(tmp_path: Path, monkeypatch: pytest
 class FailingDisk:
     """Allows a number of bytes and syncs, and then fails each call until it is repaired."""
 
-    bytes: float = float("inf")
-    syncs: float = float("inf")
+    free_bytes: float = float("inf")
+    remaining_syncs: float = float("inf")
     code: int = errno.ENOSPC
-    write: Callable[[int, memoryview], int] = field(default=os.write)
-    sync: Callable[[int], None] = field(default=os.fsync)
+    real_write: Callable[[int, memoryview], int] = field(default=os.write)
+    real_fsync: Callable[[int], None] = field(default=os.fsync)
 
     def install(self, monkeypatch: pytest.MonkeyPatch) -> FailingDisk:
         monkeypatch.setattr(os, "write", self._write)
@@ -188,21 +196,21 @@ class FailingDisk:
         return self
 
     def _write(self, handle: int, data: memoryview) -> int:
-        if self.bytes <= 0:
+        if self.free_bytes <= 0:
             raise OSError(self.code, os.strerror(self.code))
-        part = data[: int(min(len(data), self.bytes))]
-        self.bytes -= len(part)
-        return self.write(handle, part)
+        part = data[: int(min(len(data), self.free_bytes))]
+        self.free_bytes -= len(part)
+        return self.real_write(handle, part)
 
     def _sync(self, handle: int) -> None:
-        if self.syncs <= 0:
+        if self.remaining_syncs <= 0:
             raise OSError(self.code, os.strerror(self.code))
-        self.syncs -= 1
-        self.sync(handle)
+        self.remaining_syncs -= 1
+        self.real_fsync(handle)
 
     def repair(self) -> None:
-        self.bytes = float("inf")
-        self.syncs = float("inf")
+        self.free_bytes = float("inf")
+        self.remaining_syncs = float("inf")
 
 
 @pytest.mark.parametrize("free_bytes", [0, 1, 40, 100, 150])
@@ -214,12 +222,12 @@ def test_flush_succeeds_once_a_full_disk_has_space_again(
     append(log, build_batch(1))
     log.flush()
 
-    disk = FailingDisk(bytes=free_bytes).install(monkeypatch)
+    disk = FailingDisk(free_bytes=free_bytes).install(monkeypatch)
     batches = append(log, build_batch(2), build_batch(3))
     for _ in range(3):
         with pytest.raises(OSError, match="No space left"):
             log.flush()
-        disk.bytes = min(free_bytes, 1)
+        disk.free_bytes = min(free_bytes, 1)
     assert log.durable_end == 1
 
     disk.repair()
@@ -236,7 +244,7 @@ def test_sync_that_fails_makes_nothing_durable(tmp_path: Path, monkeypatch: pyte
     log.flush()
     size = log.path.stat().st_size
 
-    disk = FailingDisk(syncs=0, code=errno.EIO).install(monkeypatch)
+    disk = FailingDisk(remaining_syncs=0, code=errno.EIO).install(monkeypatch)
     append(log, build_batch(2))
     with pytest.raises(OSError, match=os.strerror(errno.EIO)):
         log.flush()
@@ -308,10 +316,12 @@ def test_flushed_batches_survive_any_order_of_events(
         durable = list[Batch]()
         appended: list[Batch] = []
         ever_appended: set[tuple[int, int, uuid.UUID]] = set()
-        for number in range(rng.randrange(10, 60)):
+        for controller_id in range(rng.randrange(10, 60)):
             match rng.choice(["append", "append", "append", "flush", "fail", "lose leadership", "crash"]):
                 case "append":
-                    record = RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number))
+                    record = RegisterControllerRecord(
+                        controller_id=controller_id, incarnation_id=uuid.UUID(int=controller_id)
+                    )
                     records = [record] * rng.randrange(1, 4)
                     appended += append(log, PendingBatch.data(*records), epoch=epoch)
                     ever_appended.add((appended[-1].base_offset, epoch, record.incarnation_id))
@@ -320,8 +330,8 @@ def test_flushed_batches_survive_any_order_of_events(
                     log.flush()
                     durable = list(appended)
                 case "fail":
-                    disk.bytes = rng.randrange(300)
-                    disk.syncs = rng.randrange(2)
+                    disk.free_bytes = rng.randrange(300)
+                    disk.remaining_syncs = rng.randrange(2)
                     try:
                         log.flush()
                     except OSError:
@@ -380,8 +390,8 @@ def test_old_batches_are_fetched_from_the_files(
     """Fetches cross segment boundaries and continue into memory, also after the end was rewritten."""
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 4)
     log = open_log(tmp_path, segment_bytes=500)
-    for number in range(30):
-        append(log, build_batch(number))
+    for controller_id in range(30):
+        append(log, build_batch(controller_id))
         log.flush()
     assert len(log_segments(log.partition)) > 3
     assert callable(log.read(0, 30, max_bytes, log.codec))

@@ -15,7 +15,7 @@ from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.storage.samples import build_directory_id, fingerprint_files, write_cluster_directory
 
-META = MetaProperties("", 1, build_directory_id(1))
+META = MetaProperties("", node_id=1, directory_id=build_directory_id(1))
 
 
 @pytest.fixture

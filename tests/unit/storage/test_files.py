@@ -49,7 +49,7 @@ def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
         pass
     with LogWriter(tmp_path / "new" / "log") as log:
         write_batch(log, build_registration(1))
-    format_directory(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, 1))
+    format_directory(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, node_id=1))
     write_first_snapshot(tmp_path / "new" / "formatted", {}, timestamp=NOW_MS, kraft_version=0)
 
     modes = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}

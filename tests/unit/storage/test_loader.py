@@ -46,19 +46,19 @@ def load_directory(root: Path) -> LoadResult:
 
 
 def test_log_is_replayed_from_its_start(tmp_path: Path) -> None:
-    loaded = load_directory(write_cluster_directory(tmp_path))
-    assert loaded.end_offset == END_OFFSET
-    assert loaded.epoch == LOG_EPOCH
-    assert loaded.timestamp == NOW_MS
-    assert loaded.snapshot is None
-    assert list(loaded.image.registrations) == [1, 2, 3, 9990, 9991]
-    assert not loaded.image.registrations.counts_for_upgrades(9991)
-    assert dict(loaded.image.features) == {"metadata.version": 25}
-    assert [voter.voter_id for voter in loaded.image.quorum.recorded_voters] == [1, 2, 3]
-    assert loaded.announced_voters == (1, 2, 3)
-    assert loaded.progress.records == 9
-    assert loaded.dropped is None
-    assert loaded.progress.bytes == loaded.progress.total_bytes
+    result = load_directory(write_cluster_directory(tmp_path))
+    assert result.end_offset == END_OFFSET
+    assert result.epoch == LOG_EPOCH
+    assert result.timestamp == NOW_MS
+    assert result.snapshot is None
+    assert list(result.image.registrations) == [1, 2, 3, 9990, 9991]
+    assert not result.image.registrations.counts_for_upgrades(9991)
+    assert dict(result.image.features) == {"metadata.version": 25}
+    assert [voter.voter_id for voter in result.image.quorum.recorded_voters] == [1, 2, 3]
+    assert result.announced_voters == (1, 2, 3)
+    assert result.progress.records == 9
+    assert result.dropped is None
+    assert result.progress.bytes == result.progress.total_bytes
 
 
 @pytest.mark.parametrize("keeps_old_log", [True, False])
@@ -73,22 +73,22 @@ def test_newest_snapshot_is_loaded_with_the_log_after_it(tmp_path: Path, keeps_o
     if not keeps_old_log:
         log_segments(partition)[0].unlink()
 
-    loaded = load_directory(tmp_path)
-    assert loaded.snapshot == (END_OFFSET, LOG_EPOCH)
-    assert loaded.end_offset == END_OFFSET + 1
-    assert loaded.epoch == 4
-    assert loaded.progress.records == 11
-    assert list(loaded.image.registrations) == [1, 2, 3, 7, 9990, 9991]
-    assert loaded.image.registrations[9991] == before.image.registrations[9991]
+    result = load_directory(tmp_path)
+    assert result.snapshot == (END_OFFSET, LOG_EPOCH)
+    assert result.end_offset == END_OFFSET + 1
+    assert result.epoch == 4
+    assert result.progress.records == 11
+    assert list(result.image.registrations) == [1, 2, 3, 7, 9990, 9991]
+    assert result.image.registrations[9991] == before.image.registrations[9991]
     # As on real nodes, the epoch is the snapshot's last offset, since the record's own offset is lost.
-    assert loaded.image.features.epoch == END_OFFSET - 1
+    assert result.image.features.epoch == END_OFFSET - 1
 
 
 def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
     """D13: byte for byte, repeated names and odd ranges included."""
-    odd = build_registration(5, marked=True)
-    odd.features += [odd.features[0], odd.features[1]]
-    image = load_directory(write_cluster_directory(tmp_path / "a", more=[odd])).image
+    registration = build_registration(5, marked=True)
+    registration.features += [registration.features[0], registration.features[1]]
+    image = load_directory(write_cluster_directory(tmp_path / "a", extra_records=[registration])).image
     first = tmp_path / "b" / PARTITION
     first.mkdir(parents=True)
     path = write_snapshot(first, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
@@ -102,9 +102,9 @@ def test_d13_snapshot_of_an_image_is_that_image_again(tmp_path: Path) -> None:
 
 
 def test_static_quorums_voters_are_those_that_leaders_name(tmp_path: Path) -> None:
-    loaded = load_directory(write_cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
-    assert loaded.image.quorum.kraft_version == 0
-    assert loaded.announced_voters == (4, 5)
+    result = load_directory(write_cluster_directory(tmp_path, dynamic=False, voters=(4, 5)))
+    assert result.image.quorum.kraft_version == 0
+    assert result.announced_voters == (4, 5)
 
 
 def test_torn_tail_is_skipped_and_reported(tmp_path: Path) -> None:
@@ -115,19 +115,21 @@ def test_torn_tail_is_skipped_and_reported(tmp_path: Path) -> None:
         file.write(encode_batch([Record(b"x", offset=END_OFFSET)])[:-1])
     before = fingerprint_files(tmp_path)
 
-    loaded = load_directory(tmp_path)
-    assert loaded.end_offset == END_OFFSET
-    assert loaded.dropped is not None
-    assert loaded.dropped.valid_bytes == valid_size
-    assert loaded.dropped.next_offset == END_OFFSET
+    result = load_directory(tmp_path)
+    assert result.end_offset == END_OFFSET
+    assert result.dropped is not None
+    assert result.dropped.valid_bytes == valid_size
+    assert result.dropped.next_offset == END_OFFSET
     assert fingerprint_files(tmp_path) == before
 
 
 def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
-    loaded = load_directory(write_cluster_directory(tmp_path, more=[BeginTransactionRecord(), build_registration(7)]))
-    assert loaded.image.in_transaction
-    loaded.image.abort_transaction()
-    assert 7 not in loaded.image.registrations
+    result = load_directory(
+        write_cluster_directory(tmp_path, extra_records=[BeginTransactionRecord(), build_registration(7)])
+    )
+    assert result.image.in_transaction
+    result.image.abort_transaction()
+    assert 7 not in result.image.registrations
 
 
 def write_raw_records(root: Path, *values: bytes, control: bool = False, key: bytes | None = None) -> Path:
@@ -139,6 +141,7 @@ def write_raw_records(root: Path, *values: bytes, control: bool = False, key: by
     return root
 
 
+# A record value starts with its frame version, record type and record version. Type 0x14 is NoOpRecord.
 NO_OP = bytes.fromhex("01140000")
 
 
@@ -166,10 +169,11 @@ def test_undecodable_record_is_reported_with_its_offset(tmp_path: Path, value: s
 
 
 def test_unknown_control_record_is_rejected(tmp_path: Path) -> None:
+    version_0_type_9 = bytes.fromhex("0000 0009")
     with pytest.raises(
         LoadError, match=r"at offset 9: a control record of type 9, which a vendor or a release after 4\.4 must"
     ):
-        load_directory(write_raw_records(tmp_path, b"\0\0", control=True, key=b"\0\0\0\x09"))
+        load_directory(write_raw_records(tmp_path, b"\0\0", control=True, key=version_0_type_9))
 
 
 def test_log_with_a_missing_start_or_a_gap_is_rejected(tmp_path: Path) -> None:
@@ -194,8 +198,8 @@ def test_log_with_a_missing_start_or_a_gap_is_rejected(tmp_path: Path) -> None:
         load_directory(tmp_path)
 
 
-@pytest.mark.parametrize("cut", [1, 90, 200])
-def test_truncated_snapshot_is_rejected(tmp_path: Path, cut: int) -> None:
+@pytest.mark.parametrize("missing_bytes", [1, 90, 200])
+def test_truncated_snapshot_is_rejected(tmp_path: Path, missing_bytes: int) -> None:
     partition = tmp_path / PARTITION
     partition.mkdir()
     with SnapshotWriter(
@@ -209,7 +213,7 @@ def test_truncated_snapshot_is_rejected(tmp_path: Path, cut: int) -> None:
         snapshot.append(build_feature(), version=0)
     data = snapshot.path.read_bytes()
     assert load_directory(tmp_path).end_offset == 4
-    snapshot.path.write_bytes(data[:-cut])
+    snapshot.path.write_bytes(data[:-missing_bytes])
     with pytest.raises(LoadError, match="checkpoint: "):
         load_directory(tmp_path)
 
@@ -275,9 +279,9 @@ def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
         elif hidden.exists():
             hidden.rename(segment)
 
-    loaded = load(MetadataDirectory.find(tmp_path), report=report)
-    assert loaded.end_offset == END_OFFSET + 1
-    assert 7 in loaded.image.registrations
+    result = load(MetadataDirectory.find(tmp_path), report=report)
+    assert result.end_offset == END_OFFSET + 1
+    assert 7 in result.image.registrations
 
 
 def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_path: Path) -> None:
@@ -297,24 +301,27 @@ def test_load_restarts_from_the_newest_snapshot_if_deletions_leave_a_gap(tmp_pat
             for path in [old_snapshot, *log_segments(partition)[:-1]]:
                 path.unlink()
 
-    loaded = load(MetadataDirectory.find(tmp_path), report=report)
-    assert loaded.end_offset == END_OFFSET + 2
-    assert {7, 8} <= set(loaded.image.registrations)
+    result = load(MetadataDirectory.find(tmp_path), report=report)
+    assert result.end_offset == END_OFFSET + 2
+    assert {7, 8} <= set(result.image.registrations)
 
 
 def test_load_restarts_a_limited_number_of_times(tmp_path: Path) -> None:
     partition = write_cluster_directory(tmp_path) / PARTITION
     (partition / segment_name(20)).write_bytes(encode_batch([Record(NO_OP, offset=20)]))
-    starts: list[int] = []
+    start_count = 0
+    records_in_first_batch = 3
 
     def report(progress: Progress) -> None:
-        if progress.records == 3:
-            starts.append(len(starts))
-            (partition / segment_name(100 + len(starts))).touch()
+        nonlocal start_count
+        if progress.records == records_in_first_batch:
+            start_count += 1
+            # A changed directory makes the loader try again.
+            (partition / segment_name(100 + start_count)).touch()
 
     with pytest.raises(LoadError, match="a gap in the log: offset 20, where 9 belongs"):
         load(MetadataDirectory.find(tmp_path), report=report)
-    assert len(starts) == TRIES
+    assert start_count == TRIES
 
 
 def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None:
@@ -345,6 +352,8 @@ def test_progress_is_reported_after_each_batch(tmp_path: Path) -> None:
 
 
 def test_topic_records_are_loaded_beside_registrations(tmp_path: Path) -> None:
-    loaded = load_directory(write_cluster_directory(tmp_path, more=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))]))
-    assert loaded.end_offset == END_OFFSET + 1
-    assert isinstance(loaded.image.registrations[1].record(), RegisterControllerRecord)
+    result = load_directory(
+        write_cluster_directory(tmp_path, extra_records=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))])
+    )
+    assert result.end_offset == END_OFFSET + 1
+    assert isinstance(result.image.registrations[1].record(), RegisterControllerRecord)

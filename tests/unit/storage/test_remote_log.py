@@ -160,7 +160,9 @@ def test_controllers_are_discovered_through_a_broker() -> None:
             },
         )
         with serve_over_tcp(broker) as [address]:
-            assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)
+            assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(
+                mock.cluster_id, node_id=3000
+            )
             with pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"):
                 read_cluster(str(address), brokers=True)
             with pytest.raises(AdminError, match="DESCRIBE permission on the cluster"):

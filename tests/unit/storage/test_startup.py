@@ -206,10 +206,14 @@ def test_id_that_contradicts_meta_properties_is_rejected(
 
 def test_unusable_meta_properties_is_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "a")
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1, uuid.UUID(int=5)))
+    write_meta_properties(
+        root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1, directory_id=uuid.UUID(int=5))
+    )
     assert "this is a different directory of that node" in get_open_error(root)
 
-    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 4, uuid.UUID(int=5)))
+    write_meta_properties(
+        root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=4, directory_id=uuid.UUID(int=5))
+    )
     assert "--node-id 4: not a voter of the quorum in" in get_open_error(root)
 
     (root / "meta.properties").write_text("version=2\nnode.id=1\ncluster.id=c\n")
@@ -305,7 +309,9 @@ def test_formatted_directory_starts_with_its_bootstrap_records(tmp_path: Path) -
     """From Kafka 4.3 they are in a snapshot before the log. Earlier releases use bootstrap.checkpoint."""
     partition = tmp_path / PARTITION
     partition.mkdir()
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, build_directory_id(3)))
+    write_meta_properties(
+        tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, node_id=3, directory_id=build_directory_id(3))
+    )
     with SnapshotWriter(
         partition,
         end_offset=0,
@@ -340,7 +346,9 @@ def test_formatted_directory_starts_with_its_bootstrap_records(tmp_path: Path) -
 @pytest.mark.parametrize("in_partition", [True, False])
 def test_bootstrap_records_survive_a_kill_after_the_first_election(tmp_path: Path, in_partition: bool) -> None:
     """Finalized features come later, so the next start has to write them, as the directory was formatted."""
-    write_meta_properties(tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, 3, build_directory_id(3)))
+    write_meta_properties(
+        tmp_path / "meta.properties", MetaProperties(CLUSTER_ID, node_id=3, directory_id=build_directory_id(3))
+    )
     (tmp_path / PARTITION).mkdir()
     directory = tmp_path / PARTITION if in_partition else tmp_path
     with SnapshotWriter(directory, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
@@ -353,7 +361,9 @@ def test_bootstrap_records_survive_a_kill_after_the_first_election(tmp_path: Pat
             assert store.disk_log.end_offset == end_offset
             assert store.config.metadata_version == 21
             assert store.raft.image is None or dict(store.raft.image.features) == {}
-            store.disk_log.append(PendingBatch.control_batch(build_leader_change(3, [3])), epoch=1, timestamp=NOW_MS)
+            store.disk_log.append(
+                PendingBatch.control_batch(build_leader_change(node_id=3, voters=[3])), epoch=1, timestamp=NOW_MS
+            )
 
 
 def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_path: Path) -> None:
@@ -383,8 +393,8 @@ def test_s3_copy_in_memory_takes_the_sources_state_and_leaves_it_unchanged(tmp_p
         # A broker's or observer's directory: the last leader.
         ({"node_id": 77}, 2),
         ({"node_id": 77, "leader_id": -1}, 1),
-        ({"meta": False}, 2),
-        ({"meta": False, "state": False}, 1),
+        ({"with_meta_properties": False}, 2),
+        ({"with_meta_properties": False, "with_quorum_state": False}, 1),
     ],
 )
 def test_copy_runs_as_the_owner_the_last_leader_or_the_lowest_voter(
@@ -392,7 +402,7 @@ def test_copy_runs_as_the_owner_the_last_leader_or_the_lowest_voter(
 ) -> None:
     with using_store(source=write_cluster_directory(tmp_path, **options)) as store:
         assert store.config.node_id == expected_id
-        assert (store.config.cluster_id == CLUSTER_ID) == options.get("meta", True)
+        assert (store.config.cluster_id == CLUSTER_ID) == options.get("with_meta_properties", True)
     with using_store(source=tmp_path, node_id="3") as store:
         assert store.config.node_id == 3
     assert get_open_error(source=tmp_path, node_id=9990) == (
@@ -423,7 +433,9 @@ def test_copy_uses_the_clusters_listener_name(tmp_path: Path) -> None:
 
 
 def test_copy_of_node_0_prefers_that_nodes_listener_name(tmp_path):
-    source = write_cluster_directory(tmp_path, voters=(2, 0), node_id=0, more=[build_registration(0, listener="OWN")])
+    source = write_cluster_directory(
+        tmp_path, voters=(2, 0), node_id=0, extra_records=[build_registration(0, listener="OWN")]
+    )
 
     with using_store(source=source) as store:
         assert store.config.listener_name == "OWN"
@@ -445,7 +457,7 @@ def test_unsupported_finalized_features_are_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "a", level=99)
     assert "supports metadata.version 7 to" in get_open_error(source=root)
     assert "not 99, which is finalized there, and 4.4 is the newest release known here" in get_open_error(source=root)
-    root = write_cluster_directory(tmp_path / "b", more=[build_feature("quantum.version", 1)])
+    root = write_cluster_directory(tmp_path / "b", extra_records=[build_feature("quantum.version", level=1)])
     assert "supports quantum.version 0 to 0, not 1" in get_open_error(source=root)
 
 
@@ -488,7 +500,7 @@ def test_copy_never_goes_into_its_source(tmp_path: Path) -> None:
 
 def test_copy_aborts_an_unfinished_transaction(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """Its leader is gone, so it is aborted, as the next leader would."""
-    root = write_cluster_directory(tmp_path, more=[BeginTransactionRecord(name="t"), build_registration(7)])
+    root = write_cluster_directory(tmp_path, extra_records=[BeginTransactionRecord(name="t"), build_registration(7)])
     with caplog.at_level(logging.INFO), using_store(source=root) as store:
         assert store.raft.image is not None
         assert store.raft.image.in_transaction is False

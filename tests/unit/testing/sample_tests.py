@@ -8,7 +8,8 @@ SYNC_TESTS = """
 
     import pytest
 
-    DESCRIBE_CLUSTER = bytes.fromhex("00000012003c00020000000700037261770000020000")
+    # The length, API key, version 2, correlation id, client id "raw", tags, and a body that asks for the controllers.
+    DESCRIBE_CLUSTER = bytes.fromhex("00000012 003c 0002 00000007 0003726177 00 00020000")
     cluster_ids = []
 
     def describe(mock):
@@ -47,11 +48,13 @@ SYNC_TESTS = """
             make_mock_controller(release="3.8")
 """
 
+# The placeholder {mark} stands for the decorator of a trio test, if one is needed.
 TRIO_TESTS = """
     import pytest
     import trio
 
-    DESCRIBE_CLUSTER = bytes.fromhex("00000012003c00020000000700037261770000020000")
+    # The length, API key, version 2, correlation id, client id "raw", tags, and a body that asks for the controllers.
+    DESCRIBE_CLUSTER = bytes.fromhex("00000012 003c 0002 00000007 0003726177 00 00020000")
 
     async def describe(mock):
         async with await trio.open_tcp_stream(mock.host, mock.port) as client:

@@ -63,7 +63,7 @@ def test_a_wait_that_blocks_asyncio_names_the_remedy(mock_controller: MockContro
         with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
             fault.wait(0)
         with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
-            mock_controller.wait_for("DescribeCluster", 0)
+            mock_controller.wait_for("DescribeCluster", timeout=0)
         with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
             await asyncio.to_thread(fault.wait, 0)
 
@@ -73,7 +73,7 @@ def test_a_wait_that_blocks_asyncio_names_the_remedy(mock_controller: MockContro
 async def test_a_wait_that_blocks_trio_names_the_remedy() -> None:
     with running() as mock:
         with pytest.raises(TimeoutError, match=r"blocked the trio event loop.*trio\.to_thread\.run_sync"):
-            mock.wait_for("DescribeCluster", 0)
+            mock.wait_for("DescribeCluster", timeout=0)
         with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
             await trio.to_thread.run_sync(mock.wait_for, "DescribeCluster", 0)
 

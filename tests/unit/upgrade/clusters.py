@@ -70,33 +70,40 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
             properties["controller.quorum.bootstrap.servers"] = "c1:9093"
         else:
             properties[VOTERS] = format_voter_list(voters)
-        configs[node_id] = StaticConfig(properties, properties)
-    recorded = [Voter(node_id, uuid.UUID(int=node_id), ((listener, f"c{node_id}", 9093),)) for node_id in voters]
+        configs[node_id] = StaticConfig(current=properties, next=properties)
+    quorum_voters = tuple(_build_voter(node_id, listener, dynamic=dynamic) for node_id in voters)
     return ClusterFacts(
         cluster_id=CLUSTER_ID,
         levels=levels,
-        quorum=Quorum(
-            voters=tuple(recorded if dynamic else map(Voter, voters)), is_dynamic=dynamic, has_leader=True, leader_id=1
-        ),
+        quorum=Quorum(voters=quorum_voters, is_dynamic=dynamic, has_leader=True, leader_id=1),
         controllers={node_id: build_controller(node_id, release, listener) for node_id in voters},
         brokers={node_id: Broker(node_id=node_id, ranges=ranges, fenced=False, running=True) for node_id in brokers},
         partitions=Partitions({}),
         dynamic_configs=DynamicConfigs({}),
         log=LogFacts(highest_level=levels["metadata.version"]),
         static_configs=configs,
-        connection=Connection(BOOTSTRAP, BOOTSTRAP, BOOTSTRAP),
+        connection=Connection(options=BOOTSTRAP, controller_options=BOOTSTRAP, planner_options=BOOTSTRAP),
     )
 
 
-def build_static_cluster(lists, release="4.1", *, leader_id=1, brokers=()):
+def _build_voter(node_id, listener, *, dynamic):
+    """Build a voter. Only a dynamic quorum records its directory id and endpoint."""
+    if not dynamic:
+        return Voter(node_id)
+    directory_id = uuid.UUID(int=node_id)
+    endpoints = ((listener, f"c{node_id}", 9093),)
+    return Voter(node_id, directory_id, endpoints)
+
+
+def build_static_cluster(voter_lists, release="4.1", *, leader_id=1, brokers=()):
     """Build a static quorum from the ids that each running voter lists. The other listed ids are down."""
-    listed_ids = set().union(*lists.values())
+    listed_ids = set().union(*voter_lists.values())
     facts = build_cluster(release, voters=sorted(listed_ids), brokers=brokers, dynamic=False)
-    voters = tuple(map(Voter, sorted(lists[leader_id])))
+    voters = tuple(map(Voter, sorted(voter_lists[leader_id])))
     facts = replace(facts, quorum=replace(facts.quorum, leader_id=leader_id, voters=voters))
-    for node_id, voter_ids in lists.items():
+    for node_id, voter_ids in voter_lists.items():
         facts = configure(facts, node_id, {VOTERS: format_voter_list(sorted(voter_ids))})
-    return stop(facts, *(listed_ids - lists.keys()))
+    return stop(facts, *(listed_ids - voter_lists.keys()))
 
 
 def build_controller(node_id, release, listener="CONTROLLER"):
@@ -125,7 +132,8 @@ def configure(facts, node_id, values, *, only_in_file=False):
     """Set static configs of a node, in its file and by default in its running process too."""
     config = facts.static_configs[node_id]
     edited = {**config.next, **values}
-    return facts.with_static_configs({node_id: StaticConfig(config.current if only_in_file else edited, edited)})
+    current = config.current if only_in_file else edited
+    return facts.with_static_configs({node_id: StaticConfig(current=current, next=edited)})
 
 
 def edit_file(facts, node_id, values):

@@ -33,7 +33,7 @@ def move_to_other_port(facts, *node_ids):
 
 
 def test_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects_it():
-    facts = configure(build_cluster(), 2, {"advertised.listeners": "CONTROLLER://localhost:9093"})
+    facts = configure(build_cluster(), node_id=2, values={"advertised.listeners": "CONTROLLER://localhost:9093"})
     first, second, third = facts.quorum.voters
     second = second._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
     facts = replace(facts, quorum=replace(facts.quorum, voters=(first, second, third)))
@@ -58,10 +58,15 @@ def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
 @pytest.mark.parametrize(
     ("identity", "exit_code"),
     [
-        (StoredIdentity(2, "meta.properties", 2, CLUSTER_ID), PASSED),
-        (StoredIdentity(2, "meta.properties", 2, "another"), BLOCKED),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID), BLOCKED),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID, is_certain=False), INCOMPLETE),
+        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id=CLUSTER_ID), PASSED),
+        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id="another"), BLOCKED),
+        (StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=3, stored_cluster_id=CLUSTER_ID), BLOCKED),
+        (
+            StoredIdentity(
+                node_id=2, origin="meta.properties", stored_node_id=3, stored_cluster_id=CLUSTER_ID, is_certain=False
+            ),
+            INCOMPLETE,
+        ),
     ],
 )
 def test_stored_ids_must_match_the_node_and_cluster(identity, exit_code):
@@ -75,11 +80,13 @@ def test_static_quorum_behind_a_port_mapping_only_gets_a_warning():
     assessment = check_cluster(facts)
     assert assessment.exit_code == PASSED
     assert len(assessment.warnings) == 3
-    assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == BLOCKED
+    assert check_cluster(edit_file(facts, node_id=2, values={"listeners": "CONTROLLER://c2:9999"})).exit_code == BLOCKED
 
 
 def test_single_node_may_have_a_local_address():
-    facts = configure(build_cluster(voters=(1,), brokers=(1,)), 1, {"listeners": "CONTROLLER://localhost:9093"})
+    facts = configure(
+        build_cluster(voters=(1,), brokers=(1,)), node_id=1, values={"listeners": "CONTROLLER://localhost:9093"}
+    )
     voter = facts.quorum.voters[0]._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
     assert check_cluster(replace(facts, quorum=replace(facts.quorum, voters=(voter,)))).exit_code == PASSED
 
@@ -104,15 +111,17 @@ def test_only_a_followers_list_shows_that_the_leaders_port_is_forwarded(owner_id
 )
 def test_election_needs_voters_that_are_both_reachable_and_caught_up(caught_up, exit_code):
     facts = move_to_other_port(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4)
-    assert check_stop(change_controller(facts, 5, caught_up=caught_up), 1).exit_code == exit_code
+    assert check_stop(change_controller(facts, node_id=5, caught_up=caught_up), node_id=1).exit_code == exit_code
 
 
 def test_another_voters_edited_address_does_not_affect_an_election():
-    assessment = check_stop(edit_file(build_cluster(), 2, {"listeners": "CONTROLLER://new:9093"}), 1)
+    assessment = check_stop(
+        edit_file(build_cluster(), node_id=2, values={"listeners": "CONTROLLER://new:9093"}), node_id=1
+    )
     assert assessment.exit_code == PASSED
     assert "new:9093" in assessment.warnings[0].text
 
 
 def test_brokers_show_that_a_single_voters_port_is_forwarded():
     facts = build_cluster(voters=(1,), brokers=(4,), dynamic=False)
-    assert check_cluster(configure(facts, 4, {VOTERS: "1@host:19093"})).exit_code == PASSED
+    assert check_cluster(configure(facts, node_id=4, values={VOTERS: "1@host:19093"})).exit_code == PASSED

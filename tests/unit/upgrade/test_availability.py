@@ -37,7 +37,7 @@ def test_partition_without_a_leader_is_an_avoidable_outage():
 
 
 def test_unfenced_broker_may_serve_partitions_although_it_was_not_seen():
-    facts = change_broker(with_layout(CLUSTER, {4}), 4, running=False)
+    facts = change_broker(with_layout(CLUSTER, {4}), node_id=4, running=False)
     [finding] = check_availability(facts, stopped_id=4)
     assert finding.outage.kind is OutageKind.OFFLINE
 
@@ -76,13 +76,13 @@ def test_uncertain_partition_is_not_checked(fields, subject):
 
 
 def test_replica_outside_a_killed_isr_cannot_be_stopped():
-    facts = change_broker(with_layout(CLUSTER, {4, 5}, isr={5}, min_isr=UNREADABLE), 5, running=False)
+    facts = change_broker(with_layout(CLUSTER, {4, 5}, isr={5}, min_isr=UNREADABLE), node_id=5, running=False)
     assert list_severities(check_availability(facts, stopped_id=4)) == [Severity.HAZARD, Severity.NOT_CHECKED]
 
 
 @pytest.mark.parametrize(("running", "outcome"), [(True, "passed"), (UNREADABLE, "blocked")])
 def test_stop_relies_on_a_silent_broker_only_if_it_responds(running, outcome):
-    facts = change_broker(with_layout(CLUSTER, {4, 5}), 5, is_silent=True, running=running)
+    facts = change_broker(with_layout(CLUSTER, {4, 5}), node_id=5, is_silent=True, running=running)
     assert check_stop(facts, node_id=4).outcome == outcome
 
 
@@ -92,7 +92,7 @@ def test_stop_of_an_unlisted_node_is_incomplete_while_the_partitions_are_unknown
 
 @pytest.mark.parametrize(("stopped_id", "severities"), [(4, [Severity.NOT_CHECKED]), (5, [])])
 def test_hidden_topic_affects_only_the_stop_of_its_broker(stopped_id, severities):
-    facts = change_broker(CLUSTER, 4, hidden_topics=frozenset({"payroll"}))
+    facts = change_broker(CLUSTER, node_id=4, hidden_topics=frozenset({"payroll"}))
     assert list_severities(apply_rule(partitions.topics_are_visible, facts, stopped_id=stopped_id)) == severities
 
 

@@ -31,7 +31,7 @@ from tests.unit.handlers.config_requests import BROKER, TOPIC
 from tests.unit.handlers.feature_requests import update_features
 from tests.unit.upgrade.config_records import build_config
 
-TO_4_2 = [Update("metadata.version", 29)]
+TO_4_2 = [Update("metadata.version", level=29)]
 ALIVE = {9991}
 DIRECTORY = uuid.UUID("78e39441-8617-3112-8e0b-3d047ed13d57")
 REMOVE_3001 = (
@@ -83,7 +83,7 @@ def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
 
 def test_node_that_lacks_several_features_gets_one_text() -> None:
     """The structured report still has an obstacle for each feature."""
-    updates = [Update("streams.version", 1), *TO_4_2, Update("share.version", 1)]
+    updates = [Update("streams.version", level=1), *TO_4_2, Update("share.version", level=1)]
     image = build_image(build_controller(9990, RANGES_4_0))
     report = build_report(build_context(image), updates)
     assert [obstacle.update.feature for obstacle in report.obstacles] == [
@@ -148,12 +148,12 @@ def test_json_lists_updates_obstacles_and_skipped_nodes() -> None:
 )
 def test_remedy_fits_the_behaviour_and_level(behaviour: Behaviour, metadata_version: int, command: str) -> None:
     context = build_blocked_cluster(patched=behaviour.patched, metadata_version=metadata_version)
-    report = build_report(context, [Update("share.version", 1)], behaviour)
+    report = build_report(context, [Update("share.version", level=1)], behaviour)
     assert command in next(obstacle.remedy for obstacle in report.obstacles if obstacle.node_id == 9990)
 
 
 def test_obstacles_of_feature_rules_have_no_node() -> None:
-    updates = [Update("eligible.leader.replicas.version", 1), Update("nope.version", 0)]
+    updates = [Update("eligible.leader.replicas.version", level=1), Update("nope.version", level=0)]
     report = build_report(build_context(build_image()), updates)
     assert [(obstacle.as_json()["cause"], obstacle.node_id, obstacle.role) for obstacle in report.obstacles] == [
         (Cause.UNKNOWN_FEATURE, None, None),
@@ -180,7 +180,12 @@ def test_decommissioned_controller_does_not_block() -> None:
     ]
 
 
-RULES = Constraints((Constraint("num.io.threads", 29, at_least(8)), Constraint("min.insync.replicas", 29, at_least(2))))
+RULES = Constraints(
+    (
+        Constraint("num.io.threads", level=29, validator=at_least(8)),
+        Constraint("min.insync.replicas", level=29, validator=at_least(2)),
+    )
+)
 
 
 def build_audited_report(context: FeatureContext, updates: list[Update] = TO_4_2) -> Report:
@@ -290,7 +295,7 @@ def test_json_lists_invalid_and_unaudited_configs() -> None:
 
 
 def test_configs_count_only_where_metadata_version_changes() -> None:
-    for updates in ([Update("group.version", 1)], [Update("metadata.version", 21)]):
+    for updates in ([Update("group.version", level=1)], [Update("metadata.version", level=21)]):
         report = build_audited_report(build_misconfigured_cluster(), updates)
         assert report.blocked is False
         assert report.omissions == ()

@@ -32,7 +32,7 @@ def test_gap_is_not_checked_only_if_it_should_have_been_readable(unknown, status
 
 
 def test_unreadable_setting_is_named():
-    facts = edit_file(CLUSTER, 2, {"log.dirs": UNREADABLE})
+    facts = edit_file(CLUSTER, node_id=2, values={"log.dirs": UNREADABLE})
     [finding] = apply_rule(completeness.facts_were_readable, facts)
     assert finding.text == "the log.dirs"
 
@@ -46,7 +46,7 @@ def test_stop_reports_unknown_lists_only_for_running_static_voters():
 
 @pytest.mark.parametrize(("level", "severities"), [(NEWEST_LEVEL, []), (NEWEST_LEVEL + 1, [Severity.NOT_CHECKED])])
 def test_release_beyond_the_newest_known_level_is_not_checked(level, severities):
-    facts = change_controller(CLUSTER, 2, ranges={METADATA_VERSION: (1, level)})
+    facts = change_controller(CLUSTER, node_id=2, ranges={METADATA_VERSION: (1, level)})
     assert list_severities(apply_rule(completeness.releases_are_known, facts)) == severities
 
 
@@ -59,7 +59,7 @@ def test_later_release_is_assumed_to_have_the_latest_features():
 
 
 def test_node_of_unknown_release_counts_as_outdated():
-    situation = build_situation(change_controller(CLUSTER, 2, ranges=UNOBSERVABLE), "4.1")
+    situation = build_situation(change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE), "4.1")
     assert [member.node_id for member in situation.outdated] == [2]
 
 

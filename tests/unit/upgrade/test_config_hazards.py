@@ -59,7 +59,7 @@ def with_broker_configs(facts, owner, values):
 
 
 def test_removed_handler_class_is_replaced_by_its_successor():
-    facts = configure(CLUSTER, 2, {HANDLER: f"{OAUTH_PACKAGE}.secured.OAuthBearerLoginCallbackHandler"})
+    facts = configure(CLUSTER, node_id=2, values={HANDLER: f"{OAUTH_PACKAGE}.secured.OAuthBearerLoginCallbackHandler"})
     [hazard] = find_hazards(facts, "4.0")
     assert hazard.fatal
     assert hazard.finding.static
@@ -67,7 +67,7 @@ def test_removed_handler_class_is_replaced_by_its_successor():
 
 
 def test_jwks_endpoint_requires_an_audience_in_4_4():
-    [hazard] = find_hazards(configure(CLUSTER, 2, OAUTH_WITHOUT_AUDIENCE), "4.4")
+    [hazard] = find_hazards(configure(CLUSTER, node_id=2, values=OAUTH_WITHOUT_AUDIENCE), "4.4")
     assert hazard.fatal
     assert hazard.finding.static
     assert hazard.finding.violation.config == LISTENER_PREFIX + AUDIENCE
@@ -83,12 +83,12 @@ def test_jwks_endpoint_requires_an_audience_in_4_4():
     ],
 )
 def test_audience_may_be_inherited_or_waived(setting, is_hazard):
-    facts = configure(CLUSTER, 2, OAUTH_WITHOUT_AUDIENCE | setting)
+    facts = configure(CLUSTER, node_id=2, values=OAUTH_WITHOUT_AUDIENCE | setting)
     assert bool(find_hazards(facts, "4.4")) == is_hazard
 
 
 def test_plan_asks_for_the_audience_before_the_restart():
-    choice, restart, _ = plan(configure(CLUSTER, 2, OAUTH_WITHOUT_AUDIENCE), "4.4").steps
+    choice, restart, _ = plan(configure(CLUSTER, node_id=2, values=OAUTH_WITHOUT_AUDIENCE), "4.4").steps
     assert choice.about == f"Set {LISTENER_PREFIX}{AUDIENCE} in server.properties of node 2."
     assert restart.is_safe
 
@@ -103,12 +103,12 @@ def test_plan_asks_for_the_audience_before_the_restart():
     ],
 )
 def test_setting_is_not_checked_only_if_a_placeholder_may_hide_a_hazard(setting, severities):
-    findings = apply_rule(configs.static_configs_are_accepted, configure(CLUSTER, 2, setting), "4.2")
+    findings = apply_rule(configs.static_configs_are_accepted, configure(CLUSTER, node_id=2, values=setting), "4.2")
     assert list_severities(findings) == severities
 
 
 def test_static_value_that_the_target_rejects_is_a_blocker():
-    facts = configure(CLUSTER, 2, {"num.replica.fetchers": "0"})
+    facts = configure(CLUSTER, node_id=2, values={"num.replica.fetchers": "0"})
     [finding] = apply_rule(configs.static_configs_are_accepted, facts, "4.2")
     assert finding.severity is Severity.BLOCKER
     assert finding.node_ids == (2,)
@@ -117,7 +117,7 @@ def test_static_value_that_the_target_rejects_is_a_blocker():
 
 
 def test_start_with_new_binaries_that_reject_the_file_is_a_blocker():
-    simulation = Simulation(build_situation(configure(CLUSTER, 2, {"num.replica.fetchers": "0"})))
+    simulation = Simulation(build_situation(configure(CLUSTER, node_id=2, values={"num.replica.fetchers": "0"})))
     step = simulation.restart(Step(command="", about="Restart.", restarts=(Restart(2, release="4.2"),)))
     assert list_severities(step.findings) == [Severity.BLOCKER]
 
@@ -141,7 +141,7 @@ def test_rejected_topic_value_is_always_fixed_but_fatal_only_to_brokers(brokers,
 
 @pytest.mark.parametrize(("release", "fix"), [("3.9", {"log.segment.bytes": "1048576"}), ("4.0", {})])
 def test_brokers_dynamic_value_is_fixed_only_while_that_broker_applies_it(release, fix):
-    facts = change_broker(CLUSTER, 4, ranges=find_release_ranges(release))
+    facts = change_broker(CLUSTER, node_id=4, ranges=find_release_ranges(release))
     [hazard] = find_hazards(with_broker_configs(facts, BROKER_4, {"log.segment.bytes": "100"}), "4.0")
     assert hazard.fix == fix
 
@@ -154,7 +154,7 @@ def test_removed_topic_config_is_deleted_only_for_targets_before_4_3(target, fix
 
 
 def test_removed_static_value_moves_to_its_successors():
-    [hazard] = find_hazards(configure(CLUSTER, 4, {f"log.{TIMESTAMP_DIFFERENCE}": "1000"}), "4.0")
+    [hazard] = find_hazards(configure(CLUSTER, node_id=4, values={f"log.{TIMESTAMP_DIFFERENCE}": "1000"}), "4.0")
     assert hazard.fix == {
         f"log.{TIMESTAMP_DIFFERENCE}": None,
         "log.message.timestamp.before.max.ms": "1000",
@@ -172,7 +172,7 @@ def test_removed_dynamic_value_moves_only_if_the_old_binaries_know_its_successor
 @pytest.mark.parametrize(
     "facts",
     [
-        configure(CLUSTER, 4, {"log.message.timestamp.after.max.ms": "5"}),
+        configure(CLUSTER, node_id=4, values={"log.message.timestamp.after.max.ms": "5"}),
         with_broker_configs(CLUSTER, BROKER_4, {"log.message.timestamp.after.max.ms": "5"}),
     ],
     ids=["static", "dynamic"],
@@ -194,7 +194,7 @@ def test_topic_value_stays_if_a_broker_sets_its_successor(facts):
     ],
 )
 def test_known_change_of_the_voter_list_is_a_hazard_before_3_8(release, voter_list, is_hazard):
-    facts = edit_file(build_cluster(release, dynamic=False), 2, {VOTERS: voter_list})
+    facts = edit_file(build_cluster(release, dynamic=False), node_id=2, values={VOTERS: voter_list})
     assert bool(apply_rule(configs.voter_list_may_change, facts)) == is_hazard
 
 
@@ -205,7 +205,7 @@ def test_kafka_3_7_can_restart_with_an_unchanged_list_of_gone_voters():
 
 
 def test_upgrade_note_names_the_nodes_that_set_its_config():
-    facts = configure(build_cluster("4.1"), 2, {"principal.builder.class": "com.example.Builder"})
+    facts = configure(build_cluster("4.1"), node_id=2, values={"principal.builder.class": "com.example.Builder"})
     [finding] = apply_rule(configs.release_notes_are_heeded, facts, "4.2")
     assert finding.text.startswith("principal.builder.class is set on node 2.")
 
@@ -220,7 +220,7 @@ def test_upgrade_note_names_the_nodes_that_set_its_config():
 )
 def test_objection_of_the_binaries_needs_the_operator_unless_a_fix_may_resolve_it(setting, subject, needs_operator):
     verdicts = BinaryVerdicts("4.2", nodes={2: (Objection(subject, "Invalid value"),)}, topics=(), log=())
-    facts = replace(edit_file(CLUSTER, 2, setting), verdicts=verdicts)
+    facts = replace(edit_file(CLUSTER, node_id=2, values=setting), verdicts=verdicts)
     blocker, *_ = apply_rule(binaries.binaries_accept_their_inputs, facts, "4.2")
     assert blocker.needs_operator == needs_operator
 
@@ -238,6 +238,6 @@ def test_file_without_listeners_is_an_excerpt_only_for_a_controller(role, is_who
 
 @pytest.mark.parametrize(("value", "is_moved"), [(2**63 - 1, True), (2**63, False)])
 def test_topic_value_moves_only_if_it_is_a_valid_long(value, is_moved):
-    facts = with_topic_configs(take_configs_from_file(CLUSTER, 4), orders={TIMESTAMP_DIFFERENCE: str(value)})
+    facts = with_topic_configs(take_configs_from_file(CLUSTER, node_id=4), orders={TIMESTAMP_DIFFERENCE: str(value)})
     [hazard] = config_hazards.find_dynamic_hazards(build_situation(facts, "4.0"))
     assert bool(hazard.fix) == is_moved

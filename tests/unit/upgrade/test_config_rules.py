@@ -39,7 +39,7 @@ def with_verdicts(facts, release="4.2", nodes=(), topics=(), log=()):
 
 
 def test_empty_entry_is_removed_only_for_a_target_that_rejects_it():
-    facts = configure(build_cluster("4.0"), 2, {"listeners": "CONTROLLER://c2:9093,"})
+    facts = configure(build_cluster("4.0"), node_id=2, values={"listeners": "CONTROLLER://c2:9093,"})
     assert "static_configs_are_accepted" not in list_failed_rules(plan(facts, "4.1"))
     assessment = plan(facts, "4.2")
     assert "from 4.2 on, Kafka fails to start" in assessment.blockers[0].text
@@ -49,15 +49,15 @@ def test_empty_entry_is_removed_only_for_a_target_that_rejects_it():
 
 def test_rejection_that_another_one_hides_is_corrected_too():
     values = {"controller.listener.names": "CONTROLLER,", "inter.broker.listener.name": "CONTROLLER", "node.id": "2"}
-    facts = configure(build_cluster("3.9"), 2, values)
+    facts = configure(build_cluster("3.9"), node_id=2, values=values)
     corrected = {"controller.listener.names": "CONTROLLER", "inter.broker.listener.name": None}
     assert plan(facts).steps[0].restarts[0].properties == corrected
     assert all(step.is_safe for step in plan(facts).steps)
-    assert all(step.is_safe for step in plan(edit_file(facts, 2, corrected)).steps)
+    assert all(step.is_safe for step in plan(edit_file(facts, node_id=2, values=corrected)).steps)
 
 
 def test_value_that_only_the_operator_can_correct_ends_the_plan():
-    assessment = plan(configure(build_cluster("4.0"), 2, {"group.streams.session.timeout.ms": "1"}))
+    assessment = plan(configure(build_cluster("4.0"), node_id=2, values={"group.streams.session.timeout.ms": "1"}))
     assert summarize(assessment) == ["operator"]
     assert "group.streams.min.session.timeout.ms" in assessment.steps[0].about
 
@@ -76,7 +76,7 @@ def test_value_that_only_the_operator_can_correct_ends_the_plan():
     ],
 )
 def test_value_that_no_release_accepts_is_left_to_the_operator(name, value):
-    assert summarize(plan(read_from_file(CLUSTER, 2, {name: value}))) == ["operator"]
+    assert summarize(plan(read_from_file(CLUSTER, node_id=2, values={name: value}))) == ["operator"]
 
 
 @pytest.mark.parametrize(("name", "is_corrected"), [("num.io.threads", False), ("num.replica.fetchers", True)])
@@ -105,7 +105,9 @@ def test_empty_advertised_listeners_are_removed_only_from_a_controller(node_id, 
 
 
 def test_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_release():
-    assessment = plan(configure(CLUSTER, 4, {"listeners": "PLAINTEXT://c4:9092", "advertised.listeners": ""}))
+    assessment = plan(
+        configure(CLUSTER, node_id=4, values={"listeners": "PLAINTEXT://c4:9092", "advertised.listeners": ""})
+    )
     assert "; Kafka fails to start" in assessment.blockers[0].text
 
 
@@ -121,11 +123,11 @@ def test_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_relea
 )
 def test_file_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one(values, exit_code):
     facts = build_cluster("3.6", brokers=(4,), dynamic=False)
-    assert check_cluster(read_from_file(facts, 2, values)).exit_code == exit_code
+    assert check_cluster(read_from_file(facts, node_id=2, values=values)).exit_code == exit_code
 
 
 def test_value_of_a_config_that_earlier_releases_lack_is_left_to_the_operator():
-    facts = configure(build_cluster("3.9"), 2, {"group.streams.max.size": "0"})
+    facts = configure(build_cluster("3.9"), node_id=2, values={"group.streams.max.size": "0"})
     assert summarize(plan(facts, "4.4")) == ["operator"]
 
 
@@ -147,20 +149,20 @@ def test_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
 
 def test_rule_that_a_running_node_violates_counts_only_for_a_file():
     values = {"log.retention.ms": "0"}
-    assert check_cluster(configure(CLUSTER, 2, values)).exit_code == PASSED
-    assert check_cluster(read_from_file(CLUSTER, 2, values)).exit_code == BLOCKED
+    assert check_cluster(configure(CLUSTER, node_id=2, values=values)).exit_code == PASSED
+    assert check_cluster(read_from_file(CLUSTER, node_id=2, values=values)).exit_code == BLOCKED
 
 
 def test_brokers_excerpt_is_not_checked():
-    report = render_json(check_cluster(read_from_file(CLUSTER, 4, {"controller.listener.names": None})))
+    report = render_json(check_cluster(read_from_file(CLUSTER, node_id=4, values={"controller.listener.names": None})))
     assert report["notChecked"] == [
         "The rules across settings of node 4: its file is only an excerpt; pass the whole file."
     ]
 
 
 def test_file_without_the_node_id_is_not_checked():
-    assert check_cluster(read_from_file(CLUSTER, 2, {})).exit_code == PASSED
-    assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == INCOMPLETE
+    assert check_cluster(read_from_file(CLUSTER, node_id=2, values={})).exit_code == PASSED
+    assert check_cluster(read_from_file(CLUSTER, node_id=2, values={"node.id": None})).exit_code == INCOMPLETE
 
 
 @pytest.mark.parametrize(
@@ -205,7 +207,7 @@ def test_rejection_that_no_step_corrects_ends_the_plan(verdicts):
 
 
 def test_rejection_that_a_step_corrects_leaves_the_rest_unverified():
-    facts = configure(CLUSTER, 4, {"num.replica.fetchers": "0"})
+    facts = configure(CLUSTER, node_id=4, values={"num.replica.fetchers": "0"})
     assessment = plan(with_verdicts(facts, nodes={4: (Objection("num.replica.fetchers", "too low"),)}))
     assert summarize(assessment) == [[2, 3, 1, 4], "upgrade"]
     assert assessment.steps[0].is_safe is None

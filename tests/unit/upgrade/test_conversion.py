@@ -34,7 +34,7 @@ def check_conversion(facts):
 @pytest.mark.parametrize("is_requested", [True, False])
 def test_kraft_version_is_raised_only_on_request(is_requested):
     updates = finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=is_requested))
-    assert (Update(KRAFT_VERSION, 1) in updates) == is_requested
+    assert (Update(KRAFT_VERSION, level=1) in updates) == is_requested
 
 
 def test_verified_endpoints_have_no_findings():
@@ -51,7 +51,7 @@ def test_warning_explains_why_the_quorum_stays_static(facts, reason):
 
 
 def test_strimzi_is_recognized_by_the_voter_set_alone():
-    facts = change_controller(build_cluster(voters=(1,), listener=STRIMZI_LISTENER), 1, endpoints=())
+    facts = change_controller(build_cluster(voters=(1,), listener=STRIMZI_LISTENER), node_id=1, endpoints=())
     assert build_situation(facts).is_strimzi
 
 
@@ -59,13 +59,13 @@ def test_strimzi_is_recognized_by_the_voter_set_alone():
     ("host", "claim"), [("other", "advertises other:9093"), ("0.0.0.0", "listens on 0.0.0.0:9093")]
 )
 def test_voter_that_advertises_an_unlisted_address_is_a_hazard(host, claim):
-    [finding] = check_conversion(configure(STATIC, 2, {"listeners": f"CONTROLLER://{host}:9093"}))
+    [finding] = check_conversion(configure(STATIC, node_id=2, values={"listeners": f"CONTROLLER://{host}:9093"}))
     assert finding.severity is Severity.HAZARD
     assert finding.text.startswith(f"Voter 2 {claim}")
 
 
 def test_unlisted_address_is_only_a_warning_without_a_conversion():
-    facts = configure(STATIC, 2, {"listeners": "CONTROLLER://other:9093"})
+    facts = configure(STATIC, node_id=2, values={"listeners": "CONTROLLER://other:9093"})
     _, mismatch = apply_rule(conversion.conversion_is_requested, facts, "4.1")
     assert mismatch.severity is Severity.WARNING
     assert not apply_rule(conversion.conversion_is_safe, facts, "4.1")
@@ -89,7 +89,7 @@ def test_copy_assumes_that_several_voters_are_running(voters, assumption_count):
 
 
 def test_voter_that_has_not_reported_blocks_the_conversion():
-    facts = change_controller(STATIC, 2, has_reported=False)
+    facts = change_controller(STATIC, node_id=2, has_reported=False)
     [finding] = apply_rule(features.leader_accepts_target, facts, dynamic_quorum=True)
     assert finding.node_ids == (2,)
 

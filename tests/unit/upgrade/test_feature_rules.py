@@ -51,14 +51,14 @@ def test_outdated_nodes_of_one_role_share_a_finding():
 
 
 def test_outdated_broker_that_is_down_may_be_declared_gone():
-    [finding] = check_target(stop(change_broker(READY, 4, ranges=OLD_RANGES), 4))
+    [finding] = check_target(stop(change_broker(READY, node_id=4, ranges=OLD_RANGES), 4))
     assert finding.advice.text == "start with Kafka 4.2 or, if permanently gone, pass --gone 4"
 
 
 @pytest.mark.parametrize(("voters", "suggests_gone"), [((1,), False), ((1, 2), True)])
 def test_voter_of_unknown_state_may_be_gone_unless_it_is_the_only_voter(voters, suggests_gone):
     facts = build_cluster(TARGET, level="4.1", voters=voters)
-    [finding] = check_target(change_controller(facts, 1, registered=OLD_RANGES, running=UNREADABLE))
+    [finding] = check_target(change_controller(facts, node_id=1, registered=OLD_RANGES, running=UNREADABLE))
     assert ("--gone 1" in finding.advice.text) == suggests_gone
 
 
@@ -76,39 +76,39 @@ def test_advice_to_decommission_is_conditional_if_the_controller_may_run(running
 
 
 def test_decommissioned_controller_that_still_runs_is_judged_by_its_binaries():
-    [finding] = check_target(change_controller(READY, 2, ranges=OLD_RANGES, decommissioned=True))
+    [finding] = check_target(change_controller(READY, node_id=2, ranges=OLD_RANGES, decommissioned=True))
     assert finding.text.endswith("it is still in use, and would exit on the new level.")
 
 
 @pytest.mark.parametrize("registered", [None, UNREADABLE])
 def test_controller_without_a_known_registration_is_judged_by_its_binaries(registered):
-    [finding] = check_target(change_controller(READY, 2, ranges=OLD_RANGES, registered=registered))
+    [finding] = check_target(change_controller(READY, node_id=2, ranges=OLD_RANGES, registered=registered))
     assert finding.node_ids == (2,)
 
 
 def test_leader_is_judged_by_its_binaries_and_a_follower_by_its_registration():
-    facts = change_controller(READY, 1, registered=OLD_RANGES)
-    facts = change_controller(facts, 2, registered=OLD_RANGES)
+    facts = change_controller(READY, node_id=1, registered=OLD_RANGES)
+    facts = change_controller(facts, node_id=2, registered=OLD_RANGES)
     [finding] = check_target(facts)
     assert finding.node_ids == (2,)
 
 
 def test_unregistered_id_in_the_only_followers_list_is_a_hazard():
     facts = build_cluster(TARGET, level="4.1", voters=(1, 2))
-    facts = configure(facts, 2, {VOTERS: format_voter_list([1, 2, 7])})
+    facts = configure(facts, node_id=2, values={VOTERS: format_voter_list([1, 2, 7])})
     [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)
     assert finding.text.startswith("As the leader, voter 2 would reject the upgrade")
     assert finding.advice.text == "it is not a voter: remove it from that setting on every node"
 
 
 def test_listed_leader_without_a_registration_blocks_under_the_other_voters():
-    facts = change_controller(build_cluster(TARGET, level="4.1", dynamic=False), 1, registered=None)
+    facts = change_controller(build_cluster(TARGET, level="4.1", dynamic=False), node_id=1, registered=None)
     [finding] = apply_rule(features.every_voter_accepts_target, facts, TARGET)
     assert finding.text.startswith("As the leader, voters 2, 3 would reject the upgrade")
 
 
 def test_remedy_for_a_dynamic_voter_removes_it_from_the_voter_set():
-    [finding] = check_target(change_controller(READY, 2, registered=OLD_RANGES))
+    [finding] = check_target(change_controller(READY, node_id=2, registered=OLD_RANGES))
     assert "remove-controller --controller-id 2" in finding.obstacles[0].remedy
 
 
@@ -149,7 +149,7 @@ def test_eligible_leader_replicas_are_left_out_while_the_brokers_are_unknown():
 
 
 def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum():
-    facts = edit_file(build_cluster("4.0", brokers=(4,)), 4, {"min.insync.replicas": "2"})
+    facts = edit_file(build_cluster("4.0", brokers=(4,)), node_id=4, values={"min.insync.replicas": "2"})
     effect = min_isr.compare_min_isr(build_situation(facts, "4.1"))
     assert not effect.safe
     assert "(unknown on broker 4) with the active controller's static value (1). The plan leaves" in effect.warning

@@ -34,19 +34,19 @@ def test_running_node_cannot_be_declared_gone(node_id):
 
 
 def test_combined_node_cannot_be_declared_gone_while_its_broker_is_unfenced():
-    facts = change_broker(stop(build_cluster(brokers=(3,)), 3), 3, fenced=False)
+    facts = change_broker(stop(build_cluster(brokers=(3,)), 3), node_id=3, fenced=False)
     with pytest.raises(GoalError, match="this node is running or has just been"):
         validate_goal(build_situation(facts, gone={3}))
 
 
 def test_controller_with_a_new_directory_cannot_be_declared_gone():
-    facts = change_controller(CLUSTER, 2, new_directory_id=uuid.UUID(int=7))
+    facts = change_controller(CLUSTER, node_id=2, new_directory_id=uuid.UUID(int=7))
     with pytest.raises(GoalError, match="the plan repairs it without --gone"):
         validate_goal(build_situation(facts, gone={2}))
 
 
 def test_controller_may_be_gone_although_a_broker_has_taken_its_id():
-    facts = change_controller(build_cluster(brokers=(3,)), 3, running=False)
+    facts = change_controller(build_cluster(brokers=(3,)), node_id=3, running=False)
     validate_goal(build_situation(facts, gone={3}))
 
 
@@ -68,7 +68,7 @@ def test_present_level_is_no_downgrade_by_default():
 
 
 def test_dynamic_quorum_alone_raises_only_kraft_version():
-    assert Goal(dynamic_quorum=True).updates == (Update(KRAFT_VERSION, 1),)
+    assert Goal(dynamic_quorum=True).updates == (Update(KRAFT_VERSION, level=1),)
 
 
 def test_goal_keeps_its_own_copy_of_the_gone_ids():

@@ -48,7 +48,7 @@ def test_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, ex
 
 
 def test_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
-    facts = configure(build_cluster(dynamic=False), 2, {VOTERS: format_voter_list([1, 2])})
+    facts = configure(build_cluster(dynamic=False), node_id=2, values={VOTERS: format_voter_list([1, 2])})
     assert "differs" in check_cluster(facts).warnings[0].text
     assert check_cluster(facts).exit_code == PASSED
     from_file = facts.with_static_configs({2: replace(facts.static_configs[2], is_from_file=True)})
@@ -64,7 +64,7 @@ def test_edited_file_does_not_turn_observers_into_voters():
 
 
 def test_placeholder_is_not_reported_as_a_missing_listener():
-    facts = edit_file(build_cluster(), 2, {"listeners": Unknown("a placeholder", inherent=True)})
+    facts = edit_file(build_cluster(), node_id=2, values={"listeners": Unknown("a placeholder", inherent=True)})
     report = render_text(check_cluster(facts))
     assert "a placeholder" in report
     assert "pass the whole file" not in report
@@ -85,11 +85,11 @@ def test_edited_file_does_not_shrink_the_running_quorum():
     [{"controller.quorum.bootstrap.servers": None}, {"listeners": None}, {"process.roles": ""}],
 )
 def test_file_that_lacks_what_the_node_needs_is_not_checked(values):
-    assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == INCOMPLETE
+    assert check_cluster(edit_file(build_cluster(), node_id=2, values=values)).exit_code == INCOMPLETE
 
 
 def test_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
-    facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": "controller"})
+    facts = configure(build_cluster(brokers=(2,)), node_id=2, values={"process.roles": "controller"})
     facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
     assert summarize(plan(facts)) == ["operator"]
     assert "files_keep_roles" in list_failed_rules(plan(facts))
@@ -100,7 +100,7 @@ def test_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
 
 @pytest.mark.parametrize("roles", ["controller", "broker,controller"])
 def test_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles):
-    facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": roles})
+    facts = configure(build_cluster(brokers=(2,)), node_id=2, values={"process.roles": roles})
     facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
     report = render_text(plan(facts))
     assert "Running as a controller, but not as a broker: node 2." in report
@@ -131,6 +131,6 @@ def test_only_the_node_that_is_down_is_suggested_as_gone_among_fenced_brokers():
 )
 def test_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
     running = {"advertised.listeners": "CONTROLLER://c2:9093", "log.dirs": "/a,/b"}
-    facts = edit_file(configure(build_cluster(dynamic=dynamic), 2, running), 2, values)
+    facts = edit_file(configure(build_cluster(dynamic=dynamic), node_id=2, values=running), node_id=2, values=values)
     assert check_cluster(facts).exit_code == exit_code
     assert plan(facts).steps[0].is_safe is IS_SAFE_BY_EXIT_CODE[exit_code]

@@ -46,11 +46,11 @@ def test_each_node_has_one_row():
     ],
 )
 def test_state_describes_an_impaired_controller(changes, state):
-    assert list_column(change_controller(build_cluster(voters=(1,)), 1, **changes), "STATE") == [state]
+    assert list_column(change_controller(build_cluster(voters=(1,)), node_id=1, **changes), "STATE") == [state]
 
 
 def test_killed_broker_is_shown_as_not_serving():
-    assert list_column(change_broker(CLUSTER, 4, running=False), "STATE")[-1] == "unfenced but not serving"
+    assert list_column(change_broker(CLUSTER, node_id=4, running=False), "STATE")[-1] == "unfenced but not serving"
 
 
 def test_broker_with_the_id_of_a_stale_controller_has_its_own_row():
@@ -60,7 +60,7 @@ def test_broker_with_the_id_of_a_stale_controller_has_its_own_row():
 
 
 def test_combined_node_falls_back_to_its_brokers_release():
-    assert set(list_column(change_controller(CLUSTER, 2, ranges=UNOBSERVABLE), "RELEASE")) == {"4.0"}
+    assert set(list_column(change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE), "RELEASE")) == {"4.0"}
 
 
 def test_twelve_nodes_have_separate_rows():

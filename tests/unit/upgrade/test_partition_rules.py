@@ -69,9 +69,9 @@ def test_stop_that_makes_no_partition_worse_passes(topic):
 def test_killed_broker_that_is_still_in_the_isr_does_not_count():
     facts = with_topics(SEPARATE, orders=Topic((4, 5, 6), min_isr=2))
     killed = replace(facts.brokers[5], running=False)
-    assert check_stop(facts.with_brokers(killed), 4).exit_code == BLOCKED
+    assert check_stop(facts.with_brokers(killed), node_id=4).exit_code == BLOCKED
     maybe_killed = replace(facts.brokers[5], running=Unknown("hidden"))
-    assert check_stop(facts.with_brokers(maybe_killed), 4).exit_code == INCOMPLETE
+    assert check_stop(facts.with_brokers(maybe_killed), node_id=4).exit_code == INCOMPLETE
 
 
 @pytest.mark.parametrize(("running", "exit_code"), [(True, PASSED), (False, BLOCKED), (Unknown("hidden"), INCOMPLETE)])
@@ -84,11 +84,11 @@ def test_replica_outside_the_isr_is_needed_once_the_whole_isr_is_killed(running,
 
 def test_default_of_any_possible_leader_applies():
     facts = with_topics(SEPARATE, orders=Topic((4, 5, 6), min_isr=None))
-    strict = configure(facts, 5, {MIN_ISR: "3"})
+    strict = configure(facts, node_id=5, values={MIN_ISR: "3"})
     assert describe_stop(strict, node_id=4) == {("under-min-isr", UNAVOIDABLE)}
     assert describe_stop(strict, node_id=5) == set()
 
-    hidden = configure(facts, 5, {MIN_ISR: Unknown("a placeholder", inherent=True)})
+    hidden = configure(facts, node_id=5, values={MIN_ISR: Unknown("a placeholder", inherent=True)})
     assert check_stop(hidden, node_id=4).exit_code == INCOMPLETE
     assert check_stop(hidden, node_id=5).exit_code == PASSED
     assert check_stop(hidden, node_id=1).exit_code == PASSED
@@ -202,10 +202,14 @@ def test_broker_that_is_out_of_sync_is_named_and_restarts_before_the_other_broke
 
 
 def test_stopped_brokers_own_default_does_not_apply_to_a_reassigned_partition():
-    facts = with_topics(configure(stop(COMBINED, 100), 1, {MIN_ISR: "2"}), pair=Topic((100, 1), min_isr=None))
+    facts = with_topics(
+        configure(stop(COMBINED, 100), node_id=1, values={MIN_ISR: "2"}), pair=Topic((100, 1), min_isr=None)
+    )
     assert {node_id for node_id, *_ in list_outages(plan(facts, gone={100}))} == {2, 3}
 
 
 def test_reassigned_replica_is_not_on_two_brokers_at_once():
-    facts = with_topics(configure(stop(COMBINED, 100), 2, {MIN_ISR: "2"}), pair=Topic((100, 1), min_isr=None))
+    facts = with_topics(
+        configure(stop(COMBINED, 100), node_id=2, values={MIN_ISR: "2"}), pair=Topic((100, 1), min_isr=None)
+    )
     assert {node_id for node_id, *_ in list_outages(plan(facts, gone={100}))} == {1}

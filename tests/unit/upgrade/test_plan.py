@@ -40,7 +40,9 @@ def build_report(*records, voters=(3000,), static=(), dynamic=True, version="4.4
     before = image.clone()
     context = UpgradeContext(frozenset(voters), VANILLA, {3000, 3001}.__contains__)
     updates = tuple(Update(*level) for level in upgrade_levels(version).items())
-    upgrade = Upgrade(build_context(image, static_voters=static, patched=False), context, updates, version, 3000)
+    upgrade = Upgrade(
+        build_context(image, static_voters=static, patched=False), context, updates, version, leader_id=3000
+    )
     report = UpgradeReport(replace(upgrade, **facts), plan=True)
     assert image == before
     assert not any(step.obstacles for step in report.steps)
@@ -118,7 +120,7 @@ def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, stati
         assert assignments == []
     else:
         assert assignments == [f"{MIN_ISR}={pinned_value}"]
-    assert (Update(ELR, 1) in finalization.updates) == enabled
+    assert (Update(ELR, level=1) in finalization.updates) == enabled
     assert ("--release-version" in finalization.command) == enabled
     expects_warning = pinned_value is not None or not enabled
     assert bool(report.warnings) == expects_warning

@@ -130,7 +130,7 @@ def test_outdated_nodes_are_still_reported_during_a_migration():
 
 @pytest.mark.parametrize("ranges", [UNREADABLE, {}])
 def test_broker_of_unknown_release_is_not_taken_for_a_zookeeper_broker(ranges):
-    situation = build_situation(change_broker(CLUSTER, 4, ranges=ranges))
+    situation = build_situation(change_broker(CLUSTER, node_id=4, ranges=ranges))
     assert restart_steps.plan_unfinished_migration(situation) is None
 
 
@@ -146,7 +146,7 @@ def test_downgrade_warns_that_older_binaries_cannot_read_the_log():
 
 def test_broker_is_not_blamed_for_features_that_only_its_registration_omits():
     ranges = {METADATA_VERSION: find_release_ranges("4.1")[METADATA_VERSION]}
-    assert not apply_rule(startup.nodes_support_finalized_levels, change_broker(CLUSTER, 4, ranges=ranges))
+    assert not apply_rule(startup.nodes_support_finalized_levels, change_broker(CLUSTER, node_id=4, ranges=ranges))
 
 
 def test_finalized_migration_no_longer_blocks_an_upgrade_within_3_x():
@@ -174,5 +174,5 @@ def test_broker_removal_is_unverified_while_the_partitions_are_unknown():
 def test_dropped_static_voters_do_not_count_in_the_converted_quorum():
     facts = stop(build_cluster(voters=(1, 2, 3, 4), dynamic=False), 3, 4)
     *_, last_step = plan(facts, "4.1", gone={3, 4}, dynamic_quorum=True).steps
-    assert last_step.updates == (Update(KRAFT_VERSION, 1),)
+    assert last_step.updates == (Update(KRAFT_VERSION, level=1),)
     assert last_step.is_safe

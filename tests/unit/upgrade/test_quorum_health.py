@@ -55,7 +55,7 @@ def test_copy_is_assumed_to_have_a_leader():
 
 @pytest.mark.parametrize("state", [{"running": False}, {"caught_up": False}, {"new_directory_id": uuid.UUID(int=7)}])
 def test_stop_loses_the_majority_if_another_voter_cannot_vote(state):
-    [finding] = apply_rule(quorum.majority_is_caught_up, change_controller(DYNAMIC, 3, **state), stopped_id=2)
+    [finding] = apply_rule(quorum.majority_is_caught_up, change_controller(DYNAMIC, node_id=3, **state), stopped_id=2)
     assert finding.severity is Severity.HAZARD
     assert finding.text.endswith("while node 2 is stopped: it needs 2 of 3, and lacks voter 3.")
 
@@ -77,15 +77,15 @@ def test_vote_of_a_node_that_does_not_list_itself_is_not_relied_on():
 
 def test_lost_majority_is_explained_by_the_list_of_a_caught_up_voter():
     facts = build_static_cluster({1: {1, 2, 3}, 2: {1, 2, 3, 4, 5}, 3: {1, 2, 3}})
-    facts = change_controller(facts, 2, caught_up=False)
+    facts = change_controller(facts, node_id=2, caught_up=False)
     [finding] = apply_rule(quorum.majority_is_caught_up, facts, stopped_id=1)
     assert "it needs 2 of 3" in finding.text
 
 
 def test_each_kind_of_impaired_node_gets_its_own_warning():
     facts = stop(build_cluster(brokers=(1,)), 3)
-    facts = change_broker(facts, 1, running=False)
-    facts = change_controller(facts, 2, caught_up=False)
+    facts = change_broker(facts, node_id=1, running=False)
+    facts = change_controller(facts, node_id=2, caught_up=False)
     assert [finding.text for finding in apply_rule(quorum.nodes_are_running, facts)] == [
         "Down: node 3.",
         "Running as a controller, but not as a broker: node 1.",
@@ -128,13 +128,13 @@ def test_leaders_unknown_list_is_the_voter_set_only_in_a_static_quorum(facts, vo
 
 
 def test_static_voter_may_still_count_a_voter_that_its_file_has_dropped():
-    facts = take_configs_from_file(configure(STATIC, 2, {VOTERS: format_voter_list([1, 2])}), 2)
+    facts = take_configs_from_file(configure(STATIC, node_id=2, values={VOTERS: format_voter_list([1, 2])}), node_id=2)
     assert build_situation(facts).list_configured_voters(2) == {1, 2, 3}
 
 
 @pytest.mark.parametrize(("facts", "voter_ids"), [(STATIC, {1, 2, 3, 4}), (DYNAMIC, {1, 2, 3})])
 def test_followers_list_adds_voters_only_to_a_static_quorum(facts, voter_ids):
-    facts = configure(facts, 2, {VOTERS: format_voter_list([1, 2, 3, 4])})
+    facts = configure(facts, node_id=2, values={VOTERS: format_voter_list([1, 2, 3, 4])})
     assert build_situation(facts).voter_ids == voter_ids
 
 

@@ -77,7 +77,7 @@ def test_kafka_3_7_cannot_drop_a_static_voter():
 
 
 def test_replaced_disk_is_repaired_before_any_restart():
-    facts = change_controller(build_cluster(), 3, new_directory_id=uuid.UUID(int=99))
+    facts = change_controller(build_cluster(), node_id=3, new_directory_id=uuid.UUID(int=99))
     assessment = plan(facts)
     assert summarize(assessment) == ["repair-voter", [2, 3, 1], "upgrade"]
     assert assessment.steps[0].repair == (3, uuid.UUID(int=3), uuid.UUID(int=99))
@@ -90,7 +90,7 @@ def test_replaced_disk_is_repaired_before_any_restart():
 
 
 def test_lagging_voter_does_not_count_until_it_has_caught_up():
-    facts = change_controller(build_cluster(), 3, caught_up=False)
+    facts = change_controller(build_cluster(), node_id=3, caught_up=False)
     assert check_stop(facts, node_id=1).exit_code == BLOCKED
     assert check_stop(facts, node_id=2).exit_code == BLOCKED
     assert check_stop(facts, node_id=3).exit_code == PASSED
@@ -105,21 +105,24 @@ def test_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_co
     facts = stop(facts, 5, 9)
     for node_id in (1, 2, 3):
         facts = configure(facts, node_id, {VOTERS: format_voter_list((1, 2, 3, 4, 5, 9))})
-    facts = configure(facts, 4, {VOTERS: format_voter_list((1, 2, 4))})
-    assert check_stop(change_controller(facts, 4, caught_up=caught_up), 3).exit_code == exit_code
+    facts = configure(facts, node_id=4, values={VOTERS: format_voter_list((1, 2, 4))})
+    assert check_stop(change_controller(facts, node_id=4, caught_up=caught_up), node_id=3).exit_code == exit_code
 
 
 def test_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
     hidden = {"running": Unknown("hidden"), "caught_up": Unknown("hidden")}
-    assert check_stop(change_controller(build_cluster(), 3, **hidden), 1).exit_code == INCOMPLETE
-    assert check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), 3, **hidden), 1).exit_code == PASSED
+    assert check_stop(change_controller(build_cluster(), node_id=3, **hidden), node_id=1).exit_code == INCOMPLETE
+    assert (
+        check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), node_id=3, **hidden), node_id=1).exit_code
+        == PASSED
+    )
 
 
 def test_node_that_fetched_a_moment_ago_is_not_gone():
     facts = stop(build_cluster(), 3)
     with pytest.raises(GoalError, match="retry after 10 s"):
-        plan(change_controller(facts, 3, last_fetch_age_ms=9_999), gone={3})
-    assert plan(change_controller(facts, 3, last_fetch_age_ms=10_000), gone={3}).steps
+        plan(change_controller(facts, node_id=3, last_fetch_age_ms=9_999), gone={3})
+    assert plan(change_controller(facts, node_id=3, last_fetch_age_ms=10_000), gone={3}).steps
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
@@ -138,7 +141,9 @@ def test_id_in_a_followers_list_blocks_under_that_leader(dynamic):
 
 def test_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
     facts = build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2"))
-    facts = configure(stop(facts, 9), 2, {VOTERS: "9@c9:9093", "controller.quorum.bootstrap.servers": ""})
+    facts = configure(
+        stop(facts, 9), node_id=2, values={VOTERS: "9@c9:9093", "controller.quorum.bootstrap.servers": ""}
+    )
     (restart,) = plan(facts).steps[0].restarts
     assert restart.properties == {"controller.quorum.bootstrap.servers": "c1:9093,c2:9093,c3:9093"}
 
@@ -147,7 +152,7 @@ def test_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
 @pytest.mark.parametrize("patched", [False, True])
 def test_marked_controller_that_still_runs_must_support_the_level(voters, patched):
     facts = build_cluster("4.2", level="4.1", voters=voters).with_controllers(build_controller(3, "4.1"))
-    facts = change_controller(facts, 3, decommissioned=True, registered=OPEN_RANGES)
+    facts = change_controller(facts, node_id=3, decommissioned=True, registered=OPEN_RANGES)
     facts = facts.with_controllers(*(replace(controller, patched=patched) for controller in facts.controllers.values()))
     assessment = plan(facts, predicts_kafka=True)
     assert "Although marked as decommissioned" in assessment.blockers[0].text
@@ -196,7 +201,7 @@ def test_restarted_voters_get_time_to_report_only_before_a_conversion():
     ],
 )
 def test_unverified_endpoint_prevents_the_conversion(values, message):
-    assessment = plan(configure(build_cluster(dynamic=False), 2, values), dynamic_quorum=True)
+    assessment = plan(configure(build_cluster(dynamic=False), node_id=2, values=values), dynamic_quorum=True)
     assert "kraft.version" not in list_features(assessment)
     assert assessment.exit_code == BLOCKED
     assert message in render_text(assessment)
@@ -204,7 +209,7 @@ def test_unverified_endpoint_prevents_the_conversion(values, message):
 
 def test_corrected_file_does_not_help_until_the_voter_has_restarted():
     facts = build_cluster("4.2", level="4.1", dynamic=False)
-    facts = change_controller(facts, 2, endpoints=(Endpoint("CONTROLLER", "localhost", 9093),))
+    facts = change_controller(facts, node_id=2, endpoints=(Endpoint("CONTROLLER", "localhost", 9093),))
     assert list_failed_rules(plan(facts, dynamic_quorum=True)) == {"conversion_is_safe"}
 
 
@@ -236,7 +241,7 @@ def test_nothing_is_planned_while_no_leader_is_reached():
 def test_voter_whose_list_is_unknown_drops_what_the_others_do():
     unread = Unknown("it is down", inherent=True)
     facts = stop(build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2")), 3, 9)
-    facts = configure(facts, 2, {VOTERS: format_voter_list((1, 2, 3, 9))})
+    facts = configure(facts, node_id=2, values={VOTERS: format_voter_list((1, 2, 3, 9))})
     facts = facts.with_static_configs({3: StaticConfig(unread, unread)})
     drops = [(restart.node_id, restart.drop_voters) for restart in plan(facts).steps[0].restarts]
     assert drops == [(3, (9,)), (2, (9,))]
@@ -246,14 +251,14 @@ def test_voter_whose_list_is_unknown_drops_what_the_others_do():
 @pytest.mark.parametrize(("roles", "is_decommissioned"), [("broker,controller", False), ("broker", True)])
 def test_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
     facts = stop(build_cluster(brokers=(7,)).with_controllers(build_controller(7, "4.1")), 7)
-    assessment = plan(configure(facts, 7, {"process.roles": roles}))
+    assessment = plan(configure(facts, node_id=7, values={"process.roles": roles}))
     assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
     assert not assessment.steps[-1].obstacles
 
 
 def test_leader_of_a_growing_static_quorum_can_restart_last():
     facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False)
-    facts = configure(facts, 1, {VOTERS: format_voter_list((1, 2, 3))})
+    facts = configure(facts, node_id=1, values={VOTERS: format_voter_list((1, 2, 3))})
     facts = replace(facts, quorum=replace(facts.quorum, voters=facts.quorum.voters[:3]))
     assert check_stop(facts, node_id=1).exit_code == PASSED
 
@@ -283,7 +288,7 @@ def test_copy_does_not_suggest_all_voters_as_gone_at_once(dynamic):
 
 
 def test_copy_does_not_suggest_gone_for_the_only_voter_whose_file_lists_others():
-    facts = configure(build_copy((1,), dynamic=False), 1, {VOTERS: format_voter_list((1, 2, 3))})
+    facts = configure(build_copy((1,), dynamic=False), node_id=1, values={VOTERS: format_voter_list((1, 2, 3))})
     assert "--gone 1" not in render_text(plan(facts))
     with pytest.raises(GoalError, match="not a majority"):
         plan(facts, gone=frozenset({1}))

@@ -61,7 +61,7 @@ def test_severity_of_a_moved_voter_depends_on_the_quorum_size(voters, severity, 
 
 
 def test_wildcard_listener_matches_the_recorded_port():
-    assert not check_addresses(configure(DYNAMIC, 2, {"listeners": "CONTROLLER://:9093"}))
+    assert not check_addresses(configure(DYNAMIC, node_id=2, values={"listeners": "CONTROLLER://:9093"}))
 
 
 def test_voter_is_compared_by_its_controller_listener():
@@ -70,7 +70,9 @@ def test_voter_is_compared_by_its_controller_listener():
 
 
 def test_static_voter_may_advertise_another_port_if_it_binds_the_listed_port():
-    assert not check_addresses(configure(STATIC, 2, {"advertised.listeners": f"CONTROLLER://c2:{OTHER_PORT}"}))
+    assert not check_addresses(
+        configure(STATIC, node_id=2, values={"advertised.listeners": f"CONTROLLER://c2:{OTHER_PORT}"})
+    )
 
 
 def test_copy_cannot_prove_a_port_mapping():
@@ -90,27 +92,27 @@ def test_one_known_follower_list_proves_the_leaders_port_mapping():
 
 
 def test_port_that_was_edited_in_a_list_is_a_hazard():
-    facts = edit_file(STATIC, 1, {VOTERS: f"1@c1:9093,2@c2:{OTHER_PORT},3@c3:9093"})
+    facts = edit_file(STATIC, node_id=1, values={VOTERS: f"1@c1:9093,2@c2:{OTHER_PORT},3@c3:9093"})
     assert list_severities(check_addresses(facts)) == [Severity.HAZARD]
 
 
 @pytest.mark.parametrize(("caught_up", "severity"), [(True, Severity.NOT_CHECKED), (False, Severity.HAZARD)])
 def test_voter_without_endpoints_may_have_a_port_mapping_only_if_it_is_caught_up(caught_up, severity):
-    facts = change_controller(run_on_other_port(STATIC, 2), 2, endpoints=(), caught_up=caught_up)
+    facts = change_controller(run_on_other_port(STATIC, 2), node_id=2, endpoints=(), caught_up=caught_up)
     assert list_severities(check_addresses(facts)) == [severity]
 
 
 @pytest.mark.parametrize(("listed_host", "severities"), [("c1", [Severity.HAZARD]), ("localhost", [])])
 def test_local_address_is_a_hazard_only_if_a_peer_lists_a_remote_host(listed_host, severities):
     facts = record_leader_endpoints(build_cluster(voters=(1, 2)), ("CONTROLLER", "localhost", 9093))
-    facts = configure(facts, 1, {BOOTSTRAP_SERVERS: "localhost:9093"})
-    facts = configure(facts, 2, {BOOTSTRAP_SERVERS: "", VOTERS: f"1@{listed_host}:9093"})
+    facts = configure(facts, node_id=1, values={BOOTSTRAP_SERVERS: "localhost:9093"})
+    facts = configure(facts, node_id=2, values={BOOTSTRAP_SERVERS: "", VOTERS: f"1@{listed_host}:9093"})
     assert list_severities(apply_rule(addresses.voter_set_is_reachable, facts)) == severities
 
 
 def test_stored_cluster_ids_must_agree_if_the_cluster_id_is_unknown():
-    first = StoredIdentity(1, "meta.properties", stored_node_id=1, stored_cluster_id=CLUSTER_ID)
-    second = StoredIdentity(2, "meta.properties", stored_node_id=2, stored_cluster_id="other")
+    first = StoredIdentity(node_id=1, origin="meta.properties", stored_node_id=1, stored_cluster_id=CLUSTER_ID)
+    second = StoredIdentity(node_id=2, origin="meta.properties", stored_node_id=2, stored_cluster_id="other")
     facts = replace(DYNAMIC, cluster_id=UNOBSERVABLE, identities=(first, second))
     [finding] = apply_rule(addresses.stored_ids_match, facts)
     assert finding.node_ids == (2,)
@@ -119,11 +121,11 @@ def test_stored_cluster_ids_must_agree_if_the_cluster_id_is_unknown():
 
 @pytest.mark.parametrize("name", ["listeners", "controller.listener.names"])
 def test_listener_is_assumed_if_the_configs_do_not_set_it(name):
-    assert list_severities(check_addresses(configure(STATIC, 2, {name: ""}))) == [Severity.ASSUMPTION]
+    assert list_severities(check_addresses(configure(STATIC, node_id=2, values={name: ""}))) == [Severity.ASSUMPTION]
 
 
 def test_listener_is_not_checked_if_a_placeholder_hides_it():
-    [finding] = check_addresses(configure(STATIC, 2, {"listeners": UNOBSERVABLE}))
+    [finding] = check_addresses(configure(STATIC, node_id=2, values={"listeners": UNOBSERVABLE}))
     assert finding.severity is Severity.NOT_CHECKED
 
 
@@ -136,7 +138,7 @@ def test_listener_is_not_checked_if_a_placeholder_hides_it():
     ],
 )
 def test_essential_setting_that_a_file_omits_is_reported_once(edit, subject):
-    [finding] = apply_rule(node_files.files_keep_roles, edit_file(STATIC, 2, edit))
+    [finding] = apply_rule(node_files.files_keep_roles, edit_file(STATIC, node_id=2, values=edit))
     assert finding.text == subject
 
 
@@ -150,27 +152,29 @@ def test_essential_setting_that_a_file_omits_is_reported_once(edit, subject):
     ids=["dropped voter", "moved voter", "no list"],
 )
 def test_edited_voter_list_is_reported(voter_list, severity):
-    [finding] = apply_rule(node_files.files_keep_static_voters, edit_file(STATIC, 2, {VOTERS: voter_list}))
+    [finding] = apply_rule(
+        node_files.files_keep_static_voters, edit_file(STATIC, node_id=2, values={VOTERS: voter_list})
+    )
     assert finding.severity is severity
 
 
 def test_voter_list_is_assumed_if_no_source_shows_it():
-    [finding] = apply_rule(node_files.files_keep_static_voters, configure(STATIC, 2, {VOTERS: ""}))
+    [finding] = apply_rule(node_files.files_keep_static_voters, configure(STATIC, node_id=2, values={VOTERS: ""}))
     assert finding.severity is Severity.ASSUMPTION
 
 
 def test_missing_voter_is_tolerated_only_if_the_node_is_known_to_run_without_it():
-    facts = configure(STATIC, 2, {VOTERS: format_voter_list([1, 2])})
+    facts = configure(STATIC, node_id=2, values={VOTERS: format_voter_list([1, 2])})
     assert not apply_rule(node_files.files_keep_static_voters, facts)
-    assert apply_rule(node_files.files_keep_static_voters, take_configs_from_file(facts, 2))
+    assert apply_rule(node_files.files_keep_static_voters, take_configs_from_file(facts, node_id=2))
 
 
 def test_brokers_edited_inter_broker_listener_is_not_checked():
-    facts = edit_file(build_cluster(brokers=(4,)), 4, {"inter.broker.listener.name": "INTERNAL"})
+    facts = edit_file(build_cluster(brokers=(4,)), node_id=4, values={"inter.broker.listener.name": "INTERNAL"})
     [finding] = apply_rule(node_files.files_keep_directories_and_listeners, facts)
     assert finding.severity is Severity.NOT_CHECKED
 
 
 def test_placeholder_is_not_reported_as_an_edited_directory():
-    facts = edit_file(STATIC, 2, {"log.dirs": UNOBSERVABLE})
+    facts = edit_file(STATIC, node_id=2, values={"log.dirs": UNOBSERVABLE})
     assert not apply_rule(node_files.files_keep_directories_and_listeners, facts)

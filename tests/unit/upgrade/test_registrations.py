@@ -62,11 +62,11 @@ def test_gone_controller_needs_only_one_command_at_4_4():
 
 @pytest.mark.parametrize(("patched", "command"), [(True, "unregister-controller"), (False, "decommission-controller")])
 def test_marked_registration_is_decommissioned_again_unless_all_voters_are_patched(patched, command):
-    facts = change_controller(build_cluster("4.4", voters=(1,)), 1, patched=patched)
+    facts = change_controller(build_cluster("4.4", voters=(1,)), node_id=1, patched=patched)
     facts = add_stale_controller(facts, decommissioned=True)
     assert summarize(plan(facts, "4.4")) == [command]
 
 
 def test_listed_voter_restarts_to_lose_its_decommission_mark():
-    facts = change_controller(build_cluster(dynamic=False), 2, decommissioned=True)
+    facts = change_controller(build_cluster(dynamic=False), node_id=2, decommissioned=True)
     assert summarize(plan(facts, "4.1")) == [[2]]

@@ -18,8 +18,8 @@ VOTER = 3001
 STALE = 9990
 BROKER = 1
 FENCED_BROKER = 2
-LEVEL_3_9 = Update(METADATA_VERSION, 21)
-LEVEL_4_2 = Update(METADATA_VERSION, 29)
+LEVEL_3_9 = Update(METADATA_VERSION, level=21)
+LEVEL_4_2 = Update(METADATA_VERSION, level=29)
 
 
 def build_upgrade(*, updates=(LEVEL_4_2,), voter_release="4.0", **fields):
@@ -77,7 +77,7 @@ def test_present_level_is_not_raised():
 
 
 def test_quorum_is_converted_only_by_an_update_of_kraft_version():
-    assert build_upgrade(updates=(LEVEL_4_2, Update(KRAFT_VERSION, 1))).converts_quorum
+    assert build_upgrade(updates=(LEVEL_4_2, Update(KRAFT_VERSION, level=1))).converts_quorum
     assert not build_upgrade().converts_quorum
 
 

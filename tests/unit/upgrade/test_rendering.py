@@ -23,7 +23,7 @@ CLUSTER = build_cluster("3.9")
 BLOCKER = Finding(Severity.BLOCKER, "A node fails.", Advice.of("repair it", "first-command", "second-command"))
 UNCHECKED = report_unknown("the state", UNREADABLE, 2)
 RESTART = Step(command="", about="Restart.", restarts=(Restart(2, ok_to_stop="stop-check"),))
-UPDATE = Update(METADATA_VERSION, 25)
+UPDATE = Update(METADATA_VERSION, level=25)
 OBSTACLE = Blocker.of(UPDATE, Rejection(UPDATE, Cause.MIGRATION), role=None, advice=None)
 
 

@@ -66,14 +66,14 @@ def test_leader_restarts_last_if_every_order_keeps_the_majority():
 
 
 def test_combined_node_whose_broker_is_down_waits_while_the_majority_needs_it():
-    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
+    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), node_id=2)
     assessment = plan(facts, gone={9})
     assert summarize(assessment)[0] == [3, 2, 1]
     assert list_outages(assessment) == set()
 
 
 def test_voter_that_restarts_instead_is_one_that_no_partition_needs():
-    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
+    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), node_id=2)
     assessment = plan(with_topics(facts, orders=Topic((2, 3), min_isr=1)), gone={9})
     assert summarize(assessment)[0] == [1, 2, 3]
     assert list_outages(assessment) == set()
@@ -81,7 +81,7 @@ def test_voter_that_restarts_instead_is_one_that_no_partition_needs():
 
 def test_doubt_about_a_voter_does_not_postpone_a_broker_that_is_down():
     facts = build_static_cluster({node_id: {1, 2, 3} for node_id in (1, 2, 3)}, brokers=(1, 2, 3))
-    facts = change_controller(fence_broker(facts, 2), 3, caught_up=Unknown("hidden"))
+    facts = change_controller(fence_broker(facts, node_id=2), node_id=3, caught_up=Unknown("hidden"))
     assessment = plan(with_topics(facts, orders=Topic((1, 2, 3), min_isr=2)))
     assert summarize(assessment)[0] == [2, 3, 1]
     assert list_outages(assessment) == set()

@@ -41,18 +41,18 @@ def start_node(facts, node_id, **changes):
 
 
 def test_step_is_unsafe_if_it_causes_a_violation():
-    step = Simulation(build_situation(CLUSTER)).take(STEP, outcome=stop(CLUSTER, 2, 3))
+    step = Simulation(build_situation(CLUSTER)).apply_step(STEP, outcome=stop(CLUSTER, 2, 3))
     assert step.is_safe is False
 
 
 def test_step_is_not_blamed_for_an_earlier_violation():
     facts = stop(CLUSTER, 2, 3)
-    assert Simulation(build_situation(facts)).take(STEP, outcome=facts).is_safe
+    assert Simulation(build_situation(facts)).apply_step(STEP, outcome=facts).is_safe
 
 
 def test_step_is_not_verified_if_an_invariant_cannot_be_checked():
     facts = replace(CLUSTER, partitions=UNREADABLE)
-    assert Simulation(build_situation(facts)).take(STEP, outcome=facts).is_safe is None
+    assert Simulation(build_situation(facts)).apply_step(STEP, outcome=facts).is_safe is None
 
 
 def test_started_broker_catches_up_before_the_next_stop():
@@ -68,25 +68,25 @@ def test_restart_is_unsafe_if_the_node_would_not_start():
 
 def test_started_controller_is_healthy_and_registers_from_3_7_iv0():
     facts = stop(build_cluster(level="3.7-IV0"), 2)
-    facts = change_controller(facts, 2, decommissioned=True, has_reported=False, endpoints=())
-    assert start_node(facts, 2, release="4.2").controllers[2] == build_controller(2, "4.2")
+    facts = change_controller(facts, node_id=2, decommissioned=True, has_reported=False, endpoints=())
+    assert start_node(facts, node_id=2, release="4.2").controllers[2] == build_controller(2, "4.2")
 
 
 def test_started_controller_keeps_its_endpoints_if_its_listeners_are_unknown():
-    facts = configure(CLUSTER, 2, {"listeners": UNOBSERVABLE})
-    assert start_node(facts, 2).controllers[2].endpoints == CLUSTER.controllers[2].endpoints
+    facts = configure(CLUSTER, node_id=2, values={"listeners": UNOBSERVABLE})
+    assert start_node(facts, node_id=2).controllers[2].endpoints == CLUSTER.controllers[2].endpoints
 
 
 def test_started_broker_of_unknown_release_is_running_and_unfenced():
-    facts = change_broker(CLUSTER, 4, ranges=UNREADABLE)
-    assert start_node(stop(facts, 4), 4).brokers[4] == facts.brokers[4]
+    facts = change_broker(CLUSTER, node_id=4, ranges=UNREADABLE)
+    assert start_node(stop(facts, 4), node_id=4).brokers[4] == facts.brokers[4]
 
 
 @pytest.mark.parametrize(
     ("voter_list", "voter_ids"), [(format_voter_list([1, 2]), {1, 2}), (None, {1, 2, 3}), (UNOBSERVABLE, {1, 2, 3})]
 )
 def test_static_voter_starts_with_the_list_in_its_file_if_that_is_known(voter_list, voter_ids):
-    facts = start_node(edit_file(STATIC, 2, {VOTERS: voter_list}), 2)
+    facts = start_node(edit_file(STATIC, node_id=2, values={VOTERS: voter_list}), node_id=2)
     assert build_situation(facts).list_configured_voters(2) == voter_ids
 
 
@@ -104,7 +104,7 @@ def test_ongoing_reassignment_completes_once_its_final_replicas_run():
 @pytest.mark.parametrize(("release", "is_crossed"), [("4.1", False), ("4.2", True), ("4.3", False)])
 def test_start_crosses_only_the_releases_between_the_old_and_new_binaries(release, is_crossed):
     member = build_situation(CLUSTER).members[2]
-    situation = build_situation(start_node(CLUSTER, 2, release="4.2")).focus_on(started=member)
+    situation = build_situation(start_node(CLUSTER, node_id=2, release="4.2")).focus_on(started=member)
     assert situation.crosses(release) == is_crossed
 
 
@@ -115,18 +115,20 @@ def test_reassignment_without_a_choice_of_brokers_has_no_unplaced_replica():
 
 
 def test_repaired_voter_is_caught_up():
-    facts = change_controller(CLUSTER, 2, new_directory_id=uuid.UUID(int=7), caught_up=False)
+    facts = change_controller(CLUSTER, node_id=2, new_directory_id=uuid.UUID(int=7), caught_up=False)
     assert transitions.repair_voter(build_situation(facts), voter_id=2).controllers[2] == CLUSTER.controllers[2]
 
 
 @pytest.mark.parametrize(("feature", "is_dynamic"), [(KRAFT_VERSION, True), ("share.version", False)])
 def test_only_kraft_version_makes_the_quorum_dynamic(feature, is_dynamic):
-    outcome = transitions.finalize(build_situation(STATIC), [Update(feature, 1)])
+    outcome = transitions.finalize(build_situation(STATIC), [Update(feature, level=1)])
     assert outcome.quorum.is_dynamic == is_dynamic
 
 
 def test_disabled_feature_has_no_finalized_level():
-    assert "group.version" not in transitions.finalize(build_situation(CLUSTER), [Update("group.version", 0)]).levels
+    assert (
+        "group.version" not in transitions.finalize(build_situation(CLUSTER), [Update("group.version", level=0)]).levels
+    )
 
 
 def test_violation_that_only_a_step_causes_blocks_the_plan():

@@ -62,13 +62,13 @@ def test_unknown_fact_has_no_truth_value():
 
 @pytest.mark.parametrize(("value", "is_fatal"), [("0", True), ("1", False)])
 def test_config_at_its_minimum_is_accepted(value, is_fatal):
-    assessment = plan(configure(HEALTHY, 4, {"num.replica.fetchers": value}))
+    assessment = plan(configure(HEALTHY, node_id=4, values={"num.replica.fetchers": value}))
     assert ("static_configs_are_accepted" in list_failed_rules(assessment)) == is_fatal
     assert all(step.is_safe for step in assessment.steps)
 
 
 def test_invalid_file_of_a_running_node_blocks_its_next_start():
-    facts = configure(HEALTHY, 4, {"log.segment.bytes": "1000"}, only_in_file=True)
+    facts = configure(HEALTHY, node_id=4, values={"log.segment.bytes": "1000"}, only_in_file=True)
     assessment = plan(facts, version=None)
     assert list_failed_rules(assessment) == {"static_configs_are_accepted"}
     assert assessment.steps[0].restarts[0].properties == {"log.segment.bytes": "1048576"}
@@ -120,7 +120,7 @@ def test_node_that_is_down_keeps_its_binaries_until_it_has_a_snapshot():
 
 
 def test_node_below_the_finalized_level_cannot_start():
-    facts = change_controller(stop(HEALTHY, 3), 3, ranges=find_release_ranges("4.0"))
+    facts = change_controller(stop(HEALTHY, 3), node_id=3, ranges=find_release_ranges("4.0"))
     assert list_failed_rules(check_cluster(facts)) == {"nodes_support_finalized_levels"}
     assert plan(facts, version=None).steps[0].is_safe is False
     assert plan(facts, "4.1").steps[0].is_safe

@@ -68,11 +68,11 @@ def test_restart_names_the_voters_to_drop():
 
 
 def test_listed_id_without_a_known_controller_is_not_dropped():
-    assert plan_restart(configure(CLUSTER, 2, {VOTERS: format_voter_list([1, 7])}), "4.1") is None
+    assert plan_restart(configure(CLUSTER, node_id=2, values={VOTERS: format_voter_list([1, 7])}), "4.1") is None
 
 
 def test_node_whose_list_becomes_empty_keeps_its_bootstrap_servers():
-    facts = configure(add_stale_controller(CLUSTER), 2, {VOTERS: format_voter_list([STALE_ID])})
+    facts = configure(add_stale_controller(CLUSTER), node_id=2, values={VOTERS: format_voter_list([STALE_ID])})
     assert plan_restart(facts, "4.1").restarts == (Restart(2, drop_voters=(STALE_ID,)),)
 
 
@@ -91,7 +91,10 @@ def test_lagging_broker_restarts_before_brokers_that_are_in_sync():
     [
         (CLUSTER, "4.2.0 can break transactional producers"),
         (STRIMZI, "set spec.kafka.version to 4.2.1 or later"),
-        (change_controller(CLUSTER, 2, ranges=UNOBSERVABLE), "Keep the binaries of node 2 if they are 4.2 or later"),
+        (
+            change_controller(CLUSTER, node_id=2, ranges=UNOBSERVABLE),
+            "Keep the binaries of node 2 if they are 4.2 or later",
+        ),
     ],
 )
 def test_new_binaries_come_with_cautions(facts, caution):
@@ -104,13 +107,13 @@ def test_finalization_names_the_kafka_resource_only_under_strimzi(facts, names_f
 
 
 def test_enabling_a_reversible_feature_states_its_effect():
-    step = plan_raise(build_cluster(level="3.9"), Update("group.version", 1))
+    step = plan_raise(build_cluster(level="3.9"), Update("group.version", level=1))
     assert step.has_way_back
     assert step.effects == ("group.version=1 enables the new consumer rebalance protocol",)
 
 
 def test_eligible_leader_replicas_are_irreversible():
-    assert not plan_raise(build_cluster(level="4.0"), Update(ELIGIBLE_LEADER_REPLICAS_VERSION, 1)).has_way_back
+    assert not plan_raise(build_cluster(level="4.0"), Update(ELIGIBLE_LEADER_REPLICAS_VERSION, level=1)).has_way_back
 
 
 def test_level_that_changes_the_metadata_format_is_irreversible():
@@ -148,7 +151,7 @@ def test_add_controller_replaces_the_clients_config_by_the_nodes_file():
 
 
 def test_node_that_is_down_precedes_a_combined_node_whose_broker_is_down():
-    facts = change_broker(stop(build_cluster(brokers=(2, 4)), 4), 2, running=False)
+    facts = change_broker(stop(build_cluster(brokers=(2, 4)), 4), node_id=2, running=False)
     assert plan_restart(facts, "4.1").restarts == (Restart(4), Restart(2))
 
 

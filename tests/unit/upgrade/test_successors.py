@@ -21,7 +21,7 @@ BEFORE = "message.timestamp.before.max.ms"
 def set_configs(facts, levels):
     """Set configs by owner, which is a config resource or ``FILE``."""
     dynamic = {owner: values for owner, values in levels.items() if owner != FILE}
-    return replace(configure(facts, 4, levels.get(FILE, {})), dynamic_configs=DynamicConfigs(dynamic))
+    return replace(configure(facts, node_id=4, values=levels.get(FILE, {})), dynamic_configs=DynamicConfigs(dynamic))
 
 
 def describe_changes(facts):

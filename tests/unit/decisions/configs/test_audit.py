@@ -112,7 +112,7 @@ async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
         text = ""
         for validate_only, summary in ((True, "[4/4] "), (False, "5 configs would be against its rules")):
             caplog.clear()
-            code, text = await upgrade(peer, 33, validate_only=validate_only)
+            code, text = await upgrade(peer, level=33, validate_only=validate_only)
             assert code == ErrorCode.INVALID_UPDATE_VERSION
             for part in (
                 "broker 1, static num.io.threads=3: must be at least 8",
@@ -141,7 +141,7 @@ async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
         valid_defaults = [("num.io.threads", "8", SET), ("ssl.key.password", "xx", SET)]
         assert await alter_configs(peer, BROKER, "", *valid_defaults) == ErrorCode.NONE
         assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "1000", SET)) == ErrorCode.NONE
-        assert (await upgrade(peer, 33)).code == ErrorCode.NONE
+        assert (await upgrade(peer, level=33)).code == ErrorCode.NONE
         assert peer.controller.state.committed.features.metadata_version == 33
 
 
@@ -157,7 +157,7 @@ async def test_fenced_brokers_are_audited_too(rules: Path) -> None:
         change = BrokerRegistrationChangeRecord(broker_id=2, broker_epoch=epoch, fenced=UNFENCE)
         await peer.controller.append(PendingBatch.data(change))
         assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [True, False]
-        _, text = await upgrade(peer, 31, validate_only=True)
+        _, text = await upgrade(peer, level=31, validate_only=True)
         assert "broker 1, static num.io.threads=5: must be at least 8 [fenced broker]" in text
         assert "broker 2, static num.io.threads=5: must be at least 8 [broker]" in text
 
@@ -168,14 +168,14 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
     options = {"release": "4.4", "metadata_version": 25, "register": ["9990=4.0"], "config_constraints": rules}
     async with running(options) as peer:
         assert await alter_configs(peer, BROKER, "", ("num.io.threads", "3", SET)) == ErrorCode.NONE
-        code, text = await upgrade(peer, 29)
+        code, text = await upgrade(peer, level=29)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
         assert "controller 9990 supports only level 7 to 25" in text
         assert "first of 2 obstacles" in text
         assert "num.io.threads" not in text
         assert "obstacle 2 of 2: metadata.version can't be set to level 29: the default of all brokers" in caplog.text
 
-        _, text = await upgrade(peer, 29, validate_only=True)
+        _, text = await upgrade(peer, level=29, validate_only=True)
         positions = [text.index(part) for part in ("[1/2] ", "controller 9990", "[2/2] ", "num.io.threads=3")]
         assert positions == sorted(positions)
 
@@ -183,9 +183,9 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
         await peer.retire(9990)
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
         assert response.error_code == ErrorCode.NONE
-        assert (await upgrade(peer, 25)).code == ErrorCode.NONE
-        assert (await upgrade(peer, 28)).code == ErrorCode.NONE
-        assert (await upgrade(peer, 29)).code == ErrorCode.INVALID_UPDATE_VERSION
+        assert (await upgrade(peer, level=25)).code == ErrorCode.NONE
+        assert (await upgrade(peer, level=28)).code == ErrorCode.NONE
+        assert (await upgrade(peer, level=29)).code == ErrorCode.INVALID_UPDATE_VERSION
 
 
 async def test_oversized_error_message_is_shortened_but_names_every_config(rules: Path) -> None:
@@ -196,7 +196,7 @@ async def test_oversized_error_message_is_shortened_but_names_every_config(rules
                 value = "1" + " " * length
                 assert await alter_configs(peer, TOPIC, name, ("retention.ms", value, SET)) == ErrorCode.NONE
             for validate_only in (True, False):
-                code, text = await upgrade(peer, 31, validate_only=validate_only)
+                code, text = await upgrade(peer, level=31, validate_only=validate_only)
                 assert code == ErrorCode.INVALID_UPDATE_VERSION
                 assert all(f"topic {name}, dynamic retention.ms=1" in text for name in names)
                 assert text.endswith(" … (the controller's log has all of it)")
@@ -205,7 +205,7 @@ async def test_oversized_error_message_is_shortened_but_names_every_config(rules
 async def test_without_validation_nothing_is_audited() -> None:
     async with running(metadata_version=30, cluster_id=CLUSTER_ID, static_configs=True) as peer:
         assert await register(peer, build_reporting_registration(1, ("num.io.threads", "abc"))) == ErrorCode.NONE
-        assert (await upgrade(peer, 33)).code == ErrorCode.NONE
+        assert (await upgrade(peer, level=33)).code == ErrorCode.NONE
 
 
 def test_without_validation_no_definition_is_read() -> None:
@@ -318,19 +318,19 @@ RECORD_5 = bytes.fromhex(
 
 
 def test_c1_request_v6_matches_its_expected_bytes() -> None:
-    request = SchemaSet.bundled("static-configs").decode("BrokerRegistrationRequest", 6, REQUEST_6)
+    request = SchemaSet.bundled("static-configs").decode("BrokerRegistrationRequest", version=6, data=REQUEST_6)
     assert isinstance(request, overlay.BrokerRegistrationRequest)
     assert [(config.name, config.value) for config in request.static_configs] == [("a", "12"), ("b", None)]
     assert [directory.hex for directory in request.cordoned_log_dirs] == [UUID_HEX]
-    assert SchemaSet.bundled("static-configs").encode(request, 6) == REQUEST_6
+    assert SchemaSet.bundled("static-configs").encode(request, version=6) == REQUEST_6
 
 
 def test_c2_record_v5_matches_its_expected_bytes() -> None:
-    record = SchemaSet.bundled("static-configs").decode("RegisterBrokerRecord", 5, RECORD_5)
+    record = SchemaSet.bundled("static-configs").decode("RegisterBrokerRecord", version=5, data=RECORD_5)
     assert isinstance(record, overlay.RegisterBrokerRecord)
     assert BrokerRegistration.of(record).static_configs == (("a", "12"), ("b", None))  # type: ignore[arg-type]
     assert BrokerRegistration.of(record).cordoned_log_dirs == ()  # type: ignore[arg-type]
-    assert SchemaSet.bundled("static-configs").encode(record, 5) == RECORD_5
+    assert SchemaSet.bundled("static-configs").encode(record, version=5) == RECORD_5
 
 
 async def test_dynamic_configs_of_a_log_are_audited(rules: Path) -> None:
@@ -338,6 +338,6 @@ async def test_dynamic_configs_of_a_log_are_audited(rules: Path) -> None:
     async with running(config_constraints=rules, metadata_version=31) as peer:
         record = ConfigRecord(resource_type=BROKER, resource_name="", name="num.io.threads", value="0")
         await peer.controller.append(PendingBatch.data(record))
-        code, text = await upgrade(peer, 30, upgrade_type=UpgradeType.SAFE_DOWNGRADE)
+        code, text = await upgrade(peer, level=30, upgrade_type=UpgradeType.SAFE_DOWNGRADE)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
         assert "num.io.threads=0" in text

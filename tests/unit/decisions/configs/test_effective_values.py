@@ -20,8 +20,8 @@ from tests.unit.tools.kafka.storage_node import Node, run
 
 BROKER = Resource(ConfigResourceType.BROKER, "1")
 TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
-SMALL = "2000000"
-LARGE = "20000000"
+SMALL_SEGMENT = "2000000"
+LARGE_SEGMENT = "20000000"
 DAY_MS = 86_400_000
 STATIC = True
 DYNAMIC = False
@@ -36,7 +36,9 @@ def list_findings(constraints, dynamic=(), static=None):
     image = Image()
     image.configs = Configs(dict(dynamic))
     reported = () if static is None else tuple(collect_static_configs(static))
-    image.brokers = Brokers({1: BrokerRegistration(1, 1, uuid.UUID(int=1), static_configs=reported)})
+    image.brokers = Brokers(
+        {1: BrokerRegistration(broker_id=1, epoch=1, incarnation_id=uuid.UUID(int=1), static_configs=reported)}
+    )
     rules = rules_of(ConfigSettings(constraints=Constraints(tuple(constraints))))
     assert audit(image, rules, CONSTRAINED_LEVEL - 1, ["orders"]).findings == ()
     findings = audit(image, rules, CONSTRAINED_LEVEL, ["orders"]).findings
@@ -46,11 +48,17 @@ def list_findings(constraints, dynamic=(), static=None):
 @pytest.mark.parametrize(
     ("dynamic", "static", "source"),
     [
-        ({ALL_BROKERS: {"log.segment.bytes": SMALL}}, None, (ALL_BROKERS, DYNAMIC)),
-        ({ALL_BROKERS: {"log.segment.bytes": LARGE}, BROKER: {"log.segment.bytes": SMALL}}, None, (BROKER, DYNAMIC)),
-        ({}, {"log.segment.bytes": SMALL}, (BROKER, STATIC)),
-        ({ALL_BROKERS: {"log.segment.bytes": LARGE}}, {"log.segment.bytes": SMALL}, None),
-        ({ALL_BROKERS: {"log.segment.bytes": SMALL}, TOPIC: {"segment.bytes": LARGE}}, None, None),
+        # The topic inherits a small value from the cluster default, a broker's dynamic config, or its static one.
+        ({ALL_BROKERS: {"log.segment.bytes": SMALL_SEGMENT}}, None, (ALL_BROKERS, DYNAMIC)),
+        (
+            {ALL_BROKERS: {"log.segment.bytes": LARGE_SEGMENT}, BROKER: {"log.segment.bytes": SMALL_SEGMENT}},
+            None,
+            (BROKER, DYNAMIC),
+        ),
+        ({}, {"log.segment.bytes": SMALL_SEGMENT}, (BROKER, STATIC)),
+        # A large value takes precedence over the small one.
+        ({ALL_BROKERS: {"log.segment.bytes": LARGE_SEGMENT}}, {"log.segment.bytes": SMALL_SEGMENT}, None),
+        ({ALL_BROKERS: {"log.segment.bytes": SMALL_SEGMENT}, TOPIC: {"segment.bytes": LARGE_SEGMENT}}, None, None),
     ],
 )
 def test_topic_constraint_reaches_the_value_that_a_topic_inherits(dynamic, static, source):
@@ -67,7 +75,7 @@ def test_topic_constraint_reaches_kafkas_defaults():
 
 
 def test_broker_constraint_reaches_a_topics_value_unless_that_has_its_own():
-    dynamic = {TOPIC: {"segment.bytes": SMALL}}
+    dynamic = {TOPIC: {"segment.bytes": SMALL_SEGMENT}}
     assert list_findings([BROKER_SEGMENTS], dynamic) == [(TOPIC, DYNAMIC, "segment.bytes")]
     topic_constraint = Constraint("segment.bytes", CONSTRAINED_LEVEL, validators.anything(), "topic")
     assert list_findings([BROKER_SEGMENTS, topic_constraint], dynamic) == []
@@ -110,7 +118,9 @@ def test_releases_defaults_pass_the_builtin_constraints_at_each_of_its_levels(re
     rules = rules_of(ConfigSettings(constraints=load_constraints("builtin"), release=release))
     defaults = collect_static_configs({}, definitions("broker", release))
     image = Image()
-    image.brokers = Brokers({1: BrokerRegistration(1, 1, uuid.UUID(int=1), static_configs=tuple(defaults))})
+    image.brokers = Brokers(
+        {1: BrokerRegistration(broker_id=1, epoch=1, incarnation_id=uuid.UUID(int=1), static_configs=tuple(defaults))}
+    )
     levels = [version.level for version in release_facts(release).metadata_versions if version.production]
     for level in levels:
         assert audit(image, rules, level, ["orders"]).findings == ()
@@ -134,7 +144,7 @@ def test_builtin_constraints_apply_to_alter_check_and_upgrade_by_level():
         assert run_line(f"{upgrade}26").code == 1
 
         # Large segments allow the upgrade, after which small ones are rejected.
-        assert run_line(f"{alter}{LARGE}").code == 0
+        assert run_line(f"{alter}{LARGE_SEGMENT}").code == 0
         assert run_line(f"{upgrade}26").code == 0
         assert run_line(f"{alter}1000").code == 1
 

@@ -73,9 +73,11 @@ def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[s
     ("feature", "level", "upgrade_type", "cause"),
     [
         ("group.version", 1, UPGRADE, None),
+        # An unknown upgrade type is reported before anything else.
         ("group.version", 1, 0, Cause.UPGRADE_TYPE),
         ("group.version", -1, 0, Cause.UPGRADE_TYPE),
         ("nope.version", 1, 7, Cause.UPGRADE_TYPE),
+        # Levels and features that this controller does not support.
         ("group.version", -1, UPGRADE, Cause.LEVEL),
         ("group.version", 2, UPGRADE, Cause.LOCAL),
         ("nope.version", 1, UPGRADE, Cause.LOCAL),
@@ -83,11 +85,13 @@ def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[s
         ("nope.version", 0, UPGRADE, Cause.UNKNOWN_FEATURE),
         (DECOMMISSION_MARKER, 1, UPGRADE, Cause.LOCAL),
         (DECOMMISSION_MARKER, 0, UNSAFE_DOWNGRADE, Cause.UNKNOWN_FEATURE),
+        # The upgrade type must match the direction, unless the level stays. share.version starts at 1.
         ("group.version", 1, SAFE_DOWNGRADE, Cause.DIRECTION),
         ("group.version", 1, UNSAFE_DOWNGRADE, Cause.DIRECTION),
         ("share.version", 0, UPGRADE, Cause.DIRECTION),
         ("share.version", 0, SAFE_DOWNGRADE, None),
         ("share.version", 1, UNSAFE_DOWNGRADE, None),
+        # This controller supports metadata.version 7 to 33.
         (METADATA_VERSION, 21, UPGRADE, None),
         (METADATA_VERSION, 21, UNSAFE_DOWNGRADE, None),
         (METADATA_VERSION, 33, UPGRADE, None),
@@ -96,13 +100,16 @@ def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[s
         (METADATA_VERSION, 0, SAFE_DOWNGRADE, Cause.LOCAL),
         (METADATA_VERSION, 20, UPGRADE, Cause.DIRECTION),
         (METADATA_VERSION, 22, SAFE_DOWNGRADE, Cause.DIRECTION),
+        # A downgrade cannot undo level 17, which changed the metadata format.
         (METADATA_VERSION, 20, SAFE_DOWNGRADE, None),
         (METADATA_VERSION, 17, SAFE_DOWNGRADE, None),
         (METADATA_VERSION, 16, SAFE_DOWNGRADE, Cause.WAY_BACK),
         (METADATA_VERSION, 16, UNSAFE_DOWNGRADE, Cause.WAY_BACK),
+        # kraft.version starts at 0.
         (KRAFT_VERSION, 1, UPGRADE, None),
         (KRAFT_VERSION, 2, UPGRADE, Cause.LOCAL),
         (KRAFT_VERSION, 0, SAFE_DOWNGRADE, None),
+        # ELR requires metadata.version 23.
         (ELR, 1, UPGRADE, Cause.DEPENDENCY),
     ],
 )
@@ -156,7 +163,7 @@ def test_updates_are_checked_in_the_order_of_kafkas_hash_map() -> None:
         KRAFT_VERSION,
         "group.version",
     ]
-    assert [update.feature for update in sort_updates(Update(name, 1) for name in names)] == [
+    assert [update.feature for update in sort_updates(Update(name, level=1) for name in names)] == [
         "group.version",
         "kraft.version",
         "metadata.version",
@@ -324,9 +331,9 @@ def _build_min_isr(resource: str, value: str | None) -> ConfigRecord:
 def test_each_update_writes_a_record_in_kafkas_order() -> None:
     image = build_image()
     assert list_batches(image, (METADATA_VERSION, 22), ("group.version", 1)) == [
-        [_build_level("group.version", 1), _build_level(METADATA_VERSION, 22)]
+        [_build_level("group.version", level=1), _build_level(METADATA_VERSION, level=22)]
     ]
-    assert list_batches(image, (METADATA_VERSION, 21)) == [[_build_level(METADATA_VERSION, 21)]]
+    assert list_batches(image, (METADATA_VERSION, 21)) == [[_build_level(METADATA_VERSION, level=21)]]
     assert list_batches(image) == []
 
 
@@ -338,7 +345,7 @@ def test_equal_kraft_version_is_a_no_op_for_upgrades_only() -> None:
 
 
 def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
-    updates = [Update("group.version", 1), Update(KRAFT_VERSION, 1)]
+    updates = [Update("group.version", level=1), Update(KRAFT_VERSION, level=1)]
     control, data = update_batches(build_context(build_image()), updates, [Voter(3000), Voter(3001)])
     assert control.control is True
     assert data.control is False
@@ -346,14 +353,14 @@ def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
     assert version == KRaftVersionRecord(kraft_version=1)
     assert isinstance(voters, VotersRecord)
     assert [voter.voter_id for voter in voters.voters] == [3000, 3001]
-    assert [record.message for record in data.records] == [_build_level("group.version", 1), NoOpRecord()]
+    assert [record.message for record in data.records] == [_build_level("group.version", level=1), NoOpRecord()]
 
 
 def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
     """KIP-966: a missing cluster default is set and per-broker values are deleted. A downgrade changes no config."""
     enable_elr = (ELR, 1)
     unconfigured = build_image(metadata_version=23)
-    assert list_batches(unconfigured, enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, 1)]]
+    assert list_batches(unconfigured, enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, level=1)]]
 
     configured = build_image(
         _build_min_isr("", "2"),
@@ -362,5 +369,5 @@ def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
         ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="min.insync.replicas", value="2"),
         metadata_version=23,
     )
-    assert list_batches(configured, enable_elr) == [[_build_min_isr("1", None), _build_level(ELR, 1)]]
-    assert list_batches(build_image(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, 0)]]
+    assert list_batches(configured, enable_elr) == [[_build_min_isr("1", None), _build_level(ELR, level=1)]]
+    assert list_batches(build_image(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, level=0)]]

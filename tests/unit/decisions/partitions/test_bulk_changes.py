@@ -9,14 +9,17 @@ from mockcontroller import arunning
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker_fenced, iter_partitions
 from mockcontroller.failure_points.cluster_state import capture_state
 from mockcontroller.state.raft import NO_LEADER
-from tests.large_cluster import build_registration, write_cluster
+from tests.large_cluster import PARTITIONS_PER_TOPIC, build_registration, write_cluster
 from tests.unit.controller.harness import Peer
 from tests.unit.handlers.broker_requests import register_broker, send_heartbeat
+
+PARTITION_COUNT = 2500
+CONFIGS_PER_TOPIC = 2
 
 
 @pytest.fixture
 async def mock(tmp_path):
-    async with arunning(from_=write_cluster(tmp_path, 2500, brokers=3)) as mock:
+    async with arunning(from_=write_cluster(tmp_path, PARTITION_COUNT, brokers=3)) as mock:
         yield mock
 
 
@@ -32,7 +35,7 @@ async def test_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock
     assert len(peer.records) == record_count
 
     _, epoch = await register_broker(peer, build_registration(1))
-    await send_heartbeat(peer, 1, epoch)
+    await send_heartbeat(peer, broker_id=1, epoch=epoch)
     assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
     assert collect_leaders_and_isrs(peer) == {(1, 1)}
 
@@ -45,13 +48,13 @@ async def test_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock
 async def test_event_split_into_batches_writes_each_change_once(mock, interrupted):
     peer = Peer(mock._node.controller)
     request = messages.UnregisterBrokerRequest(broker_id=2)
-    expected = handle_broker_fenced(peer.controller.state, 2)
+    expected = handle_broker_fenced(peer.controller.state, broker_id=2)
     if interrupted:
         mock.fail_commits()
         assert (await peer.reply(request)).outcome == "NOT_CONTROLLER"
         await peer.controller.lead()
     assert (await peer.reply(request)).outcome == "NONE"
-    assert len(expected) == 2500
+    assert len(expected) == PARTITION_COUNT
     assert [record for record in peer.records if record.NAME == "PartitionChangeRecord"] == expected
 
 
@@ -73,7 +76,8 @@ async def test_state_relative_to_a_clone_holds_only_the_difference(mock):
     request = messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000)
     await Peer(mock._node.controller).reply(request, version=5)
     difference = capture_state(mock._cluster, base)
-    assert len(difference) == 13
+    # The topic's own record, its partitions and its configs.
+    assert len(difference) == 1 + PARTITIONS_PER_TOPIC + CONFIGS_PER_TOPIC
     assert before + difference == capture_state(mock._cluster)
 
 
