@@ -77,8 +77,8 @@ def exchange_line(
         prefix = _PREFIX_FORMAT % (number, time - begin, dialogue.number)
         api_label = api_label.ljust(API_WIDTH)
 
-    request_text = teller.asked(exchange)
-    response_text = f" → {teller.came(exchange)}"
+    request_text = teller.summarize_request(exchange)
+    response_text = f" → {teller.summarize_response(exchange)}"
     if width is not None:
         available = max(width - len(prefix) - len(api_label) - 1, _MIN_SUMMARIES_WIDTH)
         # The request keeps a third of the available width, however long the response is.

@@ -258,7 +258,7 @@ def _find_exchange(parts: Iterator[Capture], number: int, formatter: ExchangeFor
         if exchange.number == number:
             return exchange
         # The formatter learns topic names from the earlier responses that it summarizes.
-        formatter.came(exchange)
+        formatter.summarize_response(exchange)
         count += 1
     raise UsageError(f"--open {number}: the requests are numbered from 1 to {count}")
 

@@ -189,7 +189,7 @@ class _Relay:
         if not self._is_readable:
             return []
 
-        exchanges = list(self._conversation.asked(Piece(_NO_PACKET, time.time(), data)))
+        exchanges = list(self._conversation.add_client_piece(Piece(_NO_PACKET, time.time(), data)))
         preamble = self._conversation.preamble
         if preamble.is_complete and self._connection.proxy is None:
             self._connection = self._connection.with_original_client(preamble.client)
@@ -266,7 +266,7 @@ class _Relay:
 
     async def _forward_response(self, frame: bytes) -> None:
         # One complete frame yields exactly one exchange.
-        (exchange,) = self._conversation.answered(Piece(_NO_PACKET, time.time(), frame))
+        (exchange,) = self._conversation.add_server_piece(Piece(_NO_PACKET, time.time(), frame))
         # The response is sent before it is reported, so that the client can process it meanwhile.
         await self._client.send_all(await self._rewrite_addresses(exchange, frame))
         if exchange.request is None:

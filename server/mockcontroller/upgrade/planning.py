@@ -160,7 +160,7 @@ class _Planner:
             if len(self._situation.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
                 about += " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
             step = Step(command, about, phase=Phase.STALE_NODES)
-            yield self._simulation.take(step, transitions.remove_voters(self._situation, [voter_id]))
+            yield self._simulation.apply_step(step, transitions.remove_voters(self._situation, [voter_id]))
 
     def _repair_voters(self) -> Iterator[Step]:
         """Make each controller that runs with a new directory a voter again."""
@@ -180,7 +180,7 @@ class _Planner:
                 repair=VoterRepair(voter.voter_id, voter.directory_id, new_directory_id),
                 instructions=(remove_command, add_command),
             )
-            yield self._simulation.take(step, transitions.repair_voter(self._situation, voter.voter_id))
+            yield self._simulation.apply_step(step, transitions.repair_voter(self._situation, voter.voter_id))
 
     def _fix_dynamic_configs(self) -> Iterator[Step]:
         """Apply the fixes of all hazards among the dynamic configs."""
@@ -200,7 +200,7 @@ class _Planner:
         steps: list[Step] = []
         for resources in resources_by_fix.values():
             steps += self._plan_config_change(resources, fixes[resources[0]])
-        yield from self._simulation.take_together(steps, transitions.alter_configs(self._situation.facts, fixes))
+        yield from self._simulation.apply_steps(steps, transitions.alter_configs(self._situation.facts, fixes))
 
     def _plan_config_change(self, resources: Sequence[Resource], fix: Mapping[str, str | None]) -> Iterator[Step]:
         """Yield the commands that apply one fix to resources of one type."""
@@ -226,7 +226,7 @@ class _Planner:
             name = hazard.finding.violation.config
             step = Step(command="", about=f"Set {name} in server.properties of node {node_id}.")
             outcome = transitions.edit_file(self._situation.facts, node_id, {name: _CHOSEN_BY_OPERATOR})
-            yield self._simulation.take(step, outcome)
+            yield self._simulation.apply_step(step, outcome)
 
     def _raise_to_minimum_level(self) -> Iterator[Step]:
         """Raise metadata.version to the lowest level that the target release can read."""
@@ -270,7 +270,7 @@ class _Planner:
         # Catching up changes the layouts, so they are listed again.
         self._simulation.assume(transitions.catch_up(self._situation))
         outcome = transitions.reassign(self._situation, self._list_movable_layouts(), departed_ids)
-        yield self._simulation.take(step, outcome)
+        yield self._simulation.apply_step(step, outcome)
 
     def _restart_nodes(self) -> Iterator[Step]:
         """Take all steps that start or restart nodes, and the reassignment that precedes the first stop."""
@@ -327,7 +327,7 @@ class _Planner:
         for node_id in gone_ids:
             command = remedies.unregister_broker(node_id, self._connection)
             steps.append(Step(command, f"Unregister broker {node_id}.", phase=Phase.STALE_NODES))
-        yield from self._simulation.take_together(steps, transitions.remove_brokers(facts, gone_ids))
+        yield from self._simulation.apply_steps(steps, transitions.remove_brokers(facts, gone_ids))
 
     def _decommission_controllers(self) -> Iterator[Step]:
         """Decommission the controllers that are gone, and the stale controllers that block the target."""
@@ -347,7 +347,7 @@ class _Planner:
                 self._decommissioned_ids.append(node_id)
 
         outcome = transitions.remove_controllers(situation.facts, steps_by_id.keys())
-        yield from self._simulation.take_together(list(steps_by_id.values()), outcome)
+        yield from self._simulation.apply_steps(list(steps_by_id.values()), outcome)
 
     def _needs_decommissioning(self, controller: Controller) -> bool:
         """Return whether a gone or stale controller needs the decommission command."""
@@ -385,18 +385,18 @@ class _Planner:
             command = remedies.alter_configs(ALL_BROKERS, changes, self._connection)
             about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr} by setting it cluster-wide."
             outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
-            yield self._simulation.take(Step(command, about, phase=Phase.FINALIZE), outcome)
+            yield self._simulation.apply_step(Step(command, about, phase=Phase.FINALIZE), outcome)
 
         yield self._change_levels(feature_steps.plan_finalization(self._situation, updates))
 
     def _change_levels(self, step: Step) -> Step:
         """Simulate a step that changes feature levels. A step that is still blocked changes nothing."""
         if step.obstacles:
-            return self._simulation.take(step, self._situation.facts)
+            return self._simulation.apply_step(step, self._situation.facts)
         if self._has_restarted:
             # The leader judges a restarted node by its old registration until the node has loaded the metadata.
             step = replace(step, dry_run=remedies.as_dry_run(step.command))
-        return self._simulation.take(step, transitions.finalize(self._situation, step.updates))
+        return self._simulation.apply_step(step, transitions.finalize(self._situation, step.updates))
 
     def _delete_registrations(self) -> Iterator[Step]:
         """Delete the decommissioned registrations, if the finalized metadata.version allows that."""
@@ -407,4 +407,4 @@ class _Planner:
             command = remedies.unregister_controller(node_id, self._connection)
             steps.append(Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP))
         outcome = transitions.remove_controllers(self._situation.facts, self._decommissioned_ids)
-        yield from self._simulation.take_together(steps, outcome)
+        yield from self._simulation.apply_steps(steps, outcome)

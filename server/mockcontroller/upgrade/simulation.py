@@ -33,11 +33,11 @@ class Simulation:
             self._cached_findings = collect_findings(INVARIANTS, self.situation)
         return self._cached_findings
 
-    def take(self, step: Step, outcome: ClusterFacts) -> Step:
+    def apply_step(self, step: Step, outcome: ClusterFacts) -> Step:
         """Take a step that stops no node."""
-        return self.take_together([step], outcome)[0]
+        return self.apply_steps([step], outcome)[0]
 
-    def take_together(self, steps: Sequence[Step], outcome: ClusterFacts) -> list[Step]:
+    def apply_steps(self, steps: Sequence[Step], outcome: ClusterFacts) -> list[Step]:
         """Take independent steps of one kind, which share one check because there may be thousands of them.
 
         The steps get the violations that they cause, and every finding about a fact that was not checked.

@@ -57,7 +57,7 @@ def format_exchanges(*exchanges: tuple[Message, Message, int]) -> list[str]:
         frames.append(encode_response(response_body, version, correlation_id))
     formatter = ExchangeFormatter(BUNDLED)
     return [
-        f"{formatter.api(exchange)}: {formatter.asked(exchange)} → {formatter.came(exchange)}"
+        f"{formatter.api(exchange)}: {formatter.summarize_request(exchange)} → {formatter.summarize_response(exchange)}"
         for _, exchange in read_capture(BUNDLED, build_packets(frames)).exchanges
     ]
 
@@ -151,7 +151,8 @@ def test_every_exchange_of_a_real_broker_start_is_summarized_and_explained() -> 
     exchanges = [exchange for _, exchange in read_input(BUNDLED, [load_capture("broker-start.pcap")]).exchanges]
     formatter = ExchangeFormatter(BUNDLED)
     lines = [
-        f"{formatter.api(exchange)} {formatter.asked(exchange)} → {formatter.came(exchange)}" for exchange in exchanges
+        f"{formatter.api(exchange)} {formatter.summarize_request(exchange)} → {formatter.summarize_response(exchange)}"
+        for exchange in exchanges
     ]
     assert len(lines) == 27
     expected_patterns = [
