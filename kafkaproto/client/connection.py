@@ -3,8 +3,8 @@
 Shortly before a SASL session expires, the next request is preceded by reauthentication (KIP-368). A response's length
 is checked first, and memory is allocated only for bytes that have arrived.
 
-An error, timeout or cancellation closes the connection, since the next bytes might belong to an earlier response. The
-caller reconnects and retries.
+An error, timeout or cancellation during an exchange closes the connection, since the next bytes might belong to an
+earlier response. The caller reconnects and retries.
 """
 
 from __future__ import annotations

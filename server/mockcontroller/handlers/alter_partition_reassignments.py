@@ -1,6 +1,6 @@
 """AlterPartitionReassignments, key 45, versions 0–1, both listeners. KIP-455, KIP-860.
 
-The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive. Errors of one partition, in this order:
+A request with topics gets REQUEST_TIMED_OUT (7) unless its timeout is positive. Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
 2. NO_REASSIGNMENT_IN_PROGRESS (85) if there is no reassignment to cancel.
@@ -55,8 +55,21 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
     if request.timeout_ms <= 0:
         return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
 
-    changes = PartitionChanges(node)
+    record_builder = PartitionChanges(node)
     placer = ReplicaPlacer(node)
+
+    def build_record(topic_name: str, index: int, replicas: list[int] | None) -> Message | None:
+        """Return the record that starts a reassignment, or cancels it for ``None``. Raises ``ApiError``."""
+        state = find_partition(node, topic_name, index)
+        if replicas is None:
+            cancellation = _build_cancellation(state.partition, record_builder.election_of(state.topic_id))
+            return record_builder.change(state, cancellation)
+        # The old replicas keep leading until the new ones are in sync, so all new ones may be fenced.
+        placer.check(index, replicas, leads=False)
+        if not request.allow_replication_factor_change:
+            _check_replication_factor(state.partition, replicas)
+        return record_builder.change(state, reassign(state.partition, replicas))
+
     response = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
     )
@@ -66,15 +79,7 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
         for requested in topic.partitions:
             result = ReassignablePartitionResponse(partition_index=requested.partition_index, error_message=None)
             try:
-                state = find_partition(node, topic.name, requested.partition_index)
-                if requested.replicas is None:
-                    change = _build_cancellation(state.partition, changes.election_of(state.topic_id))
-                else:
-                    placer.check(requested.partition_index, requested.replicas, leads=False)
-                    if not request.allow_replication_factor_change:
-                        _check_replication_factor(state.partition, requested.replicas)
-                    change = reassign(state.partition, requested.replicas)
-                record = changes.change(state, change)
+                record = build_record(topic.name, requested.partition_index, requested.replicas)
                 if record is not None:
                     records.append(record)
             except ApiError as error:

@@ -20,7 +20,7 @@ A broker without a heartbeat for broker.session.timeout.ms is fenced.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from enum import Enum, auto
+from enum import Enum
 
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord
@@ -49,17 +49,12 @@ _UNKNOWN_OFFSET = -1
 class BrokerControlState(Enum):
     """A broker's state after a heartbeat."""
 
-    FENCED = auto()
-    UNFENCED = auto()
-    CONTROLLED_SHUTDOWN = auto()
-    SHUTDOWN_NOW = auto()
+    # The released names come first, since the first name of a member is its ``name``.
+    OUT = FENCED = 1
+    IN = UNFENCED = 2
+    LEAVING = CONTROLLED_SHUTDOWN = 3
+    GONE = SHUTDOWN_NOW = 4
     """Fenced, and free to shut down."""
-
-    # Released names.
-    OUT = FENCED
-    IN = UNFENCED
-    LEAVING = CONTROLLED_SHUTDOWN
-    GONE = SHUTDOWN_NOW
 
 
 @writes(ApiKey.BROKER_HEARTBEAT, operation=AclOperation.CLUSTER_ACTION)

@@ -292,7 +292,7 @@ def _describe_group(group: Sequence[Blocker]) -> str:
     node_ids = dict.fromkeys(blocker.node_id for blocker in group)
     other_ids = [str(node_id) for node_id in node_ids if node_id != first.node_id]
 
-    text = first.update.refused(reasons)
+    text = first.update.format_rejection(reasons)
     if first.role is not None:
         text += f" [each: {first.role}]" if other_ids else f" [{first.role}]"
     if first.remedy:
