@@ -15,18 +15,18 @@ _SAMPLES = Path(__file__).parent / "samples"
 
 @dataclass(frozen=True)
 class Case:
-    """A sample message. The targets refer to it by ``letter``."""
+    """A sample message.
+
+    The targets refer to it by ``letter``. With ``has_header`` it is a whole request instead of a message body.
+    Only `SHRUNKEN` has no ``file``, since it is derived from another sample.
+    """
 
     letter: str
     title: str
     file: str
     name: str
     version: int
-
-    @property
-    def has_header(self) -> bool:
-        """Whether the sample is a whole request instead of a message body."""
-        return self.letter == "a"
+    has_header: bool = False
 
     @cached_property
     def data(self) -> bytes:
@@ -60,6 +60,7 @@ MESSAGES = (
         file="unregctl_v0.bin",
         name="UnregisterControllerRequest",
         version=0,
+        has_header=True,
     ),
     Case(letter="b", title="ApiVersionsResponse v4", file="apiversions_v4.bin", name="ApiVersionsResponse", version=4),
     _METADATA,

@@ -106,16 +106,21 @@ def measure_dump_log(directory):
     batches = list(iter_batches(segment.read_bytes()))
     java = [tools.java, "-Xmx256M", "-XX:+UseG1GC", "-cp", tools.distribution.classpath]
     for megabytes in (10, 100):
-        with segment.open("wb") as file:
-            offset = 0
-            while file.tell() < megabytes * 10**6:
-                for record_batch in batches:
-                    file.write(restamp(record_batch.raw, base_offset=offset, leader_epoch=1))
-                    offset += record_batch.count
+        _fill_segment(segment, batches, size=megabytes * 10**6)
         options = ["--cluster-metadata-decoder", "--files", segment]
         java_s = _time_command(*java, main_class("kafka-dump-log", tools.version), *options)
         own_s = _time_command(_KAFKAPROTO, "dump-log", *options)
         yield _build_row(f"dump-log of {megabytes} MB", "s of CPU", own_s, java_s)
+
+
+def _fill_segment(segment, batches, *, size):
+    """Repeat the batches at consecutive offsets until the segment has at least ``size`` bytes."""
+    offset = 0
+    with segment.open("wb") as file:
+        while file.tell() < size:
+            for batch in batches:
+                file.write(restamp(batch.raw, base_offset=offset, leader_epoch=1))
+                offset += batch.count
 
 
 def measure_explain(directory):
@@ -147,13 +152,7 @@ def measure_tap(directory):
         server = json.loads(ready)["bootstrap_controller"]
         tap = _start_process(_KAFKAPROTO, "tap", "--listen", "127.0.0.1:0", "--to", server)
         with tap as listening, _connect(server) as direct, _connect(listening.split()[-1]) as tapped:
-            topic = CreatableTopic(name=traffic.TOPIC, num_partitions=1, replication_factor=1)
-            created = direct(CreateTopicsRequest(topics=[topic]), version=7)
-            fetch = traffic.build_fetch_request(created.topics[0].topic_id)
-            request, _, version = build_produce_exchange(build_batch(1))
-            for _ in range(_BATCHES_TO_FILL_A_FETCH):
-                direct(request, version)
-
+            fetch = traffic.build_fetch_request(_create_filled_topic(direct))
             tapped_ms = []
             direct_ms = []
             for _ in range(15):
@@ -162,6 +161,16 @@ def measure_tap(directory):
     yield _build_row(
         "tap, 1 MB Fetch responses", "ms of wall time", statistics.median(tapped_ms), statistics.median(direct_ms)
     )
+
+
+def _create_filled_topic(send):
+    """Create a topic with enough batches to fill a Fetch response, and return its id."""
+    topic = CreatableTopic(name=traffic.TOPIC, num_partitions=1, replication_factor=1)
+    (created,) = send(CreateTopicsRequest(topics=[topic]), version=7).topics
+    request, _, version = build_produce_exchange(build_batch(records=1))
+    for _ in range(_BATCHES_TO_FILL_A_FETCH):
+        send(request, version)
+    return created.topic_id
 
 
 def _time_fetch(send, request, count=20):

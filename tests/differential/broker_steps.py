@@ -75,7 +75,7 @@ def _draw_topic_names(rng: random.Random) -> list[str]:
 
 def _metadata(rng: random.Random, version: int) -> Callable[[View], Message]:
     # Null requests all topics, but version 0 cannot encode it.
-    names = None if rng.random() < 0.3 and version else _draw_topic_names(rng)
+    names = None if rng.random() < 0.3 and version >= 1 else _draw_topic_names(rng)
     by_id = [version >= _FIRST_WITH_TOPIC_IDS and rng.random() < 0.3 for _ in names or ()]
     flags: dict[str, Any] = {}
     if version in _VERSIONS_WITH_TOPIC_OPERATIONS:
@@ -123,7 +123,7 @@ def _describe_cluster(rng: random.Random, version: int) -> Message:
 def _list_config_resources(rng: random.Random, version: int) -> Message:
     resource_types = [TOPIC, BROKER, LOGGER, METRICS, GROUP] * 2 + [1, 0]
     return ListConfigResourcesRequest(
-        resource_types=rng.sample(resource_types, rng.choice([0, 1, 1, 2, 3])) if version else []
+        resource_types=rng.sample(resource_types, rng.choice([0, 1, 1, 2, 3])) if version >= 1 else []
     )
 
 
@@ -172,7 +172,7 @@ def _elect_leaders(rng: random.Random, version: int) -> Message:
     return ElectLeadersRequest(
         topic_partitions=None if rng.random() < 0.2 else topics,
         timeout_ms=rng.choice(_TIMEOUTS_MS),
-        election_type=rng.choice([0, 1]) if version else 0,
+        election_type=rng.choice([0, 1]) if version >= 1 else 0,
     )
 
 
@@ -189,7 +189,7 @@ def _alter_partition_reassignments(rng: random.Random, version: int) -> Message:
         ]
         topics.append(alter_partition_reassignments_request.ReassignableTopic(name=name, partitions=partitions))
     request = AlterPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=topics)
-    if version:
+    if version >= 1:
         request.allow_replication_factor_change = rng.random() < 0.5
     return request
 

@@ -112,6 +112,17 @@ def _draw_metadata_quorum(rng):
     return [_draw_bootstrap(rng), *_split_options(command)]
 
 
+def _draw_entity_options(rng, entity_type, *, use_shorthand, needs_name):
+    names, _ = ENTITIES[entity_type]
+    name = rng.choice(names)
+    if use_shorthand:
+        return [[f"--{entity_type}", name] if name else [f"--{entity_type}-defaults"]]
+    options = [["--entity-type", f"{entity_type.removesuffix('s')}s"]]
+    if needs_name or rng.random() < 0.5:
+        options.append(["--entity-name", name] if name else ["--entity-default"])
+    return options
+
+
 def _draw_configs(rng):
     single_types = [[entity_type] for entity_type in ENTITIES]
     entity_types = rng.choice([*single_types, ["user"], ["user", "client"], ["client", "user"]])
@@ -123,14 +134,7 @@ def _draw_configs(rng):
         ["--alter" if alter else "--describe"],
     ]
     for entity_type in entity_types:
-        names, _ = ENTITIES[entity_type]
-        name = rng.choice(names)
-        if use_shorthand:
-            options.append([f"--{entity_type}", name] if name else [f"--{entity_type}-defaults"])
-        else:
-            options.append(["--entity-type", f"{entity_type.removesuffix('s')}s"])
-            if alter or rng.random() < 0.5:
-                options.append(["--entity-name", name] if name else ["--entity-default"])
+        options += _draw_entity_options(rng, entity_type, use_shorthand=use_shorthand, needs_name=alter)
     _, possible_entries = ENTITIES[entity_types[0]]
     entries = rng.sample(possible_entries, rng.choice((1, 1, 2)))
     if alter and rng.random() < 0.7:

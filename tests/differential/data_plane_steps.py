@@ -85,21 +85,21 @@ def _build_step(request_type, version, seed):
             return view.log_dir
         return value
 
+    def build_array(rng, view, field):
+        if version in field.nullable and rng.random() < 0.3:
+            return None
+        items = [build_value(rng, view, field) for _ in range(rng.choice([0, 1, 1, 1, 2, 2, 3]))]
+        # Real brokers merge duplicates in ways that depend on their hash maps.
+        distinct = list({_identify(item): item for item in items}.values())
+        # Two directories could name the same partition, which is also a duplicate.
+        return distinct[:1] if field.name == "Dirs" else distinct
+
     def fill(rng, view, struct, name):
         for field in schema.struct(name).fields:
-            if version not in field.versions or not (field.attribute in _VALUES or schema.struct_of(field)):
-                continue
-            if not isinstance(field.type, ArrayType):
-                value = build_value(rng, view, field)
-            elif version in field.nullable and rng.random() < 0.3:
-                value = None
-            else:
-                items = [build_value(rng, view, field) for _ in range(rng.choice([0, 1, 1, 1, 2, 2, 3]))]
-                # Real brokers merge duplicates in ways that depend on their hash maps.
-                value = list({_identify(item): item for item in items}.values())
-                if field.name == "Dirs":
-                    value = value[:1]
-            setattr(struct, field.attribute, value)
+            has_candidates = field.attribute in _VALUES or schema.struct_of(field)
+            if version in field.versions and has_candidates:
+                build = build_array if isinstance(field.type, ArrayType) else build_value
+                setattr(struct, field.attribute, build(rng, view, field))
         return struct
 
     return Step(version, lambda view: fill(random.Random(seed), view, request_type(), request_type.NAME))

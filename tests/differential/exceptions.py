@@ -114,17 +114,16 @@ def _has_nameless_listener(message: Message, _view: View) -> bool:
 
 
 def _has_incomplete_voter_endpoint(message: Message, _view: View) -> bool:
-    return isinstance(message, AddRaftVoterRequest) and any(
-        not listener.name or not listener.host for listener in message.listeners
-    )
+    if not isinstance(message, AddRaftVoterRequest):
+        return False
+    return any(not listener.name or not listener.host for listener in message.listeners)
 
 
 def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
     if not isinstance(message, UpdateFeaturesRequest) or message.validate_only or view.directory != NO_DIRECTORY:
         return False
-    return len(message.feature_updates) > 1 and any(
-        update.feature == KRAFT_VERSION for update in message.feature_updates
-    )
+    features = [update.feature for update in message.feature_updates]
+    return len(features) > 1 and KRAFT_VERSION in features
 
 
 def update_features(*levels: tuple[str, int]) -> Step:
@@ -241,6 +240,7 @@ AVOIDED: Sequence[AvoidedRequest] = (
         ),
         same_response=False,
     ),
+    # This entry must stay last, because the real node cannot restart after its example.
     AvoidedRequest(
         name="a broker's listener without a name",
         reason="the mock accepts it, while a real controller writes it and then crashes on every replay",

@@ -236,11 +236,7 @@ class Pair:
         replaces_registration = _replaces_own_registration(message)
         registration_count = self._count_self_registrations() if replaces_registration else 0
 
-        responses = [side.ask(step) for side in self.sides]
-        deadline = time.monotonic() + PUBLISH_TIMEOUT_S
-        while self._differ(step, responses) and self.is_read(step) and time.monotonic() < deadline:
-            time.sleep(PAUSE_S)
-            responses = [side.ask(step) for side in self.sides]
+        responses = self._send_to_both(step)
         self._check(step, message, responses)
         for side, response in zip(self.sides, responses, strict=True):
             side.learn(step, response)
@@ -249,6 +245,15 @@ class Pair:
         if replaces_registration and _get_error_code(real_response) == ErrorCode.NONE:
             wait_until(lambda: self._count_self_registrations() > registration_count, "the real node registers again")
         return real_response
+
+    def _send_to_both(self, step: Step) -> list[Response]:
+        """Return the real and the mock response. A read is repeated while they differ, up to PUBLISH_TIMEOUT_S."""
+        responses = [side.ask(step) for side in self.sides]
+        deadline = time.monotonic() + PUBLISH_TIMEOUT_S
+        while self._differ(step, responses) and self.is_read(step) and time.monotonic() < deadline:
+            time.sleep(PAUSE_S)
+            responses = [side.ask(step) for side in self.sides]
+        return responses
 
     def _count_self_registrations(self) -> int:
         """Wait until the real node has no registration in flight, and return how many it has sent.

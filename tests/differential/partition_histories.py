@@ -192,9 +192,8 @@ class History:
             # This change clears the ELR, and a real controller later writes duplicate records for those replicas.
             values += [("min.insync.replicas", "1"), ("min.insync.replicas", "2")] * 2
         name, value = self._rng.choice(values)
-        resources = [(ConfigResourceType.TOPIC, topic) for topic in self._list_topics()] + [
-            (ConfigResourceType.BROKER, "")
-        ]
+        resources = [(ConfigResourceType.TOPIC, topic) for topic in self._list_topics()]
+        resources.append((ConfigResourceType.BROKER, ""))
         resource_type, resource = self._rng.choice(resources)
         config = AlterableConfig(name=name, value=value, config_operation=ConfigOperation.SET)
         change = AlterConfigsResource(resource_type=resource_type, resource_name=resource, configs=[config])
@@ -388,9 +387,8 @@ class History:
         unchanged_topics = [name for name in self._list_topics() if name not in changed]
         if unchanged_topics:
             self._has_deleted = True
-            self._send(
-                DeleteTopicsRequest(topic_names=[self._rng.choice(unchanged_topics)], timeout_ms=30_000), version=5
-            )
+            name = self._rng.choice(unchanged_topics)
+            self._send(DeleteTopicsRequest(topic_names=[name], timeout_ms=30_000), version=5)
 
     def _lose_directory(self) -> None:
         candidates = [broker_id for broker_id in self._list_running() if len(self._brokers[broker_id].directories) > 1]
@@ -447,10 +445,7 @@ class History:
 
         def is_fenced_on_both_sides() -> bool:
             if time.monotonic() - self._last_heartbeat_time > HEARTBEAT_INTERVAL_S:
-                self._last_heartbeat_time = time.monotonic()
-                for broker_id in self._list_running():
-                    for side in self._pair.sides:
-                        side.ask(self._build_heartbeat(broker_id))
+                self._renew_sessions()
             is_fenced = []
             for records, new_records in zip(records_by_side, self._read_new_records(), strict=True):
                 records.extend(new_records)
@@ -459,6 +454,13 @@ class History:
 
         wait_until(is_fenced_on_both_sides, f"the session of broker {broker.broker_id} ends")
         self._compare(f"the session of broker {broker.broker_id} ends", records_by_side)
+
+    def _renew_sessions(self) -> None:
+        """Send heartbeats without comparing records, since a session may have expired on only one side so far."""
+        self._last_heartbeat_time = time.monotonic()
+        for broker_id in self._list_running():
+            for side in self._pair.sides:
+                side.ask(self._build_heartbeat(broker_id))
 
     def _build_heartbeat(self, broker_id: int) -> Step:
         return Step(

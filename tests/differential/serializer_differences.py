@@ -59,16 +59,19 @@ def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Call
         version = int(version_text)
         value = json.loads(json_text)
         while (error := _find_json_error(name, version, value)) is not None and reason in error.reason:
-            # A path such as "topics[0].name" has the parts "topics", "0" and "name".
-            parts = re.findall(r"[^.\[\]]+", error.path)
-            *path, last = (int(part) if part.isdigit() else part for part in parts)
-            container = functools.reduce(operator.getitem, path, value)
-            repair(container, last)
-        return normalize_result(
-            build_write_case(subject="", name=name, version=version, value=value).our_result
-        ) == normalize_result(kafka_result)
+            container, key = _locate(value, error.path)
+            repair(container, key)
+        repaired = build_write_case(subject="", name=name, version=version, value=value)
+        return normalize_result(repaired.our_result) == normalize_result(kafka_result)
 
     return allowed
+
+
+def _locate(value: Any, path: str) -> tuple[Any, int | str]:
+    """Return the container and the key of the JSON entry at a path such as ``topics[0].name``."""
+    parts = re.findall(r"[^.\[\]]+", path)
+    *parents, key = (int(part) if part.isdigit() else part for part in parts)
+    return functools.reduce(operator.getitem, parents, value), key
 
 
 def _find_json_error(name: str, version: int, value: object) -> JsonFormError | None:
@@ -92,10 +95,10 @@ def _is_unknown_version(case: Case, kafka_result: str) -> bool:
         name, version, *_ = kafka_result.split(" ")
     else:
         _, name, version, *_ = case.command
-    return (
-        name in SCHEMA_NAMES
-        and int(version) not in kafkaproto.SchemaSet.bundled().schema(SCHEMA_NAMES[name]).valid_versions
-    )
+    if name not in SCHEMA_NAMES:
+        return False
+    schema = kafkaproto.SchemaSet.bundled().schema(SCHEMA_NAMES[name])
+    return int(version) not in schema.valid_versions
 
 
 def _has_bits_above_32(case: Case, kafka_result: str) -> bool:

@@ -6,6 +6,7 @@ import copy
 import json
 import random
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import PurePath
 
 import kafkaproto
@@ -85,16 +86,19 @@ def _draw_framed_cases(rng: random.Random, message: Message, version: int) -> It
             yield build_record_case("metadata record", frame)
             yield build_record_case("damaged metadata record", random_damage(rng, frame))
         case MessageKind.COORDINATOR_VALUE:
-            key = random_message(rng, schema.name.removesuffix("Value") + "Key", version=0)
-            key_data = prefixes.encode_coordinator_key(BUNDLED, key)
-            data = prefixes.encode_versioned(BUNDLED, message, version)
-            yield build_coordinator_case("coordinator's record", key, message, key_data, data)
-            # Keep the two bytes of the record type, or this would be another message's key.
-            damaged_key = key_data[:2] + random_damage(rng, key_data[2:])
-            yield build_coordinator_case("damaged coordinator's key", key, message, damaged_key, data)
-            yield build_coordinator_case(
-                "damaged coordinator's value", key, message, key_data, random_damage(rng, data)
-            )
+            yield from _draw_coordinator_cases(rng, message, version)
+
+
+def _draw_coordinator_cases(rng: random.Random, value: Message, version: int) -> Iterator[Case]:
+    """Yield the value with a random key: intact, with a damaged key, and with a damaged value."""
+    key = random_message(rng, value.NAME.removesuffix("Value") + "Key", version=0)
+    key_data = prefixes.encode_coordinator_key(BUNDLED, key)
+    value_data = prefixes.encode_versioned(BUNDLED, value, version)
+    build_case = partial(build_coordinator_case, key=key, value=value, key_data=key_data, value_data=value_data)
+    yield build_case("coordinator's record")
+    # Keep the two bytes of the record type, or this would be another message's key.
+    yield build_case("damaged coordinator's key", key_data=key_data[:2] + random_damage(rng, key_data[2:]))
+    yield build_case("damaged coordinator's value", value_data=random_damage(rng, value_data))
 
 
 def build_class_list_case() -> Case:
@@ -189,7 +193,7 @@ def build_record_case(subject: str, data: bytes) -> Case:
     return _build_case(subject, ("record", data.hex()), compute_result)
 
 
-def build_coordinator_case(subject: str, key: Message, value: Message, key_data: bytes, value_data: bytes) -> Case:
+def build_coordinator_case(subject: str, *, key: Message, value: Message, key_data: bytes, value_data: bytes) -> Case:
     """Decode and re-encode a coordinator record. ``key`` and ``value`` only provide the types."""
 
     def compute_result() -> str:

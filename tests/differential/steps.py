@@ -201,6 +201,7 @@ def _draw_software(rng: random.Random) -> str:
 
 
 def _resolve_cluster_id(view: View, choice: str) -> str | None:
+    """Translate "own" and "null". Any other choice is a literal cluster id."""
     return {"own": view.cluster_id, "null": None}.get(choice, choice)
 
 
@@ -264,6 +265,16 @@ def _describe_cluster(rng: random.Random, version: int) -> Message:
     )
 
 
+def _draw_log_dirs(rng: random.Random, broker_id: int) -> list[uuid.UUID]:
+    """Usually draw the broker's own directory, and sometimes that of broker 0 or 5, or a new or reserved id."""
+    numbers = [1000 + rng.choice([broker_id % 100] * 6 + [0, 5]) for _ in range(rng.choice([1, 1, 1, 2]))]
+    log_dirs = [build_uuid(number) for number in numbers]
+    if rng.random() < 0.1:
+        unusual = [build_uuid(2000 + rng.randrange(3)), uuid.UUID(int=rng.choice([0, 1, 99, 100]))]
+        return rng.sample([*unusual, *log_dirs], rng.randrange(3))
+    return log_dirs
+
+
 def _broker_registration(rng: random.Random, version: int) -> Callable[[View], Message]:
     broker_id = _draw_broker_id(rng)
     # Usually the incarnation of `register_broker`, and sometimes one of two others.
@@ -287,19 +298,13 @@ def _broker_registration(rng: random.Random, version: int) -> Callable[[View], M
         is_migrating_zk_broker=version >= 1 and rng.random() < 0.05,
     )
     if version >= 2:
-        # Usually the broker's own directory, and sometimes that of broker 0 or 5.
-        numbers = [1000 + rng.choice([broker_id % 100] * 6 + [0, 5]) for _ in range(rng.choice([1, 1, 1, 2]))]
-        request.log_dirs = [build_uuid(number) for number in numbers]
-        if rng.random() < 0.1:
-            unusual = [build_uuid(2000 + rng.randrange(3)), uuid.UUID(int=rng.choice([0, 1, 99, 100]))]
-            request.log_dirs = rng.sample([*unusual, *request.log_dirs], rng.randrange(3))
+        request.log_dirs = _draw_log_dirs(rng, broker_id)
 
     def build_request(view: View) -> Message:
         request.cluster_id = view.cluster_id if cluster is None else cluster
         if version >= 3:
-            request.previous_broker_epoch = (
-                view.brokers.get(broker_id, -1) if previous_epoch is None else previous_epoch
-            )
+            actual_epoch = view.brokers.get(broker_id, -1)
+            request.previous_broker_epoch = actual_epoch if previous_epoch is None else previous_epoch
         return request
 
     return build_request
@@ -356,6 +361,7 @@ def _controller_registration(rng: random.Random, _version: int) -> Message:
 
 
 def _resolve_directory_id(view: View, kind: str) -> uuid.UUID:
+    """Translate "own" and "none". Any other kind is a directory that no node has."""
     return {"own": view.directory, "none": NO_DIRECTORY}.get(kind, build_uuid(77))
 
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import random
+from dataclasses import dataclass
 
 import pytest
 
-from kafkaproto.records import Compression, decode_batch, encode_batch
+from kafkaproto.records import Compression, Record, decode_batch, encode_batch
 from kafkaproto.records.compression_support import describe_unsupported_compression
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.differential.asking import REJECTED_BY_BOTH, SAME, compare
@@ -40,40 +41,85 @@ def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> Non
         assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
 
 
-def test_each_compression_that_kafka_writes_is_read(kafka_tools: GetKafkaTools) -> None:
+@dataclass(frozen=True)
+class Attributes:
+    """The ``flags`` argument of Batches.java, and the batch attributes that it selects."""
+
+    flags: str
+    transactional: bool = False
+    delete_horizon_ms: int | None = None
+    has_log_append_time: bool = False
+
+
+ATTRIBUTES = (
+    Attributes("-"),
+    Attributes("t", transactional=True),
+    Attributes("th", transactional=True, delete_horizon_ms=DELETE_HORIZON_MS),
+    Attributes("a", has_log_append_time=True),
+)
+
+
+@dataclass
+class Sample:
+    """The content of a batch, and Kafka's encoding of it in ``data``."""
+
+    codec: Compression
+    attributes: Attributes
+    records: list[Record]
+    data: bytes = b""
+
+    def format_command(self):
+        return f"write {self.codec.name.lower()} {self.attributes.flags} {format_records(self.records)}"
+
+    def apply_log_append_time(self):
+        if self.attributes.has_log_append_time:
+            for record in self.records:
+                record.timestamp = LOG_APPEND_TIME_MS
+
+
+@pytest.fixture(scope="module")
+def kafka_samples(kafka_tools):
+    """Random batches that Kafka wrote, with every compression and each entry of ATTRIBUTES."""
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} written by Kafka")
-    # The flags of Batches.java: transactional (t), delete horizon (h), log append time (a).
-    cases = [
-        (codec, flags, draw_records(rng))
+    samples = [
+        Sample(codec, attributes, draw_records(rng))
         for codec in CODECS
-        for flags in ("-", "t", "th", "a")
+        for attributes in ATTRIBUTES
         for _ in range(4 * ROUNDS)
     ]
-    commands = [f"write {codec.name.lower()} {flags} {format_records(records)}" for codec, flags, records in cases]
-    results = run_java(kafka_tools("4.4.0"), PROGRAM, commands)
-    for (codec, flags, records), result in zip(cases, results, strict=True):
+    results = run_java(kafka_tools("4.4.0"), PROGRAM, [sample.format_command() for sample in samples])
+    for sample, result in zip(samples, results, strict=True):
         assert not result.startswith("error"), result
-        data = bytes.fromhex(result)
-        batch = decode_batch(data)
-        transactional = "t" in flags
-        has_append_time = "a" in flags
-        horizon = DELETE_HORIZON_MS if "h" in flags else None
-        assert batch.compression is codec
-        assert batch.is_transactional == transactional
-        assert batch.has_log_append_time == has_append_time
-        assert batch.delete_horizon_ms == horizon
+        sample.data = bytes.fromhex(result)
+        sample.apply_log_append_time()
+    return samples
+
+
+def test_each_compression_that_kafka_writes_is_read(kafka_samples):
+    for sample in kafka_samples:
+        batch = decode_batch(sample.data)
+        assert batch.compression is sample.codec
+        assert batch.is_transactional == sample.attributes.transactional
+        assert batch.has_log_append_time == sample.attributes.has_log_append_time
+        assert batch.delete_horizon_ms == sample.attributes.delete_horizon_ms
         assert {name: getattr(batch, name) for name in HEADER_FIELDS} == HEADER_FIELDS
-        if has_append_time:
-            for record in records:
-                record.timestamp = LOG_APPEND_TIME_MS
-        assert batch.records() == records
-        assert list(batch) == records
-        if codec is Compression.NONE and not has_append_time:
-            # Without compression, our encoder must produce identical bytes.
-            assert data == encode_batch(
-                records, base_offset=100, transactional=transactional, delete_horizon_ms=horizon, **HEADER_FIELDS
-            )
+        assert batch.records() == sample.records
+        assert list(batch) == sample.records
+
+
+def test_uncompressed_batch_with_create_times_is_encoded_as_by_kafka(kafka_samples):
+    uncompressed = [sample for sample in kafka_samples if sample.codec is Compression.NONE]
+    with_create_times = [sample for sample in uncompressed if not sample.attributes.has_log_append_time]
+    for sample in with_create_times:
+        encoded = encode_batch(
+            sample.records,
+            base_offset=100,
+            transactional=sample.attributes.transactional,
+            delete_horizon_ms=sample.attributes.delete_horizon_ms,
+            **HEADER_FIELDS,
+        )
+        assert encoded == sample.data
 
 
 def test_compression_is_called_unsupported_exactly_if_kafka_cannot_read_it(kafka_tools: GetKafkaTools) -> None:
@@ -81,6 +127,6 @@ def test_compression_is_called_unsupported_exactly_if_kafka_cannot_read_it(kafka
     batches = [data for data, _ in compression_samples.BATCHES.values()]
     batches += [compression_samples.draw_framing(rng) for _ in range(500 * ROUNDS)]
     results = run_java(kafka_tools("4.4.0"), PROGRAM, (f"read {data.hex()}" for data in batches))
-    for data, result in zip(batches, results, strict=True):
-        reason = describe_unsupported_compression(decode_batch(data, legacy=True))
-        assert bool(reason) == result.startswith("error"), (SEED, data.hex(), reason, result)
+    unreadable = {data for data, result in zip(batches, results, strict=True) if result.startswith("error")}
+    unsupported = {data for data in batches if describe_unsupported_compression(decode_batch(data, legacy=True))}
+    assert unsupported == unreadable, f"KAFKAPROTO_SEED={SEED}"

@@ -23,7 +23,7 @@ from tests.differential.broker_exceptions import AVOIDED
 from tests.differential.broker_side import BrokerSide
 from tests.differential.broker_steps import READS, random_step
 from tests.differential.config_steps import silence_root_logger
-from tests.differential.exceptions import Effect
+from tests.differential.exceptions import AvoidedRequest, Effect
 from tests.differential.pair import RESPONSE_TIMEOUT_S, Pair, Scenario, Side, Tally
 from tests.differential.steps import NODE_ID, Step
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until
@@ -124,27 +124,37 @@ def test_l1_mock_broker_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_pa
     assert tally.excluded.keys() == {avoided.name for avoided in AVOIDED}
 
 
+def _check_real_broker_hangs(pair: BrokerPair, avoided: AvoidedRequest) -> None:
+    # The timeout applies only to a new connection.
+    pair.real.close()
+    pair.real.response_timeout_s = HANG_TIMEOUT_S
+    with pytest.raises(TimeoutError):
+        pair.real.ask(avoided.example)
+    pair.real.close()
+    pair.real.response_timeout_s = RESPONSE_TIMEOUT_S
+
+
+def _check_later_responses_differ(pair: BrokerPair, avoided: AvoidedRequest) -> None:
+    pair.real.ask(avoided.example)
+    pair.wait_for_the_broker()
+    for step in avoided.then:
+        real, mock = (side.normalize(step, side.ask(step)) for side in pair.sides)
+        assert real != mock, avoided.name
+
+
+_EFFECT_CHECKS = {Effect.HANGS: _check_real_broker_hangs, Effect.DIFFERS_LATER: _check_later_responses_differ}
+
+
 @pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make differential")
 def test_avoided_requests_affect_only_the_real_broker(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     kafka_tools("4.4.0")
+    # test_same_answers.py covers the request that crashes the controller.
+    survivable = [avoided for avoided in AVOIDED if avoided.effect is not Effect.CRASHES]
     with running_broker_pair("4.4", tmp_path, Tally()) as pair:
-        for avoided in AVOIDED:
-            if avoided.effect is Effect.CRASHES:
-                # This crashes the controller, which test_same_answers.py covers.
-                continue
+        for avoided in survivable:
             print(avoided.name)
             for step in avoided.before:
                 pair.compare(step)
             assert pair.mock.ask(avoided.example) != CLOSED
-            pair.real.response_timeout_s = HANG_TIMEOUT_S if avoided.effect is Effect.HANGS else RESPONSE_TIMEOUT_S
-            pair.real.close()
-            if avoided.effect is Effect.HANGS:
-                with pytest.raises(TimeoutError):
-                    pair.real.ask(avoided.example)
-                pair.real.close()
-                continue
-            pair.real.ask(avoided.example)
-            pair.wait_for_the_broker()
-            for step in avoided.then:
-                real, mock = (side.normalize(step, side.ask(step)) for side in pair.sides)
-                assert real != mock, avoided.name
+            check_effect = _EFFECT_CHECKS[avoided.effect]
+            check_effect(pair, avoided)

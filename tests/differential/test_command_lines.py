@@ -10,6 +10,7 @@ import re
 import shlex
 import shutil
 from collections import Counter
+from contextlib import contextmanager
 from importlib import import_module
 
 import pytest
@@ -153,15 +154,26 @@ def classify(outcome):
     return "changed" if outcome["log"] or outcome["disk"] else "read"
 
 
-@pytest.mark.timeout(300 + LINE_COUNT)
-def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
-    options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
+def list_command_lines():
+    """Return the regressions, a format command for each SCRAM credential, and the random lines."""
     lines = [["kafka-configs", "--bootstrap-server", "{broker}", *line.split()] for line in REGRESSIONS]
     format_command = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
     lines += [[*format_command, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
     lines += generate(random.Random(SEED), LINE_COUNT)
-    counts = Counter()
-    differences = []
+    return lines
+
+
+def create_topics(run_java, node):
+    for topic in ("--topic=t", "--topic=-t"):
+        code, _, _ = run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)
+        assert code == 0
+
+
+@contextmanager
+def running_sides(kafka_tools):
+    """Yield Kafka's side and ours, in the same initial state."""
+    # Without no-op records, an idle cluster's log does not grow.
+    options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
     with (
         resident_tools(kafka_tools("4.4.0")) as run_java,
         RealCombined("4.4.0", node_id=1, **options) as java_node,
@@ -170,13 +182,20 @@ def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
         AdminClient(bootstrap_servers=python_node.bootstrap_server) as python_admin,
     ):
         for node in (java_node, python_node):
-            for topic in ("--topic=t", "--topic=-t"):
-                code, _, _ = run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)
-                assert code == 0
+            create_topics(run_java, node)
         java = Side(run_java, java_node, java_admin)
         python = Side(run_our_tool, python_node, python_admin)
         java.prepare()
         python.prepare()
+        yield java, python
+
+
+@pytest.mark.timeout(300 + LINE_COUNT)
+def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
+    lines = list_command_lines()
+    counts = Counter()
+    differences = []
+    with running_sides(kafka_tools) as (java, python):
         for line in lines:
             expected = java.run_line(line)
             actual = python.run_line(line)

@@ -53,12 +53,19 @@ class Cluster:
             broker.learn(step, response)
         # A broker reports an offset before it has applied it, so wait for the next one too.
         for _ in range(2):
-            self.brokers[0].ask(steps.create_topics("marker"))
-            wait_until(lambda: all("marker" in broker.list_topics() for broker in self.brokers), "the marker exists")
-            self.brokers[0].ask(steps.delete_topics("marker"))
-            wait_until(
-                lambda: all("marker" not in broker.list_topics() for broker in self.brokers), "the marker is gone"
-            )
+            self._create_and_delete_marker()
+        self._wait_for_followers()
+
+    def _create_and_delete_marker(self):
+        def count_markers():
+            return sum("marker" in broker.list_topics() for broker in self.brokers)
+
+        self.brokers[0].ask(steps.create_topics("marker"))
+        wait_until(lambda: count_markers() == len(self.brokers), "every broker has the marker topic")
+        self.brokers[0].ask(steps.delete_topics("marker"))
+        wait_until(lambda: count_markers() == 0, "no broker has the marker topic")
+
+    def _wait_for_followers(self):
         # Until its followers have fetched, a new leader lets a DeleteRecords request with a short timeout expire.
         for broker in self.brokers:
             topics = broker.ask(steps.await_followers())["topics"]
@@ -66,25 +73,34 @@ class Cluster:
             assert ErrorCode.REQUEST_TIMED_OUT not in errors
 
 
+def read_served_versions(broker):
+    response = broker.ask(fixed_step(version=0, message=messages.ApiVersionsRequest()))
+    return {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in response["apiKeys"]}
+
+
+def draw_requests(rng, served_versions, rounds):
+    """Yield each step with the index of the broker that receives it."""
+    for _ in range(rounds):
+        for step in steps.list_steps(rng, served_versions):
+            # Most requests go to the first broker, which is the leader and the coordinator.
+            yield step, rng.choice([0, 0, 0, 1, 2])
+
+
 def compare(real, mock, phases, rounds):
     """Check that both clusters respond alike, and return the names of the compared APIs."""
     compared_apis = set()
     rng = random.Random(SEED)
-    apis = real.brokers[0].ask(fixed_step(version=0, message=messages.ApiVersionsRequest()))["apiKeys"]
-    served_versions = {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in apis}
+    served_versions = read_served_versions(real.brokers[0])
     for changes in phases:
         for change in changes:
             real.change(change)
             mock.change(change)
-        for _ in range(rounds):
-            for step in steps.list_steps(rng, served_versions):
-                # Most requests go to the first broker, which is the leader and the coordinator.
-                broker_index = rng.choice([0, 0, 0, 1, 2])
-                expected = normalize(real.brokers[broker_index].ask(step))
-                actual = normalize(mock.brokers[broker_index].ask(step))
-                request = step.message(real.brokers[broker_index].view)
-                assert actual == expected, (broker_index, step.version, request)
-                compared_apis.add(request.NAME.removesuffix("Request"))
+        for step, broker_index in draw_requests(rng, served_versions, rounds):
+            expected = normalize(real.brokers[broker_index].ask(step))
+            actual = normalize(mock.brokers[broker_index].ask(step))
+            request = step.message(real.brokers[broker_index].view)
+            assert actual == expected, (broker_index, step.version, request)
+            compared_apis.add(request.NAME.removesuffix("Request"))
     return compared_apis
 
 

@@ -126,6 +126,18 @@ def _generate_steps(release, rng):
         yield random_step(rng, api_key, release=release)
 
 
+def _compare_steps(pair, steps, release):
+    """Compare each step at a version that the release has, unless it names a skipped resource type."""
+    apis = release_facts(release).apis
+    for step in steps:
+        request = step.message(pair.real.view)
+        resource_types = {resource.resource_type for resource in getattr(request, "resources", ())}
+        if SKIPPED_RESOURCE_TYPES.get(release) in resource_types:
+            continue
+        max_version = apis[request.schema().api_key].max
+        pair.compare(replace(step, version=min(step.version, max_version)))
+
+
 @pytest.mark.timeout(300 * ROUNDS)
 @pytest.mark.parametrize("release", RELEASES if ROUNDS > 1 else RELEASES[:2])
 def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, caplog):
@@ -135,18 +147,14 @@ def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, c
     kafka_tools(facts.full)
     scenarios = Scenario("3.7", "static", facts.full), Scenario(release, "dynamic", facts.full)
     for round_index in range(ROUNDS):
-        with running_pair(scenarios[round_index % 2], tmp_path / str(round_index), tally) as pair:
+        steps = list(_generate_steps(release, random.Random(f"{SEED + round_index} {release}")))
+        if round_index == 0:
+            # These steps are not random, so one round is enough.
+            steps += _generate_oversized_steps()
+        scenario = scenarios[round_index % len(scenarios)]
+        with running_pair(scenario, tmp_path / str(round_index), tally) as pair:
             pair.allowed_differences = (*ALLOWED_DIFFERENCES, *RELEASE_DIFFERENCES.get(release, ()))
-            steps = [*_generate_steps(release, random.Random(f"{SEED + round_index} {release}"))]
-            if round_index == 0:
-                steps += _generate_oversized_steps()
-            for step in steps:
-                request = step.message(pair.real.view)
-                resource_types = {resource.resource_type for resource in getattr(request, "resources", ())}
-                if SKIPPED_RESOURCE_TYPES.get(release) in resource_types:
-                    continue
-                max_version = facts.apis[request.schema().api_key].max
-                pair.compare(replace(step, version=min(step.version, max_version)))
+            _compare_steps(pair, steps, release)
             pair.assert_leader_unchanged()
     print(f"{release}: {sum(tally.compared.values())} requests compared; left out: {dict(tally.excluded)}")
     assert sum(tally.compared.values()) > STEPS * ROUNDS / 2

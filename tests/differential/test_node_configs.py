@@ -31,16 +31,9 @@ def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accep
         rejected_by_us = {index for index, config in enumerate(configs) if validate_node(config, release).violations}
         newly_rejected = reasons.keys() & accepted_earlier
         missed = newly_rejected - rejected_by_us
-
-        print(
-            f"\n{release}: {len(accepted):,} accepted, of which we reject {len(accepted & rejected_by_us)}; "
-            f"{len(newly_rejected):,} newly rejected, of which we miss {len(missed)}; "
-            f"{len(reasons):,} rejected, of which we miss {len(reasons.keys() - rejected_by_us)}; "
-            f"{CONFIG_COUNT - len(accepted) - len(reasons)} lack only a plugin"
+        _print_statistics(
+            release, reasons, accepted=accepted, newly_rejected=newly_rejected, rejected_by_us=rejected_by_us
         )
-        missed_categories = Counter(_categorize(reasons[index]) for index in reasons.keys() - rejected_by_us)
-        for category, count in missed_categories.most_common():
-            print(f"{count:>6}  {category}")
 
         # We may never reject a valid config, and may miss 1% of the newly rejected ones.
         failures += [f"{release} accepts {configs[index]}" for index in accepted & rejected_by_us]
@@ -48,7 +41,23 @@ def test_our_rules_reject_what_a_release_newly_rejects_and_nothing_that_it_accep
             failures += [f"{release} rejects {configs[index]}: {reasons[index]}" for index in missed]
         accepted_earlier |= accepted
     assert failures == []
-    assert min(len(accepted), len(newly_rejected)) > CONFIG_COUNT // 20, "the edits are too harmless or too harmful"
+    # These are the results of the newest release.
+    assert len(accepted) > CONFIG_COUNT // 20, "the edits are too harmful"
+    assert len(newly_rejected) > CONFIG_COUNT // 20, "the edits are too harmless"
+
+
+def _print_statistics(release, reasons, *, accepted, newly_rejected, rejected_by_us):
+    """Print how our verdicts compare with Kafka's. The keyword arguments are sets of config indexes."""
+    missed = reasons.keys() - rejected_by_us
+    print(
+        f"\n{release}: {len(accepted):,} accepted, of which we reject {len(accepted & rejected_by_us)}; "
+        f"{len(newly_rejected):,} newly rejected, of which we miss {len(newly_rejected - rejected_by_us)}; "
+        f"{len(reasons):,} rejected, of which we miss {len(missed)}; "
+        f"{CONFIG_COUNT - len(accepted) - len(reasons)} lack only a plugin"
+    )
+    missed_categories = Counter(_categorize(reasons[index]) for index in missed)
+    for category, count in missed_categories.most_common():
+        print(f"{count:>6}  {category}")
 
 
 def _validate_with_kafka(tools, configs):

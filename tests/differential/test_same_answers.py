@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 import random
-from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -17,7 +16,7 @@ import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.answers import CLOSED, Response
+from tests.differential.answers import CLOSED
 from tests.differential.config_steps import silence_root_logger
 from tests.differential.exceptions import ALLOWED_DIFFERENCES, AVOIDED, AvoidedRequest, Effect
 from tests.differential.pair import Pair, Scenario, Tally, running_pair
@@ -83,9 +82,37 @@ def _compare(pair: Pair, rng: random.Random) -> None:
     pair.assert_leader_unchanged()
 
 
-def _assert_real_side_hangs(pair: Pair, avoided: AvoidedRequest, responses: Sequence[Response]) -> None:
-    for side, response in zip(pair.sides, responses, strict=True):
-        side.learn(avoided.example, response)
+def _check_example_response(pair: Pair, avoided: AvoidedRequest) -> None:
+    """Send the example to both sides, and check the response that `AvoidedRequest.same_response` declares."""
+    real, mock = (side.normalize(avoided.example, side.ask(avoided.example)) for side in pair.sides)
+    if avoided.same_response:
+        assert real == mock
+    else:
+        assert real["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
+
+
+def _check_real_side_resigns(pair: Pair, avoided: AvoidedRequest) -> None:
+    pair.remember_epoch()
+    _check_example_response(pair, avoided)
+    wait_until(pair.has_resigned, "the real controller leads again")
+
+
+def _check_real_side_raises_kraft_version(pair: Pair, avoided: AvoidedRequest) -> None:
+    _check_example_response(pair, avoided)
+    wait_until(lambda: pair.real.read_leadership().directory_id != NO_DIRECTORY, "kraft.version is raised")
+    assert pair.mock.read_leadership().directory_id == NO_DIRECTORY
+
+
+def _check_real_side_crashes(pair: Pair, avoided: AvoidedRequest) -> None:
+    assert pair.real.ask(avoided.example) == CLOSED
+    pair.mock.ask(avoided.example)
+    wait_until(lambda: not pair.node.alive, "the real controller ends")
+    pair.node.kill()
+
+
+def _check_real_side_hangs(pair: Pair, avoided: AvoidedRequest) -> None:
+    for side in pair.sides:
+        side.learn(avoided.example, side.ask(avoided.example))
     *before, last = avoided.then
     for step in before:
         assert pair.real.ask(step) == pair.mock.ask(step)
@@ -97,6 +124,23 @@ def _assert_real_side_hangs(pair: Pair, avoided: AvoidedRequest, responses: Sequ
         pair.real.ask(last)
     pair.real.close()
     pair.real.response_timeout_s = original_timeout_s
+    pair.node.kill()
+
+
+_EFFECT_CHECKS = {
+    Effect.RESIGNS: _check_real_side_resigns,
+    Effect.RAISES_KRAFT_VERSION: _check_real_side_raises_kraft_version,
+    Effect.CRASHES: _check_real_side_crashes,
+    Effect.HANGS: _check_real_side_hangs,
+}
+
+
+def _prepare_example(pair: Pair, avoided: AvoidedRequest) -> None:
+    """Restart the real node if the previous example ended it, and send the steps that this example needs."""
+    if not pair.node.alive:
+        pair.node.restart()
+    for step in avoided.before:
+        pair.compare(step)
 
 
 @pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make differential")
@@ -106,31 +150,7 @@ def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaT
         initial_epoch = pair.mock.read_leadership().epoch
         for avoided in AVOIDED:
             print(avoided.name)
-            for step in avoided.before:
-                pair.compare(step)
-            pair.remember_epoch()
-            real_response, mock_response = (side.ask(avoided.example) for side in pair.sides)
-            if avoided.effect is Effect.HANGS:
-                _assert_real_side_hangs(pair, avoided, (real_response, mock_response))
-                pair.node.kill()
-                pair.node.restart()
-            elif avoided.effect is Effect.CRASHES:
-                assert real_response == CLOSED
-                wait_until(lambda: not pair.node.alive, "the real controller ends")
-                pair.node.kill()
-                # The last example leaves a log that the node cannot replay.
-                if avoided is not AVOIDED[-1]:
-                    pair.node.restart()
-            elif not avoided.same_response:
-                assert isinstance(real_response, dict)
-                assert real_response["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
-            else:
-                assert pair.real.normalize(avoided.example, real_response) == pair.mock.normalize(
-                    avoided.example, mock_response
-                )
-            if avoided.effect is Effect.RESIGNS:
-                wait_until(pair.has_resigned, "the real controller leads again")
-            if avoided.effect is Effect.RAISES_KRAFT_VERSION:
-                wait_until(lambda: pair.real.read_leadership().directory_id != NO_DIRECTORY, "kraft.version is raised")
-                assert pair.mock.read_leadership().directory_id == NO_DIRECTORY
+            _prepare_example(pair, avoided)
+            check_effect = _EFFECT_CHECKS[avoided.effect]
+            check_effect(pair, avoided)
         assert pair.mock.read_leadership().epoch == initial_epoch

@@ -102,9 +102,8 @@ def test_every_frame_of_real_programs_is_read(tmp_path: Path) -> None:
 
 def test_removed_versions_are_read_and_labelled(tmp_path):
     tshark = Tshark(tmp_path, (DATA / "kafka-3.9.pcap").read_bytes())
-    lines = tshark.run(
-        "-d", "tcp.port==22000,kafkaproto", "-Y", f"kafkaproto.removed && !({ERROR_FILTER})"
-    ).splitlines()
+    display_filter = f"kafkaproto.removed && !({ERROR_FILTER})"
+    lines = tshark.run("-d", "tcp.port==22000,kafkaproto", "-Y", display_filter).splitlines()
     assert len(lines) == 8
     assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
@@ -139,8 +138,21 @@ def test_random_frames_are_read_as_by_the_codec(tmp_path: Path, seed: int) -> No
         assert list(list_dissected_fields(message)) == list(list_expected_fields(explanation)), explanation
 
 
-def test_damaged_frames_break_off_where_the_codec_does(tmp_path: Path, seed: int) -> None:
-    """K5: any input yields fields, trailing bytes, or an error with an offset."""
+def find_break_offset(message: ElementTree.Element) -> int | None:
+    """Return the offset at which the dissector gave up, or None if it read the whole message."""
+    broken = message.find(".//field[@name='kafkaproto.broken']")
+    if broken is None:
+        return None
+    label, _, _ = broken.get("showname", "").partition(": ")
+    return int(label.removeprefix("broken at offset "))
+
+
+def has_length_error(explanation: Explanation) -> bool:
+    """Match missing bytes and invalid varints. The dissector does not check nullability or string limits."""
+    return explanation.fault is not None and bool(re.search(r"\bleft|varint", explanation.fault.reason))
+
+
+def build_damaged_requests(seed: int) -> CaptureBuilder:
     frames = CaptureBuilder()
     for number in range(400 * ROUNDS):
         rng = random.Random(f"{seed} wireshark damage {number}")
@@ -149,37 +161,50 @@ def test_damaged_frames_break_off_where_the_codec_does(tmp_path: Path, seed: int
         # The header stays, or this would be a request of another kind.
         frame = with_length(valid[HEADER_START:BODY_START] + random_damage(rng, valid[BODY_START:]))
         frames.add(frame, kafkaproto.explain_request(frame), by_client=True)
+    return frames
+
+
+def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
+    """K5: any input yields fields, trailing bytes, or an error with an offset."""
+    frames = build_damaged_requests(seed)
     tshark = Tshark(tmp_path, frames.to_bytes())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []
-    broken_count = 0
-    for explanation, message in zip(frames.explanations, tshark.messages(), strict=True):
-        broken = message.find(".//field[@name='kafkaproto.broken']")
-        if explanation.fault is None:
-            assert broken is None, explanation
-        elif re.search(r"\bleft|varint", explanation.fault.reason):
-            # The dissector does not check the codec's other rules, on nullability and string length.
-            assert broken is not None, explanation
-            match = re.match(r"broken at offset (\d+): ", broken.get("showname", ""))
-            assert match is not None
-            assert int(match[1]) >= explanation.fault.offset
-            broken_count += 1
-    assert broken_count > 50 * ROUNDS
+
+    results = list(zip(frames.explanations, tshark.messages(), strict=True))
+    readable = [(explanation, message) for explanation, message in results if explanation.fault is None]
+    for explanation, message in readable:
+        assert find_break_offset(message) is None, explanation
+
+    broken = [(explanation, message) for explanation, message in results if has_length_error(explanation)]
+    assert len(broken) > 50 * ROUNDS
+    for explanation, message in broken:
+        offset = find_break_offset(message)
+        assert offset is not None, explanation
+        assert offset >= explanation.fault.offset
 
 
-def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
+def build_interleaved_capture() -> bytes:
+    """Capture an UnregisterController exchange with another request before its response."""
     frames = CaptureBuilder()
     request = UnregisterControllerRequest(controller_id=9990)
     response = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
     frames.add_request(request, version=0, correlation_id=7)
     frames.add_request(MetadataRequest(), version=12, correlation_id=8)
     frames.add_response(response, ApiKey.UNREGISTER_CONTROLLER, version=0, correlation_id=7)
-    tshark = Tshark(tmp_path, frames.to_bytes())
+    return frames.to_bytes()
+
+
+def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
+    tshark = Tshark(tmp_path, build_interleaved_capture())
     (request_line,) = tshark.packets("kafkaproto.unregister_controller_request.controller_id == 9990")
     (response_line,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
     header_filter = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
     assert tshark.packets(header_filter) == [request_line, response_line]
     assert response_line.endswith("UnregisterController v0 response: CONTROLLER_ID_NOT_REGISTERED  ")
-    # A second pass dissects again, and needn't see the request.
+
+
+def test_second_pass_dissects_a_response_whose_request_is_filtered_out(tmp_path: Path) -> None:
+    tshark = Tshark(tmp_path, build_interleaved_capture())
     second_pass = tshark.run("-2", "-R", "kafkaproto.request_in", "-T", "fields", "-e", "kafkaproto.api")
     assert second_pass == "UnregisterController\n"
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller import MockOptions, running
+from mockcontroller import MockController, MockOptions, running
 from tests.soak.disk import Disk
 from tests.soak.kill import ExpectedPort, make_random_change, verify_and_settle
 from tests.soak.lives import read_ports
@@ -48,6 +48,13 @@ class FailingDisk(Disk):
         raise OSError(code, os.strerror(code), str(path))
 
 
+def _try_snapshot(mock: MockController, disk: FailingDisk) -> None:
+    try:
+        mock.snapshot()
+    except OSError:
+        assert disk.failure_rate > 0, "a snapshot failed on a healthy disk"
+
+
 def run_disk_failures(directory: Path, seed: int) -> int:
     """Write to a disk that fails intermittently and then permanently. Returns the number of injected failures."""
     rng = random.Random(seed)
@@ -64,10 +71,7 @@ def run_disk_failures(directory: Path, seed: int) -> int:
             # Check a copy: a rejected change may be on the disk, and only a restart settles that.
             verify_and_settle(client.list_controller_ports(), copy.deepcopy(expected))
             if rng.random() < 0.2:
-                try:
-                    mock.snapshot()
-                except OSError:
-                    assert disk.failure_rate
+                _try_snapshot(mock, disk)
             disk.copy(directory / f"killed-{step}")
             copies.append((directory / f"killed-{step}", copy.deepcopy(expected)))
             # On a healthy disk the mock must accept writes again.

@@ -117,6 +117,17 @@ def verify_and_settle(ports: dict[int, int], expected: dict[int, ExpectedPort]) 
     assert set(ports) - set(expected) == {MOCK_NODE_ID}
 
 
+def _kill_during_writes(mock: MockProcess, writers: list[Writer], *, delay_s: float) -> None:
+    for writer in writers:
+        writer.start()
+    time.sleep(delay_s)
+    mock.process.kill()
+    for writer in writers:
+        writer.join()
+        assert writer.error is None, f"{writer.error}\n{mock.log()}"
+    mock.process.wait()
+
+
 def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
     """Kill and restart a mock ``rounds`` times. Raises ``AssertionError`` if a change is lost."""
     rng = random.Random(seed)
@@ -128,16 +139,9 @@ def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
             with Client(mock.port) as client:
                 verify_and_settle(client.list_controller_ports(), expected)
             writers = [Writer(mock.port, share, rng.randrange(2**32)) for share in writer_shares]
-            for writer in writers:
-                writer.start()
-            time.sleep(rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
-            mock.process.kill()
-            for writer in writers:
-                writer.join()
-                assert writer.error is None, f"{writer.error}\n{mock.log()}"
-            tally.acknowledged += sum(writer.acknowledged for writer in writers)
-            tally.in_flight += sum(len(state.pending) for state in expected.values())
-            mock.process.wait()
+            _kill_during_writes(mock, writers, delay_s=rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
+        tally.acknowledged += sum(writer.acknowledged for writer in writers)
+        tally.in_flight += sum(len(state.pending) for state in expected.values())
 
         # Check the files before the next start modifies them.
         metadata = load(MetadataDirectory.of(directory))

@@ -95,16 +95,24 @@ class Workload:
         directory = crash_point.directory / "data"
         options: MockOptions = {**self.options, "data_dir": directory}
         if (directory / UNFINISHED_COPY).exists():
-            before = fingerprint_files(directory)
-            with pytest.raises(DirectoryError, match="holds an unfinished copy"), running(data_dir=directory):
-                pass
-            assert fingerprint_files(directory) == before
+            _check_unfinished_copy_is_rejected(directory)
         elif "from_" in options and (directory / "meta.properties").exists():
-            with pytest.raises(DirectoryError, match="holds a log; omit"), running(**options):
-                pass
+            _check_second_copy_is_rejected(options)
             del options["from_"]
         with running(**options) as controller:
             verify_and_settle(read_ports(controller), crash_point.expected)
+
+
+def _check_unfinished_copy_is_rejected(directory: Path) -> None:
+    before = fingerprint_files(directory)
+    with pytest.raises(DirectoryError, match="holds an unfinished copy"), running(data_dir=directory):
+        pass
+    assert fingerprint_files(directory) == before
+
+
+def _check_second_copy_is_rejected(options: MockOptions) -> None:
+    with pytest.raises(DirectoryError, match="holds a log; omit"), running(**options):
+        pass
 
 
 def read_ports(controller: MockController) -> dict[int, int]:

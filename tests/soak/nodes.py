@@ -71,19 +71,15 @@ def measure_controller_join(version: str, leader: Leader, warnings: set[str]) ->
     """A controller joins the voters automatically. The quorum then loses its majority and regains it."""
     auto_join = {"controller.quorum.auto.join.enable": "true"}
     with JoiningNode(version, "controller", find_quorum(leader.bootstrap), node_id=3001, properties=auto_join) as node:
-        wait_s = time_call(
-            lambda: wait_until(lambda: node.node_id in read_committed_voters(node), f"{node} is a voter")
-        )
+        wait_s = time_until(lambda: node.node_id in read_committed_voters(node), f"{node} is a voter")
         join_s = node.ready_after_s + wait_s
         warnings |= collect_log_warnings(node)
         node.kill()
         leader_address = node.quorum.active
-        resign_s = time_call(lambda: wait_until(lambda: not leads_quorum(*leader_address), "the leader resigns"))
+        resign_s = time_until(lambda: not leads_quorum(*leader_address), "the leader resigns")
         node.restart()
         addresses = leader_address, (node.host, node.port)
-        wait_s = time_call(
-            lambda: wait_until(lambda: any(leads_quorum(*address) for address in addresses), "one of them leads")
-        )
+        wait_s = time_until(lambda: any(leads_quorum(*address) for address in addresses), "a voter leads")
         # A graceful stop would wait for a majority again.
         node.kill()
     return {
@@ -142,6 +138,11 @@ def time_call(action: Callable[[], object]) -> float:
     started = time.monotonic()
     action()
     return time.monotonic() - started
+
+
+def time_until(condition: Callable[[], bool], description: str) -> float:
+    """Return the seconds until the condition holds."""
+    return time_call(lambda: wait_until(condition, description))
 
 
 def read_committed_voters(node: JoiningNode) -> set[int]:

@@ -83,12 +83,7 @@ class VolatileDisk(RecordingDisk):
 
     def after(self, name: str, path: Path, *args: Any) -> None:
         if name == "fsync":
-            if path.is_dir():
-                directory = self._find_directory(path)
-                directory.synced = directory.list_entries()
-                directory.changes = []
-            else:
-                self._find_file(path).synced = path.read_bytes()
+            self._sync(path)
         elif name == "replace":
             file = self._find_file(path)
             new = Path(args[1])
@@ -100,6 +95,14 @@ class VolatileDisk(RecordingDisk):
             self._find_directory(path.parent).changes.append({path.name: Directory()})
         elif name == "unlink":
             self._find_directory(path.parent).changes.append({path.name: None})
+
+    def _sync(self, path: Path) -> None:
+        if path.is_dir():
+            directory = self._find_directory(path)
+            directory.synced = directory.list_entries()
+            directory.changes = []
+        else:
+            self._find_file(path).synced = path.read_bytes()
 
     def _find_directory(self, path: Path) -> Directory:
         directory = self._top

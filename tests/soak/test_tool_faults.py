@@ -35,7 +35,7 @@ CLUSTER_OPTIONS = {
     "topic": ["t"],
     "controller_quorum_fetch_timeout_ms": 20,
 }
-STOCK = {"nodes": "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"}
+VANILLA = {"nodes": "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"}
 ABSENT_VOTER = {"voters": [1, 2, 3, STALE_ID]}
 OBSERVER = {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4", "voters": [1, 2, 3]}
 CONTROLLER = "--bootstrap-controller"
@@ -51,7 +51,8 @@ AT_4_0 = {"metadata_version": "4.0"}
 class Scenario:
     """Semicolon-separated commands, with a valid and an invalid value for the ``{target}`` of the last one.
 
-    ``{at}`` stands for the connection options. ``options`` extend CLUSTER_OPTIONS.
+    ``{at}`` stands for the connection options, and the target ``{directory}`` for the directory id of STALE_ID.
+    ``options`` extend CLUSTER_OPTIONS.
     """
 
     commands: str
@@ -73,7 +74,7 @@ SCENARIOS = [
     Scenario("cluster unregister-controller {at} --id {target}", valid=STALE_ID, invalid=UNKNOWN_ID),
     Scenario("cluster decommission-controller {at} --id {target}", valid=STALE_ID, invalid=UNKNOWN_ID, options=AT_4_0),
     # Node 3 is a voter, so it can be neither decommissioned nor added.
-    Scenario(REREGISTER, valid=STALE_ID, invalid=3, routes=[CONTROLLER], options=STOCK),
+    Scenario(REREGISTER, valid=STALE_ID, invalid=3, routes=[CONTROLLER], options=VANILLA),
     Scenario(
         "cluster decommission-controller {at} --reregister -i {target}",
         valid=STALE_ID,
@@ -102,7 +103,7 @@ def read_directory_id(mock, node_id):
     return next(uuid_to_text(replica.directory_id) for replica in replicas if replica.replica_id == node_id)
 
 
-def run_commands(commands, mock, route, target, directory):
+def run_commands(commands, mock, *, route, target, directory):
     """Prepare what the semicolon-separated commands need, and yield each one's exit code, stdout and stderr."""
     settings = "retry.backoff.ms=5\n"
     if "cluster unregister " in commands:
@@ -122,32 +123,53 @@ def run_commands(commands, mock, route, target, directory):
         yield run(module.main, *arguments)
 
 
-def list_cases():
-    cases = []
-    for scenario in SCENARIOS:
-        for route in scenario.routes:
-            for target, is_valid in ((scenario.valid, True), (scenario.invalid, False)):
-                cases.append(pytest.param(scenario.commands, target, is_valid, route, scenario.options))
-    return cases
+def can_verify_outcome(scenario, route):
+    """Whether the tool can look up a write whose response was lost. Brokers do not show controller registrations."""
+    unregisters_controller = "unregister-controller" in scenario.commands or "--unregister" in scenario.commands
+    return route == CONTROLLER or not unregisters_controller
 
 
-@pytest.mark.parametrize(("commands", "target", "valid", "route", "options"), list_cases())
-def test_command_never_reports_a_false_success(tmp_path, commands, target, valid, route, options):
+CASES = [
+    pytest.param(scenario, route, id=scenario.commands.replace("{at}", route))
+    for scenario in SCENARIOS
+    for route in scenario.routes
+]
+VERIFIABLE_CASES = [case for case in CASES if can_verify_outcome(*case.values)]
+UNVERIFIABLE_CASES = [case for case in CASES if not can_verify_outcome(*case.values)]
+
+
+def find_wrong_results(scenario, route, *, target, expected_code, directory):
+    """Run the scenario under each fault, and return the results with a wrong exit code or cluster state."""
+
     def client(mock):
-        *setup, (code, out, err) = run_commands(commands, mock, route, target, tmp_path)
+        *setup, (code, out, err) = run_commands(
+            scenario.commands, mock, route=route, target=target, directory=directory
+        )
         assert all(setup_code == 0 for setup_code, _, _ in setup), setup
-        assert code == (0 if valid else 1), out + err
+        assert code == expected_code, out + err
 
-    options = CLUSTER_OPTIONS | options
+    options = CLUSTER_OPTIONS | scenario.options
     if route == BROKER:
         options["broker_listen"] = "127.0.0.1:0"
     # The tools redirect stdout, so they can't share the process.
     report = every_fault(client, jobs=1, faults=DEFAULT_FAULTS if IS_LONG_RUN else SHORT_FAULTS, **options)
     print(f"\n{len(report.results)} cases, {len(report.wrong)} with an unknown outcome")
-    # A broker does not show controller registrations.
-    is_unverifiable = valid and route == BROKER and ("unregister-controller" in commands or "--unregister" in commands)
-    for result in report.wrong:
-        assert is_unverifiable, (result.name, result.outcome, result.difference, result.output)
+    return report.wrong
+
+
+@pytest.mark.parametrize(("scenario", "route"), CASES)
+def test_command_with_an_invalid_target_fails_under_every_fault(tmp_path, scenario, route):
+    assert not find_wrong_results(scenario, route, target=scenario.invalid, expected_code=1, directory=tmp_path)
+
+
+@pytest.mark.parametrize(("scenario", "route"), VERIFIABLE_CASES)
+def test_verifiable_command_succeeds_under_every_fault(tmp_path, scenario, route):
+    assert not find_wrong_results(scenario, route, target=scenario.valid, expected_code=0, directory=tmp_path)
+
+
+@pytest.mark.parametrize(("scenario", "route"), UNVERIFIABLE_CASES)
+def test_unverifiable_command_succeeds_or_reports_an_unknown_outcome(tmp_path, scenario, route):
+    for result in find_wrong_results(scenario, route, target=scenario.valid, expected_code=0, directory=tmp_path):
         assert result.outcome is Outcome.FALSE_FAILURE
         assert "the outcome is unknown" in result.output
 
@@ -156,9 +178,9 @@ def test_command_never_reports_a_false_success(tmp_path, commands, target, valid
 @pytest.mark.parametrize("skip", range(4))
 def test_reregister_survives_faults_at_fetches(tmp_path, fault, skip):
     """every-fault does not cover these, because it treats fetches as polling."""
-    with running_cluster(**CLUSTER_OPTIONS | STOCK) as mock:
+    with running_cluster(**CLUSTER_OPTIONS | VANILLA) as mock:
         injected = mock.fault(f"Fetch {fault} skip={skip}")
-        [(code, _, err)] = run_commands(REREGISTER, mock, CONTROLLER, target=STALE_ID, directory=tmp_path)
+        [(code, _, err)] = run_commands(REREGISTER, mock, route=CONTROLLER, target=STALE_ID, directory=tmp_path)
         assert code == 0, err
         assert injected.hits == 1, err
         assert mock.registrations[STALE_ID].features[-1].name == "__decommissioned_controller"

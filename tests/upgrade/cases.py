@@ -283,10 +283,13 @@ def secured(cluster):
     node = cluster.nodes[1]
     cluster.restart(1, changes=AUTHORIZER | {"super.users": "User:ANONYMOUS"})
     allow_on_cluster(cluster, "operator", "Alter", "AlterConfigs", "ClusterAction", "DescribeConfigs")
-
-    # Switch the node to SASL over TLS.
     certificates = Certificates(cluster.directory, trustme.CA())
     trust = certificates.write_trust_store()
+    _restart_with_sasl_ssl(cluster, trust | certificates.write_key_store(node.host, format_host_name(1)))
+    _set_client_credentials(cluster, trust)
+
+
+def _restart_with_sasl_ssl(cluster, tls_settings):
     users = format_jaas_config("plain.Plain", 'username="node" password="n" user_node="n" user_operator="o"')
     mechanisms = ("enabled.mechanisms", "mechanism.controller.protocol", "mechanism.inter.broker.protocol")
     security = {
@@ -295,9 +298,11 @@ def secured(cluster):
         **{f"sasl.{name}": "PLAIN" for name in mechanisms},
         **{f"listener.name.{name}.plain.sasl.jaas.config": users for name in ("client", "controller")},
     }
-    cluster.restart(1, changes=security | trust | certificates.write_key_store(node.host, format_host_name(1)))
+    cluster.restart(1, changes=security | tls_settings)
 
-    # The planner authenticates as the operator, and the test's own traffic as the node.
+
+def _set_client_credentials(cluster, trust):
+    """Authenticate the planner as the operator, and the test's own traffic as the node."""
     operator = {"security.protocol": "SASL_SSL", **trust, **build_password_settings("PLAIN", "operator", "o")}
     cluster.controller_config = ClientConfig.from_properties(operator)
     cluster.credentials = ["--command-config", cluster.write_client_properties("operator", operator)]
@@ -379,7 +384,11 @@ def static_stand_in(cluster):
 def _replace_registration(cluster, node):
     cluster.register(STALE_ID, "3.7")
     cluster.start(node)
-    eventually(
-        lambda: len(cluster.read_metadata().loaded.image.registrations[STALE_ID].features) > 1, "it has registered"
-    )
+
+    def is_replaced():
+        # The stale 3.7 registration has only metadata.version.
+        registration = cluster.read_metadata().loaded.image.registrations[STALE_ID]
+        return len(registration.features) > 1
+
+    eventually(is_replaced, "the new controller has registered")
     cluster.destroy(STALE_ID)

@@ -25,13 +25,20 @@ def _get_previous_release(release):
     return REGISTERING_RELEASES[REGISTERING_RELEASES.index(release) - 1]
 
 
-def _check_fatal(cluster, release, log_text, *, binaries_detect_it=True):
+def _check_fatal(cluster, release, log_text):
     """Check that the reports predict a failed start on this release, and that the node fails with this log text."""
+    _check_planner_blocks(cluster, release)
+    status, _ = check_with_binaries(cluster, release)
+    assert status == "failed"
+    _check_start_fails(cluster, release, log_text)
+
+
+def _check_planner_blocks(cluster, release):
     causes = {obstacle["cause"] for obstacle in explain(cluster, release)["obstacles"]}
     assert causes & {"config", "level-floor"}
-    if binaries_detect_it:
-        status, _ = check_with_binaries(cluster, release)
-        assert status == "failed"
+
+
+def _check_start_fails(cluster, release, log_text):
     with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
     assert log_text in cluster.nodes[1].log()
@@ -92,12 +99,12 @@ def check_missing_metadata_version(cluster):
     assert "the log has no metadata.version" in report["notChecked"][0]
 
 
-def check_oauth(release, package, log_text, cluster, *, allow_url=True):
-    """An OAuth listener that works on the previous release prevents the start on this one."""
+def _boot_with_oauth(cluster, release, *, package="", allow_url=True):
+    """Start a node with an OAuth listener. ``package`` is the subpackage of its validator class."""
     jwks_file = cluster.directory / "jwks.json"
     jwks_file.write_text('{"keys": []}')
     prefix = "listener.name.oauth.oauthbearer."
-    cluster.boot(_get_previous_release(release))
+    cluster.boot(release)
     node = cluster.nodes[1]
     if allow_url:
         node.jvm_options = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={jwks_file.as_uri()}"]
@@ -110,14 +117,27 @@ def check_oauth(release, package, log_text, cluster, *, allow_url=True):
         changes.JWKS_URL: jwks_file.as_uri(),
     }
     cluster.restart(1, changes=settings)
-    if allow_url:
-        # The expected claims are checked only when the listener starts.
-        _check_fatal(cluster, release, log_text, binaries_detect_it=bool(package))
-        return
-    assert any(log_text in warning for warning in explain(cluster, release)["warnings"])
-    with pytest.raises(NodeFailedError):
-        cluster.restart(1, release)
-    assert log_text in node.log()
+
+
+def check_oauth_class(cluster):
+    """The validator class in the ``secured`` package prevents the start on 4.0."""
+    _boot_with_oauth(cluster, "3.9", package="secured.")
+    _check_fatal(cluster, "4.0", "could not be found")
+
+
+def check_oauth_url(cluster):
+    """A JWKS URL that no JVM option allows causes a warning, and prevents the start on 4.0."""
+    _boot_with_oauth(cluster, "3.9", allow_url=False)
+    assert any("allowed.urls" in warning for warning in explain(cluster, "4.0")["warnings"])
+    _check_start_fails(cluster, "4.0", "allowed.urls")
+
+
+def check_oauth_claims(cluster):
+    """An OAuth listener without expected claims prevents the start on 4.4."""
+    _boot_with_oauth(cluster, "4.3")
+    # --kafka-home cannot detect this, because Kafka checks the claims only when the listener starts.
+    _check_planner_blocks(cluster, "4.4")
+    _check_start_fails(cluster, "4.4", "sasl.oauthbearer.expected.")
 
 
 def check_static_voter_edit(cluster):
@@ -141,21 +161,35 @@ def check_dynamic_quorum_pages(release, cluster):
     """Follow the pages changed-disk, scaling-up, scaling-down and lost-majority."""
     cluster.boot(release, [CONTROLLER] * 3, dynamic=True)
     node = cluster.nodes[cluster.follower_id()]
-    remove_command = f"remove-controller --controller-id {node.node_id} --controller-directory-id="
     old_directory_id = _read_directory_ids(cluster)[node.node_id]
+    _check_voter_without_disk_is_removed(cluster, node, old_directory_id)
+    _check_voter_is_added_once_running(cluster, node)
+    assert _read_directory_ids(cluster)[node.node_id] != old_directory_id
+    _check_lost_majority_recovers(cluster)
+
+
+def _remove_voter(cluster, node_id, *, directory_id):
+    arguments = f"remove-controller --controller-id {node_id} --controller-directory-id={directory_id}"
+    return _run_quorum_tool(cluster, arguments)
+
+
+def _check_voter_without_disk_is_removed(cluster, node, directory_id):
     node.kill()
     shutil.rmtree(node.data_folder)
-    assert _run_quorum_tool(cluster, remove_command + old_directory_id).returncode == 0
-    assert "VOTER_NOT_FOUND" in _run_quorum_tool(cluster, remove_command + old_directory_id).stderr
+    assert _remove_voter(cluster, node.node_id, directory_id=directory_id).returncode == 0
+    assert "VOTER_NOT_FOUND" in _remove_voter(cluster, node.node_id, directory_id=directory_id).stderr
 
+
+def _check_voter_is_added_once_running(cluster, node):
     node.storage_options = ["--no-initial-controllers"]
     node.format_data()
     add_command = f"--command-config {node.properties_file} add-controller"
     assert "REQUEST_TIMED_OUT" in _run_quorum_tool(cluster, add_command).stderr
     cluster.start(node)
     eventually(lambda: _run_quorum_tool(cluster, add_command).returncode == 0, "it has caught up, and is added")
-    assert _read_directory_ids(cluster)[node.node_id] != old_directory_id
 
+
+def _check_lost_majority_recovers(cluster):
     for node_id in (2, 3):
         cluster.nodes[node_id].kill()
     eventually(lambda: cluster.find_quorum() is None, "there is no leader")
@@ -163,19 +197,29 @@ def check_dynamic_quorum_pages(release, cluster):
     assert cluster.leader_id() in (1, 2)
 
 
-def check_static_to_dynamic_page(release, cluster):
-    """A static quorum can remove a voter only on a release that can make it dynamic."""
+def _boot_and_request_dynamic_quorum(cluster, release):
     cluster.boot(release, [CONTROLLER] * 3)
-    remove_command = "remove-controller --controller-id 3 --controller-directory-id="
     cluster.wait_for_voters()
     cluster.run_at_controllers("kafka-features", "upgrade --feature kraft.version=1")
-    if not is_since(release, changes.KRAFT_VERSION_UPGRADE):
-        assert "UNSUPPORTED_VERSION" in _run_quorum_tool(cluster, remove_command + "AAAAAAAAAAAAAAAAAAAAAQ").stderr
-        return
+
+
+def check_quorum_stays_static(release, cluster):
+    """A release that cannot make a static quorum dynamic rejects the removal of a voter."""
+    _boot_and_request_dynamic_quorum(cluster, release)
+    assert "UNSUPPORTED_VERSION" in _remove_voter(cluster, 3, directory_id="AAAAAAAAAAAAAAAAAAAAAQ").stderr
+
+
+def check_static_to_dynamic_page(release, cluster):
+    """A static quorum that was made dynamic can remove a voter."""
+    _boot_and_request_dynamic_quorum(cluster, release)
     endpoints = ",".join(node.endpoint for node in cluster.nodes.values())
     for node_id in cluster.nodes:
         cluster.restart(node_id, changes={VOTERS: None, BOOTSTRAP_SERVERS: endpoints})
-    assert _run_quorum_tool(cluster, remove_command + _read_directory_ids(cluster)[3]).returncode == 0
+    assert _remove_voter(cluster, 3, directory_id=_read_directory_ids(cluster)[3]).returncode == 0
+
+
+_CONVERTING_RELEASES = [release for release in RELEASES if is_since(release, changes.KRAFT_VERSION_UPGRADE)]
+_EARLIER_RELEASES = [release for release in RELEASES if release not in _CONVERTING_RELEASES]
 
 
 CLAIMS = {
@@ -185,10 +229,11 @@ CLAIMS = {
     "hazard-inter-broker-listener": check_inter_broker_listener,
     "hazard-no-metadata-version": check_missing_metadata_version,
     "hazard-old-record": check_old_record,
-    "hazard-oauth-class": partial(check_oauth, "4.0", "secured.", "could not be found"),
-    "hazard-oauth-url": partial(check_oauth, "4.0", "", "allowed.urls", allow_url=False),
-    "hazard-oauth-claims": partial(check_oauth, "4.4", "", "sasl.oauthbearer.expected."),
+    "hazard-oauth-class": check_oauth_class,
+    "hazard-oauth-url": check_oauth_url,
+    "hazard-oauth-claims": check_oauth_claims,
     "hazard-static-voter-edit": check_static_voter_edit,
     **{f"pages-dynamic-{release}": partial(check_dynamic_quorum_pages, release) for release in RELEASES},
-    **{f"pages-static-{release}": partial(check_static_to_dynamic_page, release) for release in RELEASES},
+    **{f"pages-static-{release}": partial(check_quorum_stays_static, release) for release in _EARLIER_RELEASES},
+    **{f"pages-static-{release}": partial(check_static_to_dynamic_page, release) for release in _CONVERTING_RELEASES},
 }

@@ -23,14 +23,15 @@ def check_fallback_writes_nothing(release, cluster):
     controller.jvm_options = [_LOG_REQUESTS]
     cluster.start_all()
     cluster.wait_until_caught_up()
-    _check_log_is_unchanged(cluster, controller, release, "incomplete")
+    _check_log_is_unchanged(cluster, controller, target=release, outcome="incomplete")
     if release == _NEWEST:
-        _check_accepted_update_is_seen(cluster, controller, "4.0")
+        # No later release exists, so a stale registration has to cause the rejection.
+        _check_accepted_update_is_seen(cluster, controller, target="4.0")
         cluster.register(STALE_ID, "4.0")
-        _check_log_is_unchanged(cluster, controller, release, "blocked")
+        _check_log_is_unchanged(cluster, controller, target=release, outcome="blocked")
     else:
-        _check_log_is_unchanged(cluster, controller, _NEWEST, "blocked")
-        _check_accepted_update_is_seen(cluster, controller, release)
+        _check_log_is_unchanged(cluster, controller, target=_NEWEST, outcome="blocked")
+        _check_accepted_update_is_seen(cluster, controller, target=release)
 
 
 def _read_log(node):

@@ -16,33 +16,51 @@ _SCREEN_LINES = 24
 
 def check_healthy(cluster):
     """The report is complete and fits on one screen, and ``ok-to-stop`` passes until another node is killed."""
+    # The long session keeps a killed broker in the ISR.
     cluster.settings["broker.session.timeout.ms"] = "90000"
     cluster.boot("4.4", [CONTROLLER] * 3 + [BROKER] * 3, dynamic=True)
     cluster.topics.create("orders", {MIN_ISR: "2"})
     through_broker = ["--bootstrap-server", cluster.nodes[6].broker_address]
     for source in ([], through_broker):
-        result = run_planner(cluster, "kafka-upgrade check", *source)
-        assert result.returncode == PASSED, result.stdout + result.stderr
-        assert len(result.stdout.splitlines()) <= _SCREEN_LINES, result.stdout
-        report = request_report(cluster, "check", *source)
-        assert report["complete"] is True
-        assert report["warnings"] == []
-        assert report["outages"] == []
-        status, report = check_with_binaries(cluster, "4.4", *source)
-        assert status == "passed"
-        assert report["outcome"] == "passed"
-        assert report["warnings"] == []
+        _check_report_is_clean(cluster, source)
+        _check_binaries_find_nothing(cluster, source)
+    _check_any_node_may_stop(cluster, through_broker)
+    _check_killed_replica_blocks_a_stop(cluster, through_broker)
+    _check_killed_voter_blocks_a_stop(cluster, through_broker)
+
+
+def _check_report_is_clean(cluster, source):
+    result = run_planner(cluster, "kafka-upgrade check", *source)
+    assert result.returncode == PASSED, result.stdout + result.stderr
+    assert len(result.stdout.splitlines()) <= _SCREEN_LINES, result.stdout
+    report = request_report(cluster, "check", *source)
+    assert report["complete"] is True
+    assert report["warnings"] == []
+    assert report["outages"] == []
+
+
+def _check_binaries_find_nothing(cluster, source):
+    status, report = check_with_binaries(cluster, "4.4", *source)
+    assert status == "passed"
+    assert report["outcome"] == "passed"
+    assert report["warnings"] == []
+
+
+def _check_any_node_may_stop(cluster, through_broker):
     for node_id in cluster.nodes:
         assert request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *through_broker)["outcome"] == "passed"
 
-    # A killed replica does not count, although it is still in the ISR.
+
+def _check_killed_replica_blocks_a_stop(cluster, through_broker):
+    """A killed replica does not count, although it is still in the ISR."""
     cluster.nodes[5].kill()
     report = request_report(cluster, "ok-to-stop", "--node-id", "4", "--accept-unavoidable", *through_broker)
     assert 5 in cluster.read_partitions()["orders"].isr
     assert report["outcome"] == "blocked"
     assert list_topics(report["outages"]) == {"orders"}
 
-    # With one voter down, no other voter may stop.
+
+def _check_killed_voter_blocks_a_stop(cluster, through_broker):
     follower = cluster.follower_id()
     cluster.nodes[follower].kill()
     other_voter = follower % 3 + 1

@@ -84,6 +84,15 @@ def strimzi(cluster):
     return check_voters_can_be_rewritten
 
 
+def _check_only_copy_blocks_the_plan(cluster):
+    report = request_plan(cluster, "4.1", *cluster.options)
+    assert list_topics(report["outages"]) == {"only-copy"}
+    assert any("only-copy" in blocker for blocker in report["blockers"])
+    executable = [step for step in report["plan"] if step["done"]]
+    assert len(executable) < len(report["plan"])
+    assert not any("unregister" in (step["command"] or "") for step in executable)
+
+
 @case("4.1")
 def replicas_on_a_gone_broker(cluster):
     """3.9, three combined nodes, a gone broker with an only copy, six replica layouts"""
@@ -100,14 +109,7 @@ def replicas_on_a_gone_broker(cluster):
     for topic, (replicas, min_isr) in layouts.items():
         cluster.topics.create(topic, {MIN_ISR: str(min_isr)}, replicas)
     declare_gone(cluster, 4)
-
-    # The plan is blocked while the gone broker has the only copy of a topic.
-    blocked = request_plan(cluster, "4.1", *cluster.options)
-    assert list_topics(blocked["outages"]) == {"only-copy"}
-    assert any("only-copy" in blocker for blocker in blocked["blockers"])
-    executable = [step for step in blocked["plan"] if step["done"]]
-    assert len(executable) < len(blocked["plan"])
-    assert not any("unregister" in (step["command"] or "") for step in executable)
+    _check_only_copy_blocks_the_plan(cluster)
     cluster.topics.delete("only-copy")
 
     def check_only_unavoidable_outages_remain(report):
@@ -221,25 +223,32 @@ def rollback(cluster):
     cluster.topics.create("orders")
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
     assert cluster.run_features("downgrade --feature metadata.version=20 --dry-run").returncode == 0
-    for report in (explain(cluster, "3.8"), request_plan(cluster, "3.8")):
-        assert report["blocked"]
-        assert not any(step["command"] for step in report["plan"])
+    _check_downgrade_needs_its_option(cluster)
 
     report = request_plan(cluster, "3.8", "--downgrade")
     assert "--unsafe" not in json.dumps(report["plan"])
     with under_load(cluster) as executor:
         executor.execute_plan(report)
         assert cluster.read_level("metadata.version") == 20
-
-        # The old binaries may only start once every node has a snapshot at the lower level.
-        assert _warns_of_snapshots(cluster)
-        downgrade_offset = cluster.find_quorum().high_watermark
-        executor.restart_each_node(properties={SNAPSHOT_BYTES: "1024"})
-        for node in cluster.nodes.values():
-            node.wait_for_snapshot(downgrade_offset)
-        assert not _warns_of_snapshots(cluster)
+        _replace_snapshots(cluster, executor)
         executor.restart_each_node("3.8", {SNAPSHOT_BYTES: None})
     return format_row("rollback", rollback.__doc__, "3.8", report, executor.observer)
+
+
+def _check_downgrade_needs_its_option(cluster):
+    for report in (explain(cluster, "3.8"), request_plan(cluster, "3.8")):
+        assert report["blocked"]
+        assert not any(step["command"] for step in report["plan"])
+
+
+def _replace_snapshots(cluster, executor):
+    """Give every node a snapshot at the lower level, which the old binaries need. The planner warns until then."""
+    assert _warns_of_snapshots(cluster)
+    downgrade_offset = cluster.find_quorum().high_watermark
+    executor.restart_each_node(properties={SNAPSHOT_BYTES: "1024"})
+    for node in cluster.nodes.values():
+        node.wait_for_snapshot(downgrade_offset)
+    assert not _warns_of_snapshots(cluster)
 
 
 def _warns_of_snapshots(cluster):

@@ -71,6 +71,11 @@ def _check_prediction(cluster, target, causes):
     # Kafka names a blocking node as in "Controller 3 only supports versions 1-19".
     blocking_ids = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", dry_run.stdout)
     assert set(map(int, blocking_ids)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
+    _check_reported_releases(cluster, report)
+
+
+def _check_reported_releases(cluster, report):
+    """Each existing node is reported with its release. A stale registration may share its id with another role."""
     for row in report["nodes"]:
         node = cluster.nodes.get(row["nodeId"])
         role = BROKER if row["kind"] == BROKER else CONTROLLER
@@ -93,5 +98,6 @@ def _check_nothing_remains(cluster, target):
     assert report["plan"] == [], report
     assert report["outages"] == [], report
     if target == "4.4":
+        # Only 4.4 can unregister controllers, so stale registrations remain on older targets.
         assert {node["nodeId"] for node in report["nodes"]} == cluster.nodes.keys()
         assert "decommissioned" not in {node["state"] for node in report["nodes"]}
