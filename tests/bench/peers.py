@@ -138,6 +138,7 @@ def _prepare_kafka_python(case: Case) -> Pair:
 
 
 def _load_kafka_python_class(case: Case) -> Any:
+    """Return kafka-python's class for the message, or generate one from a temporary package with its definition."""
     for module in ("metadata", "admin", "consumer", "producer"):
         message_class = getattr(importlib.import_module(f"kafka.protocol.{module}"), case.name, None)
         if message_class is not None:
@@ -159,17 +160,17 @@ def _load_kafka_python_class(case: Case) -> Any:
 
 
 def _prepare_kafka_python_batch() -> Pair:
-    default_records = importlib.import_module("kafka.record.default_records")
-    return _bind_batch_reader(default_records.DefaultRecordBatch), _bind_batch_writer(
-        default_records.DefaultRecordBatchBuilder
-    )
+    return _bind_batch_calls("kafka.record.default_records")
 
 
 def _prepare_aiokafka_batch() -> Pair:
-    default_records = importlib.import_module("aiokafka.record.default_records")
-    return _bind_batch_reader(default_records.DefaultRecordBatch), _bind_batch_writer(
-        default_records.DefaultRecordBatchBuilder
-    )
+    return _bind_batch_calls("aiokafka.record.default_records")
+
+
+def _bind_batch_calls(module_name: str) -> Pair:
+    """Bind the batch classes of kafka-python or aiokafka, which have the same interface."""
+    module = importlib.import_module(module_name)
+    return _bind_batch_reader(module.DefaultRecordBatch), _bind_batch_writer(module.DefaultRecordBatchBuilder)
 
 
 def _bind_batch_reader(batch_class: Any) -> Call:

@@ -1,4 +1,7 @@
-"""Runs every operation of every client against the mock under each security protocol, and reports the outcomes."""
+"""Runs every operation of every client against the mock under each security protocol, and reports the outcomes.
+
+An outcome is ``done``, ``lacks`` if the client has no such operation, or ``failed`` followed by the error.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +30,29 @@ TIMEOUT_S = 120
 MAX_ERROR_LENGTH = 400
 
 
+def read_tool_outcome(result: subprocess.CompletedProcess[str]) -> str:
+    """Return the outcome of one of Kafka's tools, which reports it by its exit code."""
+    if result.returncode == 0:
+        return "done"
+    output = " ".join((result.stdout + result.stderr).split())
+    return f"failed {output[-MAX_ERROR_LENGTH:]}"
+
+
+def read_driver_outcomes(result: subprocess.CompletedProcess[str], operations: Sequence[str]) -> dict[str, str]:
+    """Return the outcomes that a driver printed, one per line. If it crashed, the remaining operations have failed."""
+    lines = result.stdout.splitlines()
+    failure = f"failed without output: {result.stderr[-MAX_ERROR_LENGTH:]}"
+    missing_lines = [failure] * (len(operations) - len(lines))
+    return dict(zip(operations, [*lines, *missing_lines], strict=True))
+
+
+def has_failure(outcomes_by_security: Mapping[str, Mapping[str, str]]) -> bool:
+    all_outcomes = [outcome for outcomes in outcomes_by_security.values() for outcome in outcomes.values()]
+    return any(outcome.startswith("failed") for outcome in all_outcomes)
+
+
 def run_operations(client: Client, target: Target, environment: Mapping[str, str]) -> dict[str, str]:
-    """Return each operation's outcome: ``done``, ``lacks``, or ``failed`` with the error."""
+    """Run a client's commands, and return each operation's outcome."""
     outcomes = dict.fromkeys(OPERATIONS, "lacks")
     for operations, command in client.commands(target, OPERATIONS).items():
         result = subprocess.run(
@@ -39,29 +63,27 @@ def run_operations(client: Client, target: Target, environment: Mapping[str, str
             timeout=TIMEOUT_S,
             check=False,
         )
-        if len(operations) == 1:
-            output = " ".join((result.stdout + result.stderr).split())
-            outcomes[operations[0]] = f"failed {output[-MAX_ERROR_LENGTH:]}" if result.returncode else "done"
+        if client.has_driver:
+            outcomes |= read_driver_outcomes(result, operations)
         else:
-            lines = result.stdout.splitlines()
-            failure = f"failed without output: {result.stderr[-MAX_ERROR_LENGTH:]}"
-            missing = [failure] * (len(operations) - len(lines))
-            outcomes |= dict(zip(operations, [*lines, *missing], strict=True))
+            (operation,) = operations
+            outcomes[operation] = read_tool_outcome(result)
     return outcomes
 
 
 def run_against_mock(client: Client, security: str, directory: Path, environment: Mapping[str, str]) -> dict[str, str]:
     """Run a client's operations against a new mock with this security protocol."""
     options = SECURITY_OPTIONS[security]
+    uses_tls = "tls" in options
     with running(broker_listen="127.0.0.1:0", register=["9990=4.4"], **options) as mock:  # type: ignore[arg-type]
         bootstrap = mock.bootstrap_server if client.listener == "brokers" else mock.bootstrap
         client_environment = dict(environment)
-        if options:
+        if uses_tls:
             client_environment["CA_FILE"] = mock.ca_file
         if "sasl_user" in options:
             user, password = options["sasl_user"].split("=")
             client_environment |= {"SASL_USER": user, "SASL_PASSWORD": password}
-        properties = mock.client_properties if options else None
+        properties = mock.client_properties if uses_tls else None
         return run_operations(client, Target(bootstrap, directory, properties), client_environment)
 
 
@@ -101,8 +123,8 @@ def main() -> None:
         results = dict(zip(clients, threads.map(run_client, clients), strict=True))
 
     # A failure only counts against the mock if the client succeeds with real Kafka.
-    failed = [client for client in clients if "failed" in str(results[client])]
-    kafka_results = run_against_kafka(failed, directory, environment) if failed else {}
+    failed_clients = [client for client in clients if has_failure(results[client])]
+    kafka_results = run_against_kafka(failed_clients, directory, environment) if failed_clients else {}
     rows = [Row(client.name, client.listener, results[client], kafka_results.get(client, {})) for client in clients]
     options.json.parent.mkdir(exist_ok=True)
     options.json.write_text(json.dumps([row._asdict() for row in rows], indent=1) + "\n")

@@ -39,7 +39,7 @@ class Target(NamedTuple):
 
 
 Commands = Callable[[Target, Sequence[str]], Mapping[tuple[str, ...], Sequence[str]]]
-"""Maps groups of operations to commands. A command prints a line per operation, or exits with 0 for a single one."""
+"""Maps each group of operations to the command that runs it."""
 
 
 class Client(NamedTuple):
@@ -49,6 +49,8 @@ class Client(NamedTuple):
     listener: Listener
     commands: Commands
     environment: tuple[tuple[str, str], ...] = ()
+    has_driver: bool = True
+    """A driver prints a line per operation. Otherwise each operation has its own command, whose exit code counts."""
 
 
 def _wrap_program(*arguments: str) -> Commands:
@@ -123,7 +125,7 @@ def _define_library(name: str, language: str, *command: str, package: str | None
 
 CLIENTS: Sequence[Client] = (
     *(
-        Client(f"Kafka's tools {version}", listener, _wrap_kafka_tools(version, listener))
+        Client(f"Kafka's tools {version}", listener, _wrap_kafka_tools(version, listener), has_driver=False)
         for version in RELEASES
         for listener in LISTENERS
     ),

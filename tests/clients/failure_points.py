@@ -122,7 +122,7 @@ def _list_own_trials() -> Iterator[Trial]:
 
 def _list_library_trials(directory: Path) -> Iterator[Trial]:
     for client in CLIENTS:
-        if client.listener == "brokers" and not client.name.startswith("Kafka's"):
+        if client.listener == "brokers" and client.has_driver:
             (command,) = client.commands(Target("{bootstrap_server}", directory), ["create"]).values()
             yield Trial(client.name, "creates a topic", command)
 

@@ -67,6 +67,23 @@ def send_request(address):
         assert stream.read(size)
 
 
+def record_startup_failures(results, *, mock_address):
+    """Add the results of servers that cannot start. A mock already listens at ``mock_address``."""
+    for line in (
+        "mock-controller --listen $MOCK",
+        "mock-controller --unknown",
+        "mock-controller serve --control $MOCK",
+        "mock-controller serve --unknown",
+        "mock-broker -C $MOCK --id 2 --release 4.0",
+        "mock-broker --unknown",
+        "real-kafka 4.4.0 kafka-topics --help",
+        "real-kafka --unknown",
+    ):
+        with start_process(line, {"MOCK": mock_address}) as process:
+            stdout, _ = process.communicate(timeout=TIMEOUT_S)
+        results[line] = {"exit_code": process.returncode, "stdout": stdout}
+
+
 def record_servers():
     """Run each server, and return the results by command line."""
     results = {}
@@ -77,20 +94,7 @@ def record_servers():
             send_request(tap["listen"])
         with serve_and_record(results, "mock-broker -C $MOCK --id 1", MOCK=address):
             pass
-        # Each of these fails at startup.
-        for line in (
-            "mock-controller --listen $MOCK",
-            "mock-controller --unknown",
-            "mock-controller serve --control $MOCK",
-            "mock-controller serve --unknown",
-            "mock-broker -C $MOCK --id 2 --release 4.0",
-            "mock-broker --unknown",
-            "real-kafka 4.4.0 kafka-topics --help",
-            "real-kafka --unknown",
-        ):
-            with start_process(line, {"MOCK": address}) as process:
-                stdout, _ = process.communicate(timeout=TIMEOUT_S)
-            results[line] = {"exit_code": process.returncode, "stdout": stdout}
+        record_startup_failures(results, mock_address=address)
     for line in (
         f"{controller} --nodes 1=4.4,2=4.4 --broker-listen 127.0.0.1:0 --tls auto --control 127.0.0.1:0",
         "mock-controller serve --control 127.0.0.1:0",

@@ -11,6 +11,14 @@ from tests.compatibility.surface import ROOT, iter_parsers
 RELEASES = load_recordings("abbreviations")
 
 
+def list_abbreviated_arguments(action, prefixes):
+    """List each prefix as ``--prefix 1``, and also as ``--prefix=1`` if the option takes a value."""
+    forms = [[prefix, "1"] for prefix in prefixes]
+    if action.nargs != 0:
+        forms += [[f"{prefix}=1"] for prefix in prefixes]
+    return forms
+
+
 @pytest.mark.parametrize("release", RELEASES)
 def test_abbreviations_select_the_same_options(release):
     parsers = {command: rest for command, *rest in iter_parsers(ROOT)}
@@ -18,9 +26,7 @@ def test_abbreviations_select_the_same_options(release):
     for command, options in RELEASES[release].items():
         outermost, subcommands, parser = parsers[command]
         for option, prefixes in options.items():
-            forms = [[prefix, "1"] for prefix in prefixes.split()]
-            if parser._option_string_actions[option].nargs != 0:
-                forms += [[f"{prefix}=1"] for prefix in prefixes.split()]
+            forms = list_abbreviated_arguments(parser._option_string_actions[option], prefixes.split())
             lost = [form for form in forms if option not in resolve_option(outermost, [*subcommands, *form])]
             broken += [f"{command} {form[0]} no longer selects {option}" for form in lost]
     assert not broken, "\n".join(broken)

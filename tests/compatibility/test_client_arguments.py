@@ -123,19 +123,19 @@ async def test_any_iterable_of_addresses_is_accepted(mock, wrap):
 @pytest.mark.parametrize(
     ("name", "value"),
     [
-        ("on_retry", False),
-        ("config", ""),
-        ("config", False),
-        ("config", {}),
-        ("config", ClientConfig(retries=False)),
-        ("config", ClientConfig(request_timeout_ms=5000.0, client_id=None)),
-        ("config", OwnConfig()),
-        ("config", SimpleNamespace(**RELEASED_SETTINGS)),
-        ("config", build_tuple(**RELEASED_SETTINGS)),
-        ("config", AttributeDict(RELEASED_SETTINGS)),
-        ("config", Mock(wraps=ClientConfig(), **RELEASED_SETTINGS)),
-        ("schema_set", Mock(wraps=SchemaSet.bundled())),
-        ("schema_set", KeyedSet()),
+        pytest.param("on_retry", False, id="false callback"),
+        pytest.param("config", "", id="empty string as config"),
+        pytest.param("config", False, id="false as config"),
+        pytest.param("config", {}, id="empty dict as config"),
+        pytest.param("config", ClientConfig(retries=False), id="boolean retries"),
+        pytest.param("config", ClientConfig(request_timeout_ms=5000.0, client_id=None), id="float timeout"),
+        pytest.param("config", OwnConfig(), id="config subclass"),
+        pytest.param("config", SimpleNamespace(**RELEASED_SETTINGS), id="namespace as config"),
+        pytest.param("config", build_tuple(**RELEASED_SETTINGS), id="namedtuple as config"),
+        pytest.param("config", AttributeDict(RELEASED_SETTINGS), id="attribute dict as config"),
+        pytest.param("config", Mock(wraps=ClientConfig(), **RELEASED_SETTINGS), id="mock config"),
+        pytest.param("schema_set", Mock(wraps=SchemaSet.bundled()), id="mock schema set"),
+        pytest.param("schema_set", KeyedSet(), id="minimal schema set"),
     ],
 )
 async def test_constructor_accepts_any_value_that_works(mock, name, value):
@@ -145,10 +145,10 @@ async def test_constructor_accepts_any_value_that_works(mock, name, value):
 @pytest.mark.parametrize(
     "resource",
     [
-        SimpleNamespace(type=ConfigResourceType.TOPIC, name="orders"),
-        build_tuple(type=ConfigResourceType.TOPIC, name="orders"),
-        Resource(OwnType.TOPIC, "orders"),
-        OwnResource("orders"),
+        pytest.param(SimpleNamespace(type=ConfigResourceType.TOPIC, name="orders"), id="namespace"),
+        pytest.param(build_tuple(type=ConfigResourceType.TOPIC, name="orders"), id="namedtuple"),
+        pytest.param(Resource(OwnType.TOPIC, "orders"), id="custom enum"),
+        pytest.param(OwnResource("orders"), id="subclass"),
     ],
 )
 async def test_resource_is_anything_with_its_attributes(admin, resource):
@@ -158,10 +158,12 @@ async def test_resource_is_anything_with_its_attributes(admin, resource):
 @pytest.mark.parametrize(
     ("changes", "value"),
     [
-        ([build_tuple(name="retention.ms", value="1", operation=ConfigOperation.SET)], "1"),
-        ([OwnChange("2")], "2"),
-        ({"key": ConfigChange("retention.ms", "3")}.values(), "3"),
-        ({ConfigChange("retention.ms", "4"): "a remark"}, "4"),
+        pytest.param(
+            [build_tuple(name="retention.ms", value="1", operation=ConfigOperation.SET)], "1", id="namedtuple"
+        ),
+        pytest.param([OwnChange("2")], "2", id="subclass"),
+        pytest.param({"key": ConfigChange("retention.ms", "3")}.values(), "3", id="dict values"),
+        pytest.param({ConfigChange("retention.ms", "4"): "a remark"}, "4", id="dict keys"),
     ],
 )
 async def test_changes_are_any_iterable_of_objects_with_their_attributes(admin, changes, value):

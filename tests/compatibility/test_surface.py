@@ -97,11 +97,16 @@ def test_flags_routes_and_json_keys_remain(kind, list_current):
 
 
 @pytest.mark.parametrize("aliases", [kafkaproto._aliases, mockcontroller._aliases])
-def test_each_alias_is_the_object_that_it_stands_for(aliases):
+def test_old_module_name_imports_the_new_module_or_a_package(aliases):
     for old, new in aliases.MODULES.items():
         if not old.endswith("__main__"):
             module = import_module(old)
             assert module is import_module(new) or hasattr(module, "__path__"), old
+
+
+@pytest.mark.parametrize("aliases", [kafkaproto._aliases, mockcontroller._aliases])
+def test_old_member_name_is_the_renamed_object(aliases):
+    """A target is ``module:name``, or only a name within the same module."""
     for module, names in aliases.NAMES.items():
         for old, target in names.items():
             target_module, _, new = target.rpartition(":")
@@ -127,6 +132,10 @@ def test_old_names_work_in_a_fresh_interpreter(arguments):
 def test_decode_request_takes_its_frame_by_keyword():
     frame = kafkaproto.encode_request(ApiVersionsRequest(), version=0)
     assert kafkaproto.decode_request(frame=frame) == kafkaproto.decode_request(frame)
+
+
+def test_decode_request_needs_exactly_one_frame_argument():
+    frame = kafkaproto.encode_request(ApiVersionsRequest(), version=0)
     with pytest.raises(TypeError):
         kafkaproto.decode_request()
     with pytest.raises(TypeError):

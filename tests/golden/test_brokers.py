@@ -171,28 +171,38 @@ def _find_reason_to_skip(row: dict[str, Any]) -> str | None:
     return None
 
 
+async def _replay_rows(broker: _Broker, rows: list[dict[str, Any]]) -> None:
+    """Send each recorded request, and compare the response unless there is a reason to skip it."""
+    first_row_after_death = next((row for row in rows if "-dead-" in row["case"]), None)
+    for row in rows:
+        if row is first_row_after_death:
+            await broker.expire_broker(2)
+        actual = await broker.send(bytes.fromhex(row["request"]), row["api"], row["version"])
+        if row["api"] == ApiKey.CREATE_TOPICS:
+            broker.map_topic_ids(row["answer"], actual)
+        if _find_reason_to_skip(row) is None:
+            assert _normalize_response(actual) == _normalize_response(row["answer"]), row["case"]
+        # Let side effects, such as the creation of a topic, finish before the next request.
+        await trio.testing.wait_all_tasks_blocked()
+
+
+_OTHER_BROKERS_BY_PART = {
+    "1": (),  # a sole broker
+    "2": (2,),  # a second broker, which dies and is unregistered
+    "3": (),  # users with credentials
+}
+"""Each part of the recording needs a new cluster. The name of a case starts with its part."""
+
+
 async def test_responses_match_a_real_broker(autojump_clock: trio.testing.MockClock) -> None:
-    """The parts are a sole broker, a second broker that dies and is unregistered, and users with credentials."""
     rows = _load_rows("broker-answers.jsonl.gz")
-    skip_reasons: Counter[str | None] = Counter()
-    for part, other_ids in {"1": (), "2": (2,), "3": ()}.items():
+    skip_reasons: Counter[str] = Counter()
+    for part, other_ids in _OTHER_BROKERS_BY_PART.items():
+        rows_of_part = [row for row in rows if row["case"].startswith(f"{part}-")]
         async with _run_broker(*other_ids) as broker:
-            dead = False
-            rows_of_part = [row for row in rows if row["case"].split("-")[0] == part]
-            for row in rows_of_part:
-                if "-dead-" in row["case"] and not dead:
-                    dead = True
-                    await broker.expire_broker(2)
-                actual = await broker.send(bytes.fromhex(row["request"]), row["api"], row["version"])
-                if row["api"] == ApiKey.CREATE_TOPICS:
-                    broker.map_topic_ids(row["answer"], actual)
-                skip_reason = _find_reason_to_skip(row)
-                skip_reasons[skip_reason] += 1
-                if skip_reason is None:
-                    assert _normalize_response(actual) == _normalize_response(row["answer"]), row["case"]
-                # Let side effects, such as the creation of a topic, finish before the next request.
-                await trio.testing.wait_all_tasks_blocked()
-    assert skip_reasons == {None: 192, "data plane": 15, "no coordinator yet": 24}
+            await _replay_rows(broker, rows_of_part)
+        skip_reasons.update(_find_reason_to_skip(row) or "not skipped" for row in rows_of_part)
+    assert skip_reasons == {"not skipped": 192, "data plane": 15, "no coordinator yet": 24}
 
 
 _STALE_RESPONSE = ("b44-confluent-kafka-2.16.2", 5)
@@ -218,6 +228,7 @@ def _find_response(request: dict[str, Any], later_rows: list[dict[str, Any]]) ->
 async def test_client_sessions_get_the_recorded_responses(
     is_second_broker: bool, autojump_clock: trio.testing.MockClock
 ) -> None:
+    """The sessions were recorded at two brokers in turn. The second broker's begin with franz-go."""
     rows = _load_rows("broker-sessions.jsonl.gz")
     second_start = [row["scenario"] for row in rows].index("b44-franz-go")
     rows = rows[second_start:] if is_second_broker else rows[:second_start]

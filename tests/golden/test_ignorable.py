@@ -26,6 +26,7 @@ def compare_with_kafka(row: Row) -> str:
     except kafkaproto.UnsupportedVersionError as error:
         if "error" not in row:
             return f"only we reject: {error}"
+        # Our path has the form "a_b[0].c", and the row's "/aB/c". Compare only the letters of each step.
         reported_path = [step.partition("[")[0].replace("_", "") for step in error.path.split(".")]
         expected_path = [step.lower() for step in row["field"].split("/")[1:]]
         return REJECTED if reported_path == expected_path else f"the path is {error.path}"

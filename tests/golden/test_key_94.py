@@ -25,8 +25,11 @@ with_both_definitions = pytest.mark.parametrize("schemas", [UPSTREAM, PATCHED], 
 with_each_exchange = pytest.mark.parametrize("exchange", KEY_94_EXCHANGES.values(), ids=KEY_94_EXCHANGES)
 
 
-def with_each_vector(section):
+def with_each_vector(section, *, having=None):
+    """Parametrize a test with the ``valid`` or ``invalid`` vectors, optionally only those with a key."""
     vectors = list_vectors(KEY_94_DOCUMENTS, section)
+    if having is not None:
+        vectors = [(document, vector) for document, vector in vectors if having in vector]
     return pytest.mark.parametrize(("document", "vector"), vectors, ids=[name_vector(*pair) for pair in vectors])
 
 
@@ -58,8 +61,15 @@ def check_encoding(schemas, message_type, key, encoding):
         assert decoded.message == message
         assert decoded.version == version
         assert encode_metadata_record(schemas, message, version) == frame
-        return
-    assert decoded.body == message
+    else:
+        assert decoded.body == message
+        check_header(schemas, message_type, decoded=decoded, encoding=encoding)
+
+
+def check_header(schemas, message_type, *, decoded, encoding):
+    """Assert that a decoded request or response has the fixture's header, and encodes to the fixture's frame."""
+    body = bytes.fromhex(encoding["body"])
+    frame = bytes.fromhex(encoding["frame"])
     assert decoded.header_version == encoding["headerVersion"]
     assert format_value(schemas, decoded.header, decoded.header_version) == encoding["header"]
     assert with_length(schemas.encode(decoded.header, decoded.header_version) + body) == frame
@@ -84,13 +94,17 @@ def test_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(schemas, 
 
 @with_both_definitions
 @with_each_vector("invalid")
-def test_invalid_vector_is_rejected(schemas, document, vector):
+def test_invalid_frame_is_rejected(schemas, document, vector):
     with pytest.raises(DecodeError):
         decode_frame(schemas, document["type"], bytes.fromhex(vector["frame"]))
-    if "body" in vector:
-        message_class = find_class(schemas, document["type"], document["apiKey"])
-        with pytest.raises(DecodeError):
-            schemas.decode_prefix(message_class, vector["version"], bytes.fromhex(vector["body"]))
+
+
+@with_both_definitions
+@with_each_vector("invalid", having="body")
+def test_invalid_body_is_rejected(schemas, document, vector):
+    message_class = find_class(schemas, document["type"], document["apiKey"])
+    with pytest.raises(DecodeError):
+        schemas.decode_prefix(message_class, vector["version"], bytes.fromhex(vector["body"]))
 
 
 @with_each_exchange

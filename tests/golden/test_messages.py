@@ -47,7 +47,12 @@ def test_bytes_and_json_match_kafka(name: str) -> None:
     for row in message_rows:
         failures += find_differences(row)
     assert not failures, format_failures(failures)
-    assert bool(message_rows) == bool(kafkaproto.SchemaSet.bundled().schema(name).valid_versions)
+
+
+def test_corpus_has_rows_for_exactly_the_messages_with_versions() -> None:
+    bundled = kafkaproto.SchemaSet.bundled()
+    versioned_names = {name for name in bundled_index.MESSAGES if bundled.schema(name).valid_versions}
+    assert group_rows_by_schema().keys() == versioned_names
 
 
 def find_differences(row: Row) -> list[str]:

@@ -105,18 +105,22 @@ class Replay:
         if isinstance(value, EnvelopeRequest):
             inner = kafkaproto.decode_request(with_length(value.request_data))
             self._translate(inner.body)
-            value.request_data = kafkaproto.encode_request(
+            frame = kafkaproto.encode_request(
                 inner.body, inner.api_version, correlation_id=inner.correlation_id, client_id=inner.client_id
-            )[LENGTH_BYTES:]
+            )
+            value.request_data = frame[LENGTH_BYTES:]
         if isinstance(value, CreateTopicsRequest | CreatePartitionsRequest):
             self._assign_replicas(value)
+        self._translate_fields(value)
+
+    def _translate_fields(self, value: Struct) -> None:
         for name in value.FIELDS:
             field_value = getattr(value, name)
             if name in ("broker_epoch", "previous_broker_epoch"):
                 setattr(value, name, self._epochs[field_value])
             elif name == "current_metadata_offset":
                 setattr(value, name, self.real_log.count_up_to(field_value) - 1)
-            elif name == "topic_id" and field_value.int:
+            elif name == "topic_id" and field_value != uuid.UUID(int=0):
                 mock_ids = {topic: topic_id for topic_id, topic in self.mock_log.topics.items()}
                 setattr(value, name, mock_ids[self.real_log.topics[field_value]])
             elif isinstance(field_value, list):
@@ -140,7 +144,8 @@ class Replay:
                 new_partitions = replicas_by_topic[topic.name][partition_count : topic.count]
                 topic.assignments = [CreatePartitionsAssignment(broker_ids=replicas) for replicas in new_partitions]
             else:
-                partitions = enumerate(replicas_by_topic[topic.name][: max(topic.num_partitions, 1)])
+                partition_count = max(topic.num_partitions, 1)  # -1 requests the default of one partition
+                partitions = enumerate(replicas_by_topic[topic.name][:partition_count])
                 topic.assignments = [
                     CreatableReplicaAssignment(partition_index=index, broker_ids=replicas)
                     for index, replicas in partitions

@@ -33,12 +33,16 @@ def plan_with_file(clusters, path, text, prefix=""):
     return report
 
 
-def test_lower_target_gets_a_command_only_with_downgrade(clusters):
+def test_lower_target_is_blocked_without_the_downgrade_option(clusters):
     source = f"--from {clusters / 'cluster-3.9'} --release-version 3.8"
     code, report = run_json(f"explain-upgrade {source} --plan")
     assert code == 1
     assert {step["command"] for step in report["plan"] + report["steps"]} == {None}
     assert "a downgrade, which Kafka allows" in report["blockers"][0]
+
+
+def test_downgrade_option_plans_the_lower_target(clusters):
+    source = f"--from {clusters / 'cluster-3.9'} --release-version 3.8"
     _, report = run_json(f"kafka-upgrade plan {source} --downgrade")
     assert report["plan"][-1]["command"].endswith(" downgrade --feature metadata.version=20")
 
@@ -81,24 +85,28 @@ def test_environment_file_is_checked_like_properties(clusters, tmp_path):
 @pytest.mark.parametrize(
     "text",
     [
-        "",
-        '{"num.replica.fetchers": 0}',
-        'num.replica.fetchers: "0"',
-        NODE + "num.replica.fetchers=${env:F}",
-        NODE + "num.replica.fetchers={{ fetchers }}",
-        NODE + "num.replica.fetchers=0 # none",
-        NODE + "controller.quorum.voters=${env:V}",
-        NODE + "min.insync.replicas=${env:M}\nlisteners=${env:L}",
+        pytest.param("", id="empty file"),
+        pytest.param('{"num.replica.fetchers": 0}', id="JSON"),
+        pytest.param('num.replica.fetchers: "0"', id="YAML"),
+        pytest.param(NODE + "num.replica.fetchers=${env:F}", id="placeholder"),
+        pytest.param(NODE + "num.replica.fetchers={{ fetchers }}", id="template"),
+        pytest.param(NODE + "num.replica.fetchers=0 # none", id="trailing comment"),
+        pytest.param(NODE + "controller.quorum.voters=${env:V}", id="placeholder for the voters"),
+        pytest.param(NODE + "min.insync.replicas=${env:M}\nlisteners=${env:L}", id="two placeholders"),
     ],
 )
 def test_input_that_was_not_understood_is_not_checked(clusters, tmp_path, text):
     assert not plan_with_file(clusters, tmp_path / "node.txt", text, prefix="1=")["complete"]
 
 
-def test_file_of_another_node_is_named(clusters, tmp_path):
+def test_file_used_for_another_node_blocks(clusters, tmp_path):
     other_node = NODE.replace("node.id=1", "node.id=7")
     report = plan_with_file(clusters, tmp_path / "node.txt", other_node, prefix="1=")
     assert "has node id 7, but is used for node 1" in report["blockers"][0]
+
+
+def test_file_of_an_unknown_node_is_not_checked(clusters, tmp_path):
+    other_node = NODE.replace("node.id=1", "node.id=7")
     report = plan_with_file(clusters, tmp_path / "node.txt", other_node)
     assert "the cluster shows no node 7" in report["notChecked"][0]
 
@@ -128,16 +136,24 @@ def test_value_of_another_type_blocks(clusters, tmp_path, line):
     assert report["obstacles"][0]["config"]["name"] == line.partition("=")[0]
 
 
-def test_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_path):
+@pytest.fixture
+def wildcard_voter_source(clusters, tmp_path):
+    """The options for a 3.7 cluster whose voter has the address 0.0.0.0."""
     file = tmp_path / "server.properties"
     file.write_text(
         "process.roles=controller\nnode.id=4\nlisteners=CONTROLLER://127.0.0.1:22160\n"
         "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=4@0.0.0.0:22160\n"
     )
-    source = f"--from {clusters / 'cluster-3.7'} --server-properties {file}"
-    code, _ = run_json(f"explain-upgrade {source} --release-version 3.7")
+    return f"--from {clusters / 'cluster-3.7'} --server-properties {file}"
+
+
+def test_wildcard_voter_is_accepted_on_its_current_release(wildcard_voter_source):
+    code, _ = run_json(f"explain-upgrade {wildcard_voter_source} --release-version 3.7")
     assert code == 0
-    code, report = run_json(f"explain-upgrade {source} --release-version 4.4 --plan")
+
+
+def test_wildcard_voter_must_be_corrected_before_any_restart(wildcard_voter_source):
+    code, report = run_json(f"explain-upgrade {wildcard_voter_source} --release-version 4.4 --plan")
     assert code == 1
     assert report["obstacles"][0]["config"]["name"] == "controller.quorum.voters"
     assert [step["done"] for step in report["plan"]] == [False]

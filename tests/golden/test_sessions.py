@@ -149,8 +149,8 @@ async def test_recorded_requests_get_the_recorded_responses(
     assert state is not None
     async with _run_mock(state) as peers:
         for prior_scenario in state.prior:
-            await _replay(prior_scenario, peers, compare=False)
-        await _replay(scenario, peers, compare=True)
+            await _send_requests(prior_scenario, peers)
+        await _replay_and_compare(scenario, peers)
 
 
 _LISTENER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 29093))
@@ -223,9 +223,9 @@ async def _dial(host: str, port: int, seconds: float) -> ApiVersionsResponse:
     return ApiVersionsResponse(supported_features=[SupportedFeatureKey(name="kraft.version", max_version=1)])
 
 
-async def _replay(scenario: str, peers: _Peers, *, compare: bool) -> None:
-    """Send a scenario's requests. With ``compare``, also check each response and the state of the connection."""
-    rows = _load_scenarios()[scenario]
+def _list_exchanges(rows: list[dict[str, Any]]) -> list[tuple[dict[str, Any], dict[str, Any] | None]]:
+    """Return the row of each request to replay, with that of its response if it got one."""
+    exchanges = []
     for index, row in enumerate(rows):
         if row["direction"] != "request":
             continue
@@ -234,23 +234,44 @@ async def _replay(scenario: str, peers: _Peers, *, compare: bool) -> None:
         expected = _find_response(row, rows[index + 1 :])
         if expected is None and not _is_raw(rows):
             continue  # The recording ends, or goes on elsewhere, before the response.
-        stream = peers.get_stream((scenario, row.get("conn")))
-        await stream.send_all(peers.translate_request(row))
+        exchanges.append((row, expected))
+    return exchanges
+
+
+async def _send_requests(scenario: str, peers: _Peers) -> None:
+    """Send a scenario's requests only for their effects on the cluster."""
+    for request, _ in _list_exchanges(_load_scenarios()[scenario]):
+        stream = peers.get_stream((scenario, request.get("conn")))
+        await stream.send_all(peers.translate_request(request))
+        await _receive_frame(stream)
+
+
+async def _replay_and_compare(scenario: str, peers: _Peers) -> None:
+    """Send a scenario's requests, and check each response and the state of its connection."""
+    rows = _load_scenarios()[scenario]
+    for request, expected in _list_exchanges(rows):
+        stream = peers.get_stream((scenario, request.get("conn")))
+        await stream.send_all(peers.translate_request(request))
         response = await _receive_frame(stream)
-        if not compare:
-            continue
         if _is_raw(rows):
-            state = next(entry["state"] for entry in rows if entry["direction"] == "connection")
-            assert await _probe_connection(stream) == ("closed" if state == "closed" else "open")
+            assert await _probe_connection(stream) == _get_recorded_connection_state(rows)
         if expected is None:
             assert response == _NO_RESPONSE
-        elif row["api_key"] in _select_compared_apis(rows):
-            ignored_fields = {name for differing_scenario, name in _DIFFERING if differing_scenario == scenario}
-            recorded = bytes.fromhex(expected["hex"])
-            normalized = _normalize_response(response, row, ignored_fields)
-            assert normalized == _normalize_response(recorded, row, ignored_fields)
-            if row["api_key"] == ApiKey.UPDATE_FEATURES:
-                assert _extract_error_details(response, row) >= _extract_error_details(recorded, row)
+        elif request["api_key"] in _select_compared_apis(rows):
+            _check_response(request, actual=response, recorded=bytes.fromhex(expected["hex"]))
+
+
+def _get_recorded_connection_state(rows: list[dict[str, Any]]) -> str:
+    state = next(row["state"] for row in rows if row["direction"] == "connection")
+    return "closed" if state == "closed" else "open"
+
+
+def _check_response(request: dict[str, Any], *, actual: bytes, recorded: bytes) -> None:
+    ignored_fields = {name for scenario, name in _DIFFERING if scenario == request["scenario"]}
+    expected = _normalize_response(recorded, request, ignored_fields)
+    assert _normalize_response(actual, request, ignored_fields) == expected
+    if request["api_key"] == ApiKey.UPDATE_FEATURES:
+        assert _extract_error_details(actual, request) >= _extract_error_details(recorded, request)
 
 
 def _find_response(request: dict[str, Any], later: list[dict[str, Any]]) -> dict[str, Any] | None:

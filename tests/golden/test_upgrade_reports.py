@@ -41,15 +41,19 @@ def test_static_quorum_stays_static(clusters, capsys):
     ],
 )
 def test_hazards_come_first(clusters, capsys, name, version, cause, action):
+    """Each cluster's hazard is the first obstacle, and the step with ``action`` removes it during preparation."""
     report = read_json_report(capsys, clusters / name, version=version)
     assert report["obstacles"][0]["cause"] == cause
     assert [step["phase"] for step in report["plan"] if action in (step["command"] or step["about"])] == ["prepare"]
     assert all(step["done"] for step in report["plan"])
 
 
-def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
+def test_vendors_record_is_skipped_without_its_definition(clusters, capsys):
     (note,) = read_json_report(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
     assert "skipped 1 record: no metadata record has the key 516" in note
+
+
+def test_vendors_record_is_decoded_with_its_definition(clusters, capsys, tmp_path):
     entry_fields = [{"name": name, "type": "string", "versions": "0+"} for name in ("Key", "Value")]
     definition = {
         "apiKey": 516,
@@ -66,14 +70,21 @@ def test_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
 
 
 def test_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_path, caplog):
-    for source in ({"from_": clusters / "vendor-record"}, {}):
-        with running(data_dir=tmp_path, **source) as mock:
-            assert mock.registrations.keys() == {3, 4, 5}
+    with running(data_dir=tmp_path, from_=clusters / "vendor-record") as mock:
+        assert mock.registrations.keys() == {3, 4, 5}
+    with running(data_dir=tmp_path) as restarted:
+        assert restarted.registrations.keys() == {3, 4, 5}
     assert caplog.text.count("skipped 1 record") == 1
 
 
 @pytest.mark.parametrize(
-    ("release", "alter_code", "upgrade_code"), [("3.9", 0, 1), ("4.0", 1, 0), ("4.1", 1, 0), ("4.2", 0, 0)]
+    ("release", "alter_code", "upgrade_code"),
+    [
+        pytest.param("3.9", 0, 1, id="3.9 rejects an upgrade during a migration"),
+        pytest.param("4.0", 1, 0, id="4.0 rejects altering a topic with a removed config"),
+        pytest.param("4.1", 1, 0, id="4.1 rejects altering a topic with a removed config"),
+        pytest.param("4.2", 0, 0, id="4.2 accepts both"),
+    ],
 )
 def test_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter_code, upgrade_code):
     with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 import kafkaproto
 from kafkaproto import DecodeError, Message, UnknownTag
-from kafkaproto.codec import REFUSALS
+from kafkaproto.codec import REFUSALS, Write
 from kafkaproto.messages import ConsumerGroupMemberMetadataValue, MetadataResponse
 from kafkaproto.messages.consumer_group_member_metadata_value import ClassicMemberMetadata, ClassicProtocol
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, Response, with_length
@@ -70,16 +70,28 @@ def test_codecs_agree_on_the_corpus() -> None:
 
 
 def test_codecs_agree_on_the_mutated_corpus() -> None:
-    verdicts = {True: 0, False: 0}
+    verdicts = {"accepted": 0, "rejected": 0}
     for case_number, row in enumerate(load_rows("mutated")):
         name = row["schema"]
         version = row["version"]
         with note_case(name, version, case_number, row["hex"]):
             decoded = decode_with_all(name, version, bytes.fromhex(row["hex"]))
-            verdicts[decoded is not None] += 1
+            verdicts["rejected" if decoded is None else "accepted"] += 1
             if decoded is not None:
                 encode_with_all(decoded.message, version)
     assert min(verdicts.values()) > 2000, verdicts
+
+
+def select_required_writers(message: Message, version: int) -> dict[str, Write]:
+    """Return the fast encoders that must handle the message. Compiled Python may decline unknown tags."""
+    writers = get_fast_writers(get_codec(message.NAME, version))
+    if has_unknown_tags(message):
+        del writers["compiled Python"]
+    return writers
+
+
+def has_unknown_tags(message: Message) -> bool:
+    return any(struct.unknown_tagged_fields for _, struct in walk_structs(message))
 
 
 def test_codecs_agree_on_random_messages() -> None:
@@ -94,26 +106,23 @@ def test_codecs_agree_on_random_messages() -> None:
             assert decoded.message == message
             assert decoded.end == len(PREFIX) + len(data)
 
-            has_unknown_tags = any(struct.unknown_tagged_fields for _, struct in walk_structs(message))
-            for codec_name, write in get_fast_writers(get_codec(name, version)).items():
-                if codec_name == "C" or not has_unknown_tags:
-                    assert write(message) == data, f"{codec_name} needs the reference codec"
-                    fast_writes += 1
+            for codec_name, write in select_required_writers(message, version).items():
+                assert write(message) == data, f"{codec_name} needs the reference codec"
+                fast_writes += 1
     assert fast_writes > len(PAIRS)
 
 
 def test_codecs_agree_on_damaged_messages() -> None:
-    verdicts = {True: 0, False: 0}
+    verdicts = {"accepted": 0, "rejected": 0}
     for name, version, case_number, rng in iter_cases("damage"):
         message = random_message(rng, name, version)
         data = random_damage(rng, kafkaproto.encode(message, version))
         with note_case(name, version, case_number, data.hex()):
             decoded = decode_with_all(name, version, data)
-            verdicts[decoded is not None] += 1
+            verdicts["rejected" if decoded is None else "accepted"] += 1
             if decoded is not None:
                 encode_with_all(decoded.message, version)
-    print(f"read {verdicts[True]}, rejected {verdicts[False]}")
-    assert min(verdicts.values()) > 200
+    assert min(verdicts.values()) > 200, verdicts
 
 
 class _Colour(IntEnum):
@@ -138,7 +147,7 @@ def list_odd_values(message: Message) -> tuple[Any, ...]:
 
 def test_codecs_agree_on_odd_values_in_any_field() -> None:
     """This includes fields that the version lacks, which are dropped if ignorable and rejected otherwise."""
-    outcomes = {True: 0, False: 0}
+    verdicts = {"accepted": 0, "rejected": 0}
     for name, version, case_number, rng in iter_cases("odd"):
         message = random_message(rng, name, version)
         for _ in range(4):
@@ -151,13 +160,11 @@ def test_codecs_agree_on_odd_values_in_any_field() -> None:
                 continue
             with note_case(name, version, case_number, (field, getattr(target, field))):
                 result = encode_with_all(message, version)
-                outcomes[isinstance(result, bytes)] += 1
-            if rng.random() < 0.8:
-                setattr(target, field, original)
-            else:
+                verdicts["accepted" if isinstance(result, bytes) else "rejected"] += 1
+            if rng.random() >= 0.8:
                 break
-    print(f"written {outcomes[True]}, rejected {outcomes[False]}")
-    assert min(outcomes.values()) > 1000
+            setattr(target, field, original)
+    assert min(verdicts.values()) > 1000, verdicts
 
 
 def test_codecs_agree_on_a_default_struct_with_a_tuple_for_a_list() -> None:
@@ -177,8 +184,16 @@ def _contains(value: Any, message: Message, depth: int = 0) -> bool:
     return isinstance(value, list | tuple) and any(_contains(item, message, depth + 1) for item in value)
 
 
+def check_frame_writers(message: Message, version: int, *, frame: bytes, in_parts: bytes, header: tuple) -> None:
+    """Check that all ways of writing a frame agree. The single-step writer may decline unknown tags."""
+    assert frame == in_parts
+    if not has_unknown_tags(message):
+        write = BUNDLED._frame_writers[type(message), version]
+        assert write(message, *header) == frame, "the single-step writer differs"
+
+
 def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
-    outcomes = {True: 0, False: 0}
+    verdicts = {"accepted": 0, "rejected": 0}
     for name, version, case_number, rng in iter_cases("frames"):
         schema = BUNDLED.schema(name)
         if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
@@ -189,15 +204,13 @@ def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
         with note_case(name, version, case_number, message):
             if schema.kind is MessageKind.REQUEST:
                 frame = BUNDLED.encode_request(message, version, correlation_id=correlation_id, client_id=client_id)
-                assert frame == BUNDLED._encode_request_in_parts(message, version, correlation_id, client_id)
+                in_parts = BUNDLED._encode_request_in_parts(message, version, correlation_id, client_id)
                 header_fields: tuple[object, ...] = (correlation_id, client_id)
             else:
                 frame = BUNDLED.encode_response(message, version, correlation_id=correlation_id)
-                assert frame == BUNDLED._encode_response_in_parts(message, version, correlation_id)
+                in_parts = BUNDLED._encode_response_in_parts(message, version, correlation_id)
                 header_fields = (correlation_id,)
-            if not any(struct.unknown_tagged_fields for _, struct in walk_structs(message)):
-                written = BUNDLED._frame_writers[type(message), version](message, *header_fields)
-                assert written == frame, "the single-step writer differs"
+            check_frame_writers(message, version, frame=frame, in_parts=in_parts, header=header_fields)
 
             whole = _decode_frame_both_ways(frame, schema.api_key or 0, version, schema.kind)
             assert whole is not None
@@ -206,9 +219,8 @@ def test_frames_are_the_same_in_one_step_and_in_parts() -> None:
 
             damaged = with_length(frame[KEPT_PREFIX] + random_damage(rng, frame[KEPT_PREFIX.stop :]))
             decoded = _decode_frame_both_ways(damaged, schema.api_key or 0, version, schema.kind)
-            outcomes[decoded is not None] += 1
-    print(f"read {outcomes[True]}, rejected {outcomes[False]}")
-    assert min(outcomes.values()) > 100
+            verdicts["rejected" if decoded is None else "accepted"] += 1
+    assert min(verdicts.values()) > 100, verdicts
 
 
 def _decode_frame_both_ways(frame: bytes, api_key: int, version: int, kind: MessageKind) -> Request | Response | None:
@@ -220,11 +232,17 @@ def _decode_frame_both_ways(frame: bytes, api_key: int, version: int, kind: Mess
         in_one_step = _try_decode(lambda: read(frame))
         in_parts = _try_decode(lambda: BUNDLED._decode_request_in_parts(frame))
     else:
-        reader = BUNDLED._response_readers.get((api_key, version)) or BUNDLED._cache_response_reader(
-            frame, api_key, version
-        )
+        cached_reader = BUNDLED._response_readers.get((api_key, version))
+        reader = cached_reader or BUNDLED._cache_response_reader(frame, api_key, version)
         in_one_step = _try_decode(lambda: reader(frame))
         in_parts = _try_decode(lambda: BUNDLED._decode_response_in_parts(frame, api_key, version))
+    _check_same_frame(frame, in_one_step=in_one_step, in_parts=in_parts)
+    return in_parts
+
+
+def _check_same_frame(
+    frame: bytes, *, in_one_step: Request | Response | None, in_parts: Request | Response | None
+) -> None:
     if in_one_step is None:
         # The single-step reader may decline a valid frame only if its header's tag section is not a single zero.
         if in_parts is not None and not in_parts.header.unknown_tagged_fields:
@@ -236,7 +254,6 @@ def _decode_frame_both_ways(frame: bytes, api_key: int, version: int, kind: Mess
         assert in_one_step.trailing == in_parts.trailing
         assert is_identical(in_one_step.header, in_parts.header)
         assert is_identical(in_one_step.body, in_parts.body)
-    return in_parts
 
 
 def _try_decode(read: Callable[[], R]) -> R | None:

@@ -61,17 +61,18 @@ def try_encode(message: kafkaproto.Message, version: int) -> bytes | None:
 
 def test_damaged_message_decodes_or_raises_decode_error() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
-    outcomes = {True: 0, False: 0}
+    outcomes = {"decoded": 0, "rejected": 0}
     for name, version in PAIRS:
         for round_number in range(CASES_PER_VERSION * ROUNDS):
             rng = random.Random(f"{SEED} damage {name} {version} {round_number}")
             intact = kafkaproto.encode(random_message(rng, name, version), version)
             data = random_damage(rng, intact)
             try:
-                outcomes[check_decode(name, version, data)] += 1
+                is_decoded = check_decode(name, version, data)
             except Exception as error:
                 error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex():.4000}")
                 raise
+            outcomes["decoded" if is_decoded else "rejected"] += 1
     assert min(outcomes.values()) > 100, outcomes
 
 
@@ -130,6 +131,19 @@ JSON = st.recursive(
 )
 
 
+def replace_random_value(rng: random.Random, container: object, *, replacement: object) -> None:
+    """Descend into a JSON value to a random depth, and replace the value there."""
+    while isinstance(container, dict | list) and container:
+        keys = list(container) if isinstance(container, dict) else list(range(len(container)))
+        key = rng.choice(keys)
+        inner = container[key]
+        is_leaf = not isinstance(inner, dict | list) or not inner
+        if is_leaf or rng.random() < 0.5:
+            container[key] = replacement
+            return
+        container = inner
+
+
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.randoms(use_true_random=False), st.sampled_from(PAIRS), JSON)
 def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
@@ -138,16 +152,7 @@ def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
     name, version = pair
     original = random_message(rng, name, version)
     value: object = json.loads(json.dumps(kafkaproto.to_json(original, version)))
-    # Descend to a random depth, and replace the value there.
-    container = value
-    while isinstance(container, dict | list) and container:
-        keys = list(container) if isinstance(container, dict) else list(range(len(container)))
-        key = rng.choice(keys)
-        inner = container[key]
-        if not isinstance(inner, dict | list) or not inner or rng.random() < 0.5:
-            container[key] = replacement
-            break
-        container = inner
+    replace_random_value(rng, value, replacement=replacement)
     try:
         message = kafkaproto.from_json(name, version, value)
     except JsonFormError:
@@ -174,6 +179,16 @@ def damage_definition(rng: random.Random, text: str) -> str:
             return text.replace(rng.choice(tokens), rng.choice(tokens), rng.randrange(1, 3))
 
 
+def load_definition(text: str, *, file_name: str) -> None:
+    """Parse a definition, and build its class and layouts."""
+    schema = parse_message(text, file_name)
+    message_class = class_of(schema)
+    message_class()
+    # A damaged range can have thousands of versions.
+    for version in list(schema.valid_versions)[:20]:
+        resolve(schema, version)
+
+
 def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
     """K2: a definition that parses also has classes and layouts."""
     print(f"KAFKAPROTO_SEED={SEED}")
@@ -185,21 +200,16 @@ def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
         path = rng.choice(files)
         text = damage_definition(rng, path.read_text(encoding="utf-8"))
         try:
-            schema = parse_message(text, path.name)
-            class_of(schema)()
-            for version in [*schema.valid_versions][:20]:
-                resolve(schema, version)
+            load_definition(text, file_name=path.name)
         except SchemaError as error:
-            if str(error).startswith(path.name):
-                rejected_count += 1
-            continue
-        except UnsupportedVersionError:
-            # A struct that is younger than a field of its type: there is no form for that version.
+            assert str(error).startswith(path.name)  # noqa: PT017 - only some definitions are invalid
             rejected_count += 1
-            continue
+        except UnsupportedVersionError:
+            # A field exists in a version that its struct type lacks.
+            rejected_count += 1
         except Exception as error:
             error.add_note(f"KAFKAPROTO_SEED={SEED}, number {round_number}: {path.name}\n{text:.3000}")
             raise
-        parsed_count += 1
-    assert rejected_count + parsed_count == 1000 * ROUNDS, "an error that does not name its file"
+        else:
+            parsed_count += 1
     assert min(rejected_count, parsed_count) > 100

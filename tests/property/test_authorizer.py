@@ -89,15 +89,14 @@ def test_authorizer_agrees_with_the_naive_model(seed: int) -> None:
         image = replay_acls(acls, rng)
         for _ in range(40):
             question = random_question(rng)
-            decision = authorizer(
-                image, Requester(question.principal, question.host), question.operation, question.resource
-            )
+            requester = Requester(question.principal, question.host)
+            decision = authorizer(image, requester, question.operation, question.resource)
             assert decision.allowed == authorize_naively(acls, question, allow_everyone), (question, decision, acls)
             assert decision.reason
-            outcomes.add((decision.allowed, question.principal in SUPER_USERS))
+            role = "super user" if question.principal in SUPER_USERS else "other user"
+            outcomes.add((role, "allowed" if decision.allowed else "denied"))
 
-    # Super users were allowed, and other principals were both allowed and denied.
-    assert outcomes == {(True, True), (True, False), (False, False)}
+    assert outcomes == {("super user", "allowed"), ("other user", "allowed"), ("other user", "denied")}
 
 
 def _matches_filter(acl_filter: AclFilter, acl: Acl) -> bool:
@@ -125,14 +124,21 @@ def _matches_filter(acl_filter: AclFilter, acl: Acl) -> bool:
 
 
 @pytest.mark.parametrize("seed", range(10))
+def test_image_and_its_clone_have_every_replayed_acl(seed: int) -> None:
+    rng = random.Random(seed)
+    acls = [random_acl(rng) for _ in range(80)]
+    image = replay_acls(acls, rng)
+    assert all(image.has(acl) for acl in acls)
+    assert dict(image.clone()) == dict(image)
+
+
+@pytest.mark.parametrize("seed", range(10))
 def test_filters_agree_with_the_naive_model(seed: int) -> None:
     """DescribeAcls and DeleteAcls use these filters."""
     print(f"seed {seed}")
     rng = random.Random(seed)
     acls = [random_acl(rng) for _ in range(80)]
     image = replay_acls(acls, rng)
-    assert dict(image.clone()) == dict(image)
-    assert all(image.has(acl) for acl in acls)
     nonempty_results = 0
     search = AclSearch(image)
     for _ in range(300):

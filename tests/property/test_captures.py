@@ -171,20 +171,26 @@ def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs(
         listed = [request for request, _ in list_frame_pairs(capture)]
         assert [listed.count(request) for request, _ in own_pairs] == [1, 1, 1], seed
         assert capture.packets.total() == len(packets), seed
+        # The common exchange can look like a copy of another connection's. It may only be dropped with a note.
         if not capture.notes:
             assert sorted(list_frame_pairs(capture)) == sorted(common * 3 + own_pairs), seed
 
 
+def draw_colliding_packet(rng):
+    """Draw a TCP packet from so few addresses and sequence numbers that it often collides with others."""
+    addresses = [CLIENT, SERVER, CLIENT._replace(port=1), SERVER._replace(port=1)]
+    advances = [0, 1, 1 + len(FRAMES[0])]  # at the SYN, after it, and after the first frame
+    sequence, acknowledgement = (base + rng.choice(advances) for base in rng.sample([2**30, 2**31], 2))
+    (flags,) = rng.choices([ACK, SYN, SYN | ACK, FIN | ACK, RST], weights=[40, 1, 1, 1, 1])
+    data = rng.choice([b"", *FRAMES[:3]])
+    source, target = rng.choices(addresses, k=2)
+    return builders.tcp(source, target, sequence=sequence, acknowledgement=acknowledgement, flags=flags, data=data)
+
+
 @pytest.mark.usefixtures("windows")
 def test_every_packet_has_one_outcome_when_addresses_and_numbers_collide():
-    addresses = [CLIENT, SERVER, CLIENT._replace(port=1), SERVER._replace(port=1)]
     for rng, seed in iter_rounds(100):
-        packets = []
-        for _ in range(150):
-            sequence_numbers = [base + rng.choice([0, 1, 1 + len(FRAMES[0])]) for base in rng.sample([2**30, 2**31], 2)]
-            (flags,) = rng.choices([ACK, SYN, SYN | ACK, FIN | ACK, RST], weights=[40, 1, 1, 1, 1])
-            data = rng.choice([b"", *FRAMES[:3]])
-            packets.append(builders.tcp(*rng.choices(addresses, k=2), *sequence_numbers, flags, data))
+        packets = [draw_colliding_packet(rng) for _ in range(150)]
         assert read_capture(BUNDLED, number_packets(packets)).packets.total() == len(packets), seed
 
 
@@ -200,6 +206,16 @@ def save_connection(writer, client, exchanges):
         connection.end(time_s, by_client=by_client)
 
 
+def run_interleaved(rng, generators):
+    """Exhaust the generators in random turns, with at most two in progress at once."""
+    while generators:
+        generator = rng.choice(generators[:2])
+        try:
+            next(generator)
+        except StopIteration:
+            generators.remove(generator)
+
+
 @pytest.mark.usefixtures("windows")
 def test_saved_connections_are_all_listed_however_they_reuse_ports():
     for rng, seed in iter_rounds(60):
@@ -210,12 +226,7 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
         for exchanges in sent:
             client = CLIENT._replace(port=rng.choice([1000, 2000]))
             steps.append(save_connection(writer, client, exchanges))
-        while steps:
-            chosen = rng.choice(steps[:2])
-            try:
-                next(chosen)
-            except StopIteration:
-                steps.remove(chosen)
+        run_interleaved(rng, steps)
         capture = read_input(BUNDLED, [file.getvalue()])
         assert sorted(list_frame_pairs(capture)) == sorted(flatten(sent)), seed
         assert capture.notes == [], seed
@@ -241,6 +252,7 @@ def test_every_packet_of_a_damaged_capture_has_one_outcome():
 
 @pytest.mark.usefixtures("windows")
 def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
+    """If the damage leaves no exchange to list, the packets must be counted as skipped instead."""
     for rng, seed in iter_rounds(200):
         frames = [random_damage(rng, frame) if rng.random() < 0.2 else frame for frame in FRAMES]
         whole = build_connection(frames, segment_size=rng.choice([3, 16, 1400]))
@@ -255,25 +267,39 @@ def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
             assert count_noted(capture.notes, r"^skipped (\d+) packet") > 0, seed
 
 
+def read_single_segment(link, data, *, original_size):
+    return read_segment(Packet(number=1, time=0.0, link=link, data=data, size=original_size))
+
+
+def check_intact_packet_gives_its_payload(link, data, *, payload, seed):
+    segment = read_single_segment(link, data, original_size=len(data))
+    assert segment.source == CLIENT, seed
+    assert segment.target == SERVER, seed
+    assert segment.data == payload, seed
+
+
+def check_truncated_headers_are_rejected(link, data, *, captured_size):
+    with pytest.raises(PacketError, match="truncated headers"):
+        read_single_segment(link, data[:captured_size], original_size=len(data))
+
+
+def check_damaged_packet_raises_only_packet_error(link, data, *, seed):
+    guess_link(data)
+    with suppress(PacketError):
+        segment = read_single_segment(link, data, original_size=len(data))
+        assert len(segment.data) <= segment.size, seed
+
+
 def test_headers_give_the_payload_or_raise_their_own_error():
     for rng, seed in iter_rounds(1000):
         payload = rng.randbytes(rng.randrange(30))
         wrap = random_route(rng)
         link, data = wrap(builders.tcp(CLIENT, SERVER, sequence=1, acknowledgement=2, flags=ACK, data=payload))
-        segment = read_segment(Packet(number=1, time=0.0, link=link, data=data, size=len(data)))
-        assert segment.source == CLIENT, seed
-        assert segment.target == SERVER, seed
-        assert segment.data == payload, seed
+        headers_size = len(data) - len(payload)
 
-        cut = rng.randrange(len(data) - len(payload))
-        with pytest.raises(PacketError, match="truncated headers"):
-            read_segment(Packet(number=1, time=0.0, link=link, data=data[:cut], size=len(data)))
-
-        damaged = random_damage(rng, data)
-        guess_link(damaged)
-        with suppress(PacketError):
-            segment = read_segment(Packet(number=1, time=0.0, link=link, data=damaged, size=len(damaged)))
-            assert len(segment.data) <= segment.size, seed
+        check_intact_packet_gives_its_payload(link, data, payload=payload, seed=seed)
+        check_truncated_headers_are_rejected(link, data, captured_size=rng.randrange(headers_size))
+        check_damaged_packet_raises_only_packet_error(link, random_damage(rng, data), seed=seed)
 
 
 def test_damaged_proxy_header_parses_or_raises_its_own_error():

@@ -281,22 +281,35 @@ def find_omissions(image: Image) -> set[tuple[int, tuple[str, ...]]]:
     return omissions
 
 
-def test_audit_finds_exactly_what_a_brute_force_check_finds(rng: random.Random) -> None:
-    """Every finding and no other, each once, with the rules that are broken and the value as it may be shown (C8)."""
-    covered = set()
+def check_omissions(image: Image, rules: RandomRules) -> None:
+    """Check that the audit names the static configs that it could not see."""
+    omissions = audit(image, rules.audit_rules, level=0).omissions
+    assert {(omission.broker_id, omission.names) for omission in omissions} == find_omissions(image)
+
+
+def iter_audit_cases(rng: random.Random) -> Iterator[tuple[Image, RandomRules]]:
+    """Yield random images, several for each set of random rules."""
     for _ in range(60):
         rules = RandomRules(rng)
         for _ in range(4):
-            image = draw_image(rng)
-            for level in rng.sample(LEVELS, 8):
-                result = audit(image, rules.audit_rules, level)
-                expected = find_by_brute_force(image, rules, level)
-                assert list_rows(result) == expected
-                covered |= {(row.static, row.broken) for row in expected}
-            omissions = audit(image, rules.audit_rules, level=0).omissions
-            assert {(omission.broker_id, omission.names) for omission in omissions} == find_omissions(image)
+            yield draw_image(rng), rules
 
-    # The random cases covered each kind of violation.
-    for static in (False, True):
-        assert {(static, ("type",)), (static, ("base",))} <= covered
-        assert any(len(broken) == 2 for is_static, broken in covered if is_static == static)
+
+def check_each_kind_of_violation_occurred(rows: list[Row]) -> None:
+    violations = {row.broken for row in rows}
+    assert {("type",), ("base",)} <= violations
+    assert any(("base", f"rule {level}") in violations for level in LEVELS)
+
+
+def test_audit_finds_exactly_what_a_brute_force_check_finds(rng: random.Random) -> None:
+    """Every finding and no other, each once, with the rules that are broken and the value as it may be shown (C8)."""
+    all_rows = []
+    for image, rules in iter_audit_cases(rng):
+        for level in rng.sample(LEVELS, 8):
+            rows = list_rows(audit(image, rules.audit_rules, level))
+            assert rows == find_by_brute_force(image, rules, level)
+            all_rows += rows
+        check_omissions(image, rules)
+
+    check_each_kind_of_violation_occurred([row for row in all_rows if row.static])
+    check_each_kind_of_violation_occurred([row for row in all_rows if not row.static])

@@ -18,9 +18,8 @@ from tests.seeding import SEED
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 
 
-@pytest.mark.parametrize("option", ["--deep-iteration", "--json", "--skip-record-metadata"])
-def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys, monkeypatch):
-    rng = random.Random(SEED)
+def build_metadata_batches(rng):
+    """Encode every record version, a realistic history, and secrets beside names that need escaping."""
     kinds = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
     batches = [[(random_message(rng, name, version), version)] for name, version in kinds * 4 * ROUNDS]
     batches += [list(generate_history(count=50, rng=rng))] * 2
@@ -28,9 +27,13 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     record_version = 0
     unusual_names = 'a"\\\x7f\né'  # each character is one name; most need escaping
     batches += [[(secret, record_version), (ConfigRecord(name=name), record_version)] for name in unusual_names]
+    return b"".join(metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches)
+
+
+@pytest.mark.parametrize("option", ["--deep-iteration", "--json", "--skip-record-metadata"])
+def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys, monkeypatch):
     path = tmp_path / "test.checkpoint"
-    encoded = [metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches]
-    path.write_bytes(b"".join(encoded))
+    path.write_bytes(build_metadata_batches(random.Random(SEED)))
 
     fast_code = dump_log.main([option, str(path)])
     fast_output = capsys.readouterr()
@@ -42,13 +45,16 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
     assert fast_output == general_output, SEED
 
 
-def test_fast_record_count_matches_the_general_one():
-    rng = random.Random(SEED)
+def test_record_count_covers_all_intact_batches():
     data = build_batch(records=2, size=1) * 3
     count, end = backend.count_records(data, 0)
     assert count == 6
     assert end == len(data)
 
+
+def test_fast_record_count_matches_the_general_one_on_damaged_batches():
+    rng = random.Random(SEED)
+    data = build_batch(records=2, size=1) * 3
     for _ in range(2000 * ROUNDS):
         damaged = random_damage(rng, data)
         assert backend.count_records(damaged, 0) == backend._count_records(damaged, 0), SEED

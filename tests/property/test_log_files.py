@@ -35,19 +35,30 @@ def is_readable(data):
     return True
 
 
-def test_bare_batches_have_an_error_exactly_if_they_are_unreadable():
+def check_explanation(data):
+    """Check that the explanation covers every byte, and has an error exactly if the batches are unreadable."""
+    explanation = explain_batches(BUNDLED, data)
+    assert b"".join(row.raw for row in explanation.rows) + explanation.rest == data, (SEED, data.hex())
+    has_no_error = explanation.fault is None
+    assert has_no_error == is_readable(data), (SEED, data.hex())
+
+
+def check_recognition(*, intact, damaged):
+    """Check that both detectors accept intact batches, and agree on a batch whose first bytes are intact."""
+    assert starts_with_batch(intact)
+    assert resembles_batch(intact)
+    if starts_with_batch(damaged) and damaged[:MAGIC_OFFSET] == intact[:MAGIC_OFFSET]:
+        assert resembles_batch(damaged), (SEED, damaged.hex())
+
+
+def test_damaged_batches_are_recognized_and_explained():
     rng = random.Random(SEED)
     samples = [data for data, _ in BATCHES.values()]
     for _ in range(600 * ROUNDS):
         intact = b"".join(rng.choices(samples, k=rng.randrange(1, 3)))
-        assert starts_with_batch(intact)
-        assert resembles_batch(intact)
-        data = random_damage(rng, intact)
-        if starts_with_batch(data) and data[:MAGIC_OFFSET] == intact[:MAGIC_OFFSET]:
-            assert resembles_batch(data), (SEED, data.hex())
-        explanation = explain_batches(BUNDLED, data)
-        assert b"".join(row.raw for row in explanation.rows) + explanation.rest == data, (SEED, data.hex())
-        assert (explanation.fault is None) == is_readable(data), (SEED, data.hex())
+        damaged = random_damage(rng, intact)
+        check_recognition(intact=intact, damaged=damaged)
+        check_explanation(damaged)
 
 
 def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():

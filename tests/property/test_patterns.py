@@ -38,6 +38,16 @@ def random_pattern(rng: random.Random, depth: int = 0) -> str:
             return f"{lookahead}{draw_part()}){draw_part()}"
 
 
+def compile_unless_unsupported(pattern: str) -> Pattern | None:
+    """Return None for an unsupported lookahead, which is the only permitted reason to reject a pattern."""
+    try:
+        return Pattern(pattern)
+    except ValueError as error:
+        if "looks ahead" not in str(error):
+            raise
+        return None
+
+
 def test_random_patterns_match_like_re() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} patterns")
@@ -48,11 +58,9 @@ def test_random_patterns_match_like_re() -> None:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", FutureWarning)  # about nested sets
             reference = re.compile(pattern)
-            try:
-                compiled = Pattern(pattern)
-            except ValueError as error:
-                assert "looks ahead" in str(error)  # noqa: PT017
-                continue
+            compiled = compile_unless_unsupported(pattern)
+        if compiled is None:
+            continue
         for _ in range(8):
             text = "".join(rng.choices("ab1-\nAé ", k=rng.randrange(7)))
             expected = reference.fullmatch(text) is not None

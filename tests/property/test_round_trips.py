@@ -20,6 +20,11 @@ PER_PAIR = 3
 
 
 def check_round_trips(message: Message, version: int) -> None:
+    check_binary_round_trip(message, version)
+    check_json_round_trip(message, version)
+
+
+def check_binary_round_trip(message: Message, version: int) -> None:
     message_class = type(message)
     data = kafkaproto.encode(message, version)
     decoded = kafkaproto.decode(message_class, version, data)
@@ -31,7 +36,10 @@ def check_round_trips(message: Message, version: int) -> None:
     assert embedded == message
     assert consumed == len(data)
 
-    # JSON has no unknown tags, so it brings the message back without them.
+
+def check_json_round_trip(message: Message, version: int) -> None:
+    """Check that JSON restores the message, apart from its unknown tags."""
+    message_class = type(message)
     plain = copy.deepcopy(message)
     for _, struct in walk_structs(plain):
         struct.unknown_tagged_fields = ()
@@ -40,6 +48,7 @@ def check_round_trips(message: Message, version: int) -> None:
     assert restored == plain
     assert canonicalize(kafkaproto.to_json(restored, version)) == canonicalize(value)
     assert kafkaproto.encode(restored, version) == kafkaproto.encode(plain, version)
+    # A message with unknown tags must also convert without an error.
     kafkaproto.from_json(message_class, version, kafkaproto.to_json(message, version))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import random
 import shlex
 from collections import Counter
@@ -28,7 +29,7 @@ from tests.property.upgrades.observer import (
     read_membership,
 )
 from tests.property.upgrades.reports import Json, inspect
-from tests.property.upgrades.simulation import SimulatedCluster, list_listeners
+from tests.property.upgrades.simulation import SimulatedCluster, build_controller_listener
 from tests.property.upgrades.specs import Condition
 from tests.property.upgrades.stops import Stop
 from tests.property.upgrades.tools import run_command
@@ -156,14 +157,7 @@ class PlanExecution:
         """Run the restart's ok-to-stop gate, stop the node, and compare the outages with those announced."""
         cluster = self._cluster
         node_id = restart["nodeId"]
-        program, *arguments = shlex.split(restart["okToStop"])
-        options = _UPGRADE_PARSER.parse_args(arguments)
-        assert program == kafka_upgrade.PROGRAM
-        assert options.command == "ok-to-stop"
-        assert options.node_id == node_id
-        assert options.wait > 0
-
-        accept_unavoidable = options.accept_unavoidable
+        accept_unavoidable = _parse_stop_gate(restart).accept_unavoidable
         before = await observe(cluster)
         facts = await inspect(cluster)
         if cluster.has_lag and check_stop(facts, node_id, accept_unavoidable=accept_unavoidable).outcome != "passed":
@@ -196,7 +190,7 @@ class PlanExecution:
         repair = step["repair"]
         self._counts["step: repair a voter"] += 1
         node_id = repair["nodeId"]
-        listener = list_listeners(cluster.nodes[node_id])[0]
+        listener = build_controller_listener(cluster.nodes[node_id])
         assert cluster.leader is not None, "there is no leader"
         async with AdminClient(bootstrap_controllers=cluster.list_addresses("controller")) as admin:
             await admin.remove_raft_voter(node_id, uuid_from_text(repair["oldDirectoryId"]))
@@ -231,6 +225,17 @@ class PlanExecution:
         if not leaving.isdisjoint(read_membership(cluster).replicas):
             await cluster.end_lag()
         assert leaving.isdisjoint(read_membership(cluster).replicas), "the reassignment never completes"
+
+
+def _parse_stop_gate(restart: Json) -> argparse.Namespace:
+    """Parse a restart's ok-to-stop command, which must wait for the node that restarts."""
+    program, *arguments = shlex.split(restart["okToStop"])
+    options = _UPGRADE_PARSER.parse_args(arguments)
+    assert program == kafka_upgrade.PROGRAM
+    assert options.command == "ok-to-stop"
+    assert options.node_id == restart["nodeId"]
+    assert options.wait > 0
+    return options
 
 
 def _name_command(command: str) -> str:

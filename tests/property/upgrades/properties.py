@@ -124,8 +124,16 @@ async def verify_stop_check(spec: ClusterSpec, rng: random.Random, counts: Count
         counts[f"check_stop: {outcome}"] += 1
 
 
+def _verify_still_blocked(report: Json, *, description: str) -> None:
+    """Check a report that was blocked before a fact was hidden."""
+    assert report["outcome"] != "passed", f"a blocked report now passes: {description}"
+    # A report that does not name the hidden fact would pass in a cluster that has no other gap.
+    is_named = any(HIDDEN.reason in entry for entry in report["notChecked"])
+    assert report["blocked"] or is_named, f"a blocker is silently lost: {description}"
+
+
 async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
-    """Without any one fact, no report raises. One that was blocked stays so, or names that fact as not checked."""
+    """Check that hiding a fact raises no error, and that a blocked report stays blocked or names the hidden fact."""
     async with simulate(spec) as cluster:
         facts = await inspect(cluster)
         goal = build_goal(cluster)
@@ -151,10 +159,6 @@ async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Cou
             except Exception as error:
                 error.add_note(f"in {name} without {path}")
                 raise
-            if name not in blocked:
-                continue
-            counts[f"a blocked report without a fact: {report['outcome']}"] += 1
-            assert report["outcome"] != "passed", f"{name} is blocked, but passes without {path}:\n{text}"
-            # Otherwise it would pass in a cluster that has no other gap.
-            is_named = any(HIDDEN.reason in entry for entry in report["notChecked"])
-            assert report["blocked"] or is_named, f"{name} silently loses its blocker without {path}:\n{text}"
+            if name in blocked:
+                counts[f"a blocked report without a fact: {report['outcome']}"] += 1
+                _verify_still_blocked(report, description=f"{name} without {path}:\n{text}")

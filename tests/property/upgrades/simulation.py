@@ -48,13 +48,20 @@ class Process(NamedTuple):
     ended: trio.Event
 
 
+def build_controller_listener(node: NodeSpec) -> ListenerConfig:
+    return ListenerConfig("CONTROLLER", "controller", Address(f"node-{node.node_id}.test", CONTROLLER_PORT))
+
+
+def build_broker_listener(node: NodeSpec) -> ListenerConfig:
+    return ListenerConfig("PLAINTEXT", "broker", Address(f"node-{node.node_id}.test", BROKER_PORT))
+
+
 def list_listeners(node: NodeSpec) -> list[ListenerConfig]:
-    host = f"node-{node.node_id}.test"
     listeners = []
     if node.is_controller:
-        listeners.append(ListenerConfig("CONTROLLER", "controller", Address(host, CONTROLLER_PORT)))
+        listeners.append(build_controller_listener(node))
     if node.is_broker:
-        listeners.append(ListenerConfig("PLAINTEXT", "broker", Address(host, BROKER_PORT)))
+        listeners.append(build_broker_listener(node))
     return listeners
 
 
@@ -75,7 +82,7 @@ class SimulatedCluster:
         self._latest_image = Image()
         for node in spec.nodes:
             if node.is_controller:
-                self.raft.addresses[node.node_id] = list_listeners(node)[0].listen
+                self.raft.addresses[node.node_id] = build_controller_listener(node).listen
 
     @property
     def leader(self) -> Controller | None:
@@ -119,7 +126,7 @@ class SimulatedCluster:
         config = self._build_config(node)
         listeners = list_listeners(node)
         if node.is_broker:
-            self.raft.broker_state.endpoints[node_id] = (endpoint_of(listeners[-1]),)
+            self.raft.broker_state.endpoints[node_id] = (endpoint_of(build_broker_listener(node)),)
             self.raft.broker_state.releases[node_id] = config.facts
         controller = Controller(
             config,
@@ -131,7 +138,7 @@ class SimulatedCluster:
         controller.state.listeners = tuple(listeners)
         await self._nursery.start(self._run, controller)
         if node.is_controller:
-            await controller.register_self(endpoint_of(listeners[0]))
+            await controller.register_self(endpoint_of(build_controller_listener(node)))
         await controller.register_brokers()
 
     async def stop(self, node_id: int) -> None:
@@ -202,6 +209,12 @@ class SimulatedCluster:
             assert response.topics[0].error_code == ErrorCode.NONE, response
 
     async def _impair_running_nodes(self) -> None:
+        await self._put_brokers_out_of_sync()
+        await self._mark_controllers()
+        await self._reformat_controllers()
+        await self._start_lag()
+
+    async def _put_brokers_out_of_sync(self) -> None:
         for node_id in self._find(Condition.OUT_OF_SYNC):
             await self.stop(node_id)
             await self.settle()
@@ -211,15 +224,21 @@ class SimulatedCluster:
             if not self._is_out_of_sync(node_id):
                 # Its stop cost the majority, so it was never fenced. The fault would strike later, without any sign.
                 self.raft.broker_state.lagging.discard(node_id)
+
+    async def _mark_controllers(self) -> None:
         for node_id in self._find(Condition.MARKED):
             config = self.leader.config
             marked = mark_decommissioned(self.image.registrations[node_id], config.behaviour.encoding, config.facts)
             await self.write(marked.record())
+
+    async def _reformat_controllers(self) -> None:
         for node_id in self._find(Condition.REFORMATTED):
             await self.stop(node_id)
             self.raft.replace_directory(node_id)
             await self.start(node_id)
             await self.settle()
+
+    async def _start_lag(self) -> None:
         for node_id in self._find(Condition.LAGGING):
             if node_id == self.raft.leader_id:
                 self.leader.hand_over()

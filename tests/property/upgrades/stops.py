@@ -67,9 +67,8 @@ class Stop:
             assert not self.caused, f"{label} passed, but the stop caused {self.caused}"
         if report["outcome"] == "blocked":
             assert self._affected_topics, f"{label} is a false alarm: {report['blockers']}"
-        false_alarms = {
-            outage.topic for outage in read_outages(report["outages"], self.node_id)
-        } - self._affected_topics
+        announced_topics = {outage.topic for outage in read_outages(report["outages"], self.node_id)}
+        false_alarms = announced_topics - self._affected_topics
         assert not false_alarms, f"{label} names what the stop left available: {false_alarms}"
         if self.caused and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
             avoidable = await self._find_avoidable(self.caused, self._twin)

@@ -34,19 +34,34 @@ def list_losses(voter_lists, stops):
     return losses
 
 
+def draw_facts(rng, voter_lists):
+    """Build a cluster that may need a snapshot round or have a fenced broker."""
+    facts = build_static_cluster(voter_lists, "3.9", brokers=tuple(voter_lists))
+    # Never both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
+    complication = rng.choice([None, "snapshot round", "fenced broker"])
+    if complication == "snapshot round":
+        return change_log(facts, has_legacy_level=True)
+    if complication == "fenced broker":
+        broker = facts.brokers[rng.choice(sorted(voter_lists))]
+        return facts.with_brokers(replace(broker, running=False, fenced=True))
+    return facts
+
+
+def find_possible_outcomes(voter_lists):
+    """Try every restart order, and return whether the majority can be "kept", "lost" or both."""
+    outcomes = set()
+    for order in permutations(voter_lists):
+        stops = [(node_id, GONE_IDS) for node_id in order]
+        outcomes.add("lost" if list_losses(voter_lists, stops) else "kept")
+    return outcomes
+
+
 def test_plan_keeps_the_majority_if_any_order_does(seed):
     order_dependent_count = 0
     for cluster_index in range(CLUSTER_COUNT):
         rng = random.Random(f"{seed}/{cluster_index}")
         voter_lists = draw_voter_lists(rng)
-        facts = build_static_cluster(voter_lists, "3.9", brokers=tuple(voter_lists))
-        complication = rng.choice([None, "snapshot round", "fenced broker"])
-        # Not both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
-        if complication == "snapshot round":
-            facts = change_log(facts, has_legacy_level=True)
-        elif complication == "fenced broker":
-            fenced = facts.brokers[rng.choice(sorted(voter_lists))]
-            facts = facts.with_brokers(replace(fenced, running=False, fenced=True))
+        facts = draw_facts(rng, voter_lists)
 
         steps = plan(facts, gone=facts.controllers.keys() - voter_lists.keys()).steps
         stops = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
@@ -54,12 +69,9 @@ def test_plan_keeps_the_majority_if_any_order_does(seed):
         announced_ids = {outage.node_id for step in steps for outage in step.outages}
         assert set(losses) == announced_ids, f"cluster {cluster_index}: {voter_lists}"
 
-        outcomes = set()
-        for order in permutations(voter_lists):
-            other_stops = [(node_id, GONE_IDS) for node_id in order]
-            outcomes.add("lost" if list_losses(voter_lists, other_stops) else "kept")
-        if losses:
-            assert outcomes == {"lost"}, f"cluster {cluster_index}: {voter_lists}, {stops}"
+        outcomes = find_possible_outcomes(voter_lists)
+        avoidable_losses = losses if "kept" in outcomes else []
+        assert not avoidable_losses, f"cluster {cluster_index}: {voter_lists}, {stops}"
         if outcomes == {"lost", "kept"}:
             order_dependent_count += 1
     assert order_dependent_count > 0, "no cluster tested the order"

@@ -95,6 +95,8 @@ def test_reassignment_completes_once_its_target_runs(three_brokers):
     wait_for_replicas(server, [2, 3, 1], isr=[1, 2])
     mock.start(3)
     wait_for_replicas(server, [2, 3], isr=[2, 3])
+
+    # Broker 1 is already running, so a reassignment to it completes without a start.
     assert reassign(server, [1]) == ErrorCode.NONE
     wait_for_replicas(server, [1], isr=[1])
 
@@ -103,6 +105,7 @@ def test_offsets_survive_their_coordinator(three_brokers):
     mock, server = three_brokers
     create_assigned_topic(server, [1])
     servers = mock.bootstrap_server.split(",")
+    # Broker 3 coordinates group "b".
     codes = [commit(address, offset=5, group="b") for address in servers]
     assert codes == [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR, ErrorCode.NONE]
     mock.kill(3)
@@ -182,6 +185,7 @@ def test_fetch_waits_unless_its_topic_is_deleted(mock):
 
 @pytest.mark.filterwarnings("error")
 async def test_closed_connection_may_drop_a_pending_response():
+    """Dropping the first response without awaiting it must not cause a warning."""
     header = messages.RequestHeader(request_api_key=ApiKey.LIST_GROUPS)
     request = Request(header, header_version=1, body=messages.ListGroupsRequest())
     context = requests.RequestContext(request, requests.Client("c", kind="broker"))
@@ -192,21 +196,25 @@ async def test_closed_connection_may_drop_a_pending_response():
 
 def test_write_without_a_timeout_times_out(mock):
     for server in (mock.bootstrap, mock.bootstrap_server):
-        assert reassign(server, [1], timeout_ms=0) == ErrorCode.REQUEST_TIMED_OUT
+        check_writes_time_out(server)
+    assert len(request_metadata(mock.bootstrap_server, "t").topics[0].partitions) == 1
 
-        response = send(server, "ElectLeaders", version=1, topic_partitions=None, timeout_ms=0)
-        assert response.error_code == ErrorCode.REQUEST_TIMED_OUT
 
-        topics = [{"name": "t", "count": 2, "assignments": None}]
-        response = send(server, "CreatePartitions", version=2, topics=topics, timeout_ms=0)
-        assert response.results[0].error_code == ErrorCode.REQUEST_TIMED_OUT
-    assert len(request_metadata(server, "t").topics[0].partitions) == 1
+def check_writes_time_out(server):
+    assert reassign(server, [1], timeout_ms=0) == ErrorCode.REQUEST_TIMED_OUT
+
+    response = send(server, "ElectLeaders", version=1, topic_partitions=None, timeout_ms=0)
+    assert response.error_code == ErrorCode.REQUEST_TIMED_OUT
+
+    topics = [{"name": "t", "count": 2, "assignments": None}]
+    response = send(server, "CreatePartitions", version=2, topics=topics, timeout_ms=0)
+    assert response.results[0].error_code == ErrorCode.REQUEST_TIMED_OUT
 
 
 @pytest.mark.parametrize(
     ("options", "advertised"), [({}, None), ({"broker_advertise": "localhost:1"}, "PLAINTEXT://localhost:1")]
 )
-def test_advertised_listeners_is_reported_if_set(options, advertised):
+def test_broker_configs_report_the_actual_listeners_and_log_directory(options, advertised):
     with running(broker_listen=ANY_PORT, **options) as mock:
         server = mock.bootstrap_server
         response = send(
