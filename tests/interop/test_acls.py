@@ -24,6 +24,19 @@ def _format_line(*fields: str | int) -> str:
     return "\t".join(field if isinstance(field, str) else str(int(field)) for field in fields)
 
 
+def _format_acl(acl) -> str:
+    """Format the command that adds an ACL in ``Authorizer.java``."""
+    resource_type, name, pattern_type = acl.pattern
+    entry = (acl.principal, acl.host, acl.operation, acl.permission)
+    return _format_line("acl", resource_type, pattern_type, name, *entry)
+
+
+def _format_query(query) -> str:
+    """Format the command for which ``Authorizer.java`` prints a decision."""
+    resource = query.resource
+    return _format_line("ask", query.principal, query.host, query.operation, resource.resource_type, resource.name)
+
+
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
 def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaTools) -> None:
     """Uses random ACLs and queries. Host ranges apply from 4.4."""
@@ -42,28 +55,13 @@ def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaToo
         authorizer = StandardAuthorizer(super_users, allow_everyone, supports_host_ranges)
         image = Acls({uuid.UUID(int=rng.getrandbits(128)): acl for acl in acls})
         lines.append(_format_line("new", "User:b;Group:a", "yes" if allow_everyone else "no"))
-        for acl in acls:
-            resource_type, name, pattern_type = acl.pattern
-            lines.append(
-                _format_line(
-                    "acl", resource_type, pattern_type, name, acl.principal, acl.host, acl.operation, acl.permission
-                )
-            )
+        lines += map(_format_acl, acls)
         for _ in range(40):
             query = random_question(rng)
             decision = authorizer(image, Requester(query.principal, query.host), query.operation, query.resource)
             our_decisions.append(decision.allowed)
             queries.append((query, acls))
-            lines.append(
-                _format_line(
-                    "ask",
-                    query.principal,
-                    query.host,
-                    query.operation,
-                    query.resource.resource_type,
-                    query.resource.name,
-                )
-            )
+            lines.append(_format_query(query))
     kafka_decisions = [decision == "ALLOWED" for decision in run_java(kafka_tools(version), "Authorizer.java", lines)]
     for query_and_acls, actual, expected in zip(queries, our_decisions, kafka_decisions, strict=True):
         assert actual == expected, query_and_acls

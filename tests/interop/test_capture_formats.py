@@ -63,15 +63,26 @@ def test_request_in_syn_packet_matches_tshark(tmp_path):
     assert compare_requests(tmp_path, packets) == {CLIENT.port: "raw:ip:tcp:kafkaproto"}
 
 
-@pytest.mark.parametrize("name", PROXY_HEADERS)
-def test_tshark_reads_client_address_from_proxy_header(tmp_path, name):
-    header, client = PROXY_HEADERS[name]
+def read_proxy_fields(directory, header, *fields):
+    """Return the fields that tshark finds in a connection that starts with this PROXY header."""
     # tshark looks for the header only on a port that no other dissector has.
     packets = builders.build_connection([header + FRAMES[0]], server=SERVER._replace(port=40001))
+    (row,) = read_fields(Tshark(directory, builders.pcap(packets)), "proxy", *fields)
+    return row
+
+
+@pytest.mark.parametrize("name", [name for name, (_, client) in PROXY_HEADERS.items() if client is not None])
+def test_tshark_reads_client_address_from_proxy_header(tmp_path, name):
+    header, client = PROXY_HEADERS[name]
     fields = "proxy.src.ipv4", "proxy.src.ipv6", "proxy.srcport", "_ws.malformed"
-    (row,) = read_fields(Tshark(tmp_path, builders.pcap(packets)), "proxy", *fields)
-    ipv4, ipv6, port, malformed = row
+    ipv4, ipv6, port, malformed = read_proxy_fields(tmp_path, header, *fields)
+    assert not malformed
+    assert (ipv4 or ipv6, int(port)) == client
+
+
+@pytest.mark.parametrize("name", [name for name, (_, client) in PROXY_HEADERS.items() if client is None])
+def test_tshark_recognizes_proxy_header_without_client_address(tmp_path, name):
+    header, _ = PROXY_HEADERS[name]
+    _, malformed = read_proxy_fields(tmp_path, header, "frame.number", "_ws.malformed")
     # The specification lets the line end after UNKNOWN, but Wireshark 4.0 expects a space there.
     assert not malformed or name == "v1 UNKNOWN"
-    if client is not None:
-        assert (ipv4 or ipv6, int(port)) == client

@@ -12,6 +12,7 @@ from tests.stores import STORES, use_key_store, use_trust_store
 
 from . import secured
 from .conftest import NEWEST
+from .real_kafka import RealController
 from .resident_tools import resident_tools
 
 pytestmark = pytest.mark.extended
@@ -55,40 +56,67 @@ JVM_OPTIONS = [
 ]
 
 
-def test_client_matches_java_or_warns_about_the_difference(
-    make_real_controller, kafka_tools, tmp_path, capsys, monkeypatch
-):
+JAVA_TOOL = main_class("kafka-cluster", NEWEST)
+
+
+@pytest.fixture(scope="module")
+def tools(kafka_tools):
+    return kafka_tools(NEWEST)
+
+
+@pytest.fixture(scope="module")
+def run_java(tools):
+    with resident_tools(tools) as run:
+        yield run
+
+
+@pytest.fixture(scope="module")
+def ports(tools, tmp_path_factory):
+    """The ports of a running controller, by listener name."""
     listeners = dict.fromkeys(["REQUIRED", "REQUESTED", "MODERN"], "SSL")
-    ports = secured.read_controller_ports(make_real_controller(listeners=listeners, properties=SERVER_PROPERTIES))
-    tools = kafka_tools(NEWEST)
-    java_tool = main_class("kafka-cluster", NEWEST)
-    file = tmp_path / "client.properties"
+    directory = tmp_path_factory.mktemp("controller")
+    with RealController(tools.version, folder=directory, listeners=listeners, properties=SERVER_PROPERTIES) as node:
+        yield secured.read_controller_ports(node)
 
-    def write_config_and_build_arguments(listener, settings):
-        file.write_text(javaproperties.dumps({"security.protocol": "SSL", **settings}))
-        return ["cluster-id", "-C", f"127.0.0.1:{ports[listener]}", "--command-config", str(file)]
 
-    with resident_tools(tools) as run_java:
-        for listener, settings, exit_code in SAME_EXIT_CODE:
-            arguments = write_config_and_build_arguments(listener, use_trust_store() | settings)
-            java_exit_code, _, _ = run_java(java_tool, *arguments)
-            assert java_exit_code == exit_code, settings
-            assert kafka_cluster.main(arguments) == exit_code, settings
-            assert f"warning: {file}" not in capsys.readouterr().err
+@pytest.fixture
+def config_file(tmp_path):
+    return tmp_path / "client.properties"
 
-        for name, settings in ONLY_JAVA_FAILS:
-            arguments = write_config_and_build_arguments("MODERN", use_trust_store() | settings)
-            java_exit_code, _, _ = run_java(java_tool, *arguments)
-            assert java_exit_code == 1, name
-            assert kafka_cluster.main(arguments) == 0, name
-            assert capsys.readouterr().err.count(f"warning: {file}: {name}: ") == 1
 
-    # Both clients use the JVM's trust store, and neither uses its key store.
+def prepare_command(config_file, port, settings):
+    """Write the settings to the file, and return ``kafka-cluster`` arguments that use it."""
+    config_file.write_text(javaproperties.dumps({"security.protocol": "SSL", **settings}))
+    return ["cluster-id", "-C", f"127.0.0.1:{port}", "--command-config", str(config_file)]
+
+
+@pytest.mark.parametrize(("listener", "settings", "exit_code"), SAME_EXIT_CODE)
+def test_client_matches_java_without_a_warning(run_java, ports, config_file, capsys, listener, settings, exit_code):
+    arguments = prepare_command(config_file, ports[listener], use_trust_store() | settings)
+    java_exit_code, _, _ = run_java(JAVA_TOOL, *arguments)
+    assert java_exit_code == exit_code
+    assert kafka_cluster.main(arguments) == exit_code
+    assert f"warning: {config_file}" not in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("name", "settings"), ONLY_JAVA_FAILS)
+def test_client_warns_about_a_setting_that_only_java_rejects(run_java, ports, config_file, capsys, name, settings):
+    arguments = prepare_command(config_file, ports["MODERN"], use_trust_store() | settings)
+    java_exit_code, _, _ = run_java(JAVA_TOOL, *arguments)
+    assert java_exit_code == 1
+    assert kafka_cluster.main(arguments) == 0
+    assert capsys.readouterr().err.count(f"warning: {config_file}: {name}: ") == 1
+
+
+@pytest.mark.parametrize(
+    ("listener", "exit_code"),
+    [pytest.param("MODERN", 0, id="trust store is used"), pytest.param("REQUIRED", 1, id="key store is ignored")],
+)
+def test_client_treats_jvm_stores_as_java_does(tools, ports, config_file, monkeypatch, listener, exit_code):
     monkeypatch.chdir(STORES)
     monkeypatch.setenv("KAFKA_OPTS", " ".join(JVM_OPTIONS))
-    for listener, exit_code in (("MODERN", 0), ("REQUIRED", 1)):
-        arguments = write_config_and_build_arguments(listener, {})
-        java, *command = tools.command(java_tool, *arguments)
-        result = subprocess.run([java, *JVM_OPTIONS, *command], env=java_environment(), check=False)
-        assert result.returncode == exit_code
-        assert kafka_cluster.main(arguments) == exit_code
+    arguments = prepare_command(config_file, ports[listener], settings={})
+    java, *command = tools.command(JAVA_TOOL, *arguments)
+    result = subprocess.run([java, *JVM_OPTIONS, *command], env=java_environment(), check=False)
+    assert result.returncode == exit_code
+    assert kafka_cluster.main(arguments) == exit_code

@@ -24,8 +24,8 @@ FIXED_VALUES = (
     "rs256", "requested", "PLAINTEXT", "classic,consumer", "broker,controller", "broker,broker", "PLAINTEXT://:9092",
     "*,*", "compact,compact",
 )  # fmt: skip
-# The form of the quorum's entries is among the node rules. No rule checks the form of the
-# versions that 4.0 removed.
+# The quorum's addresses are validated by the node rules instead of their definitions.
+# We do not validate the three version configs that Kafka 4.0 removed.
 NOT_COMPARED = {
     "controller.quorum.voters", "controller.quorum.bootstrap.servers", "inter.broker.protocol.version",
     "log.message.format.version", "message.format.version",
@@ -61,7 +61,7 @@ def _generate_cases(rng: random.Random, release: str) -> Iterator[tuple[str, Con
 
 
 def _parse(configs: ConfigDef, key: ConfigKey, text: str) -> str:
-    """Parse and validate a value, and return the result in the Java program's output format."""
+    """Return the result as the Java program prints it: TYPE (unparsable), NO (invalid), or OK and the base64 text."""
     try:
         value = configs.parse(key.name, text)
     except ConfigError:

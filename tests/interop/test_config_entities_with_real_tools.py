@@ -47,14 +47,19 @@ def test_output_and_errors_match_real_controller(
 ) -> None:
     tools = kafka_tools("4.4.0")
     mock = make_mock_controller(behaviour="vanilla")
-    for command in (*ACCEPTED_COMMANDS, *REJECTED_COMMANDS):
+    exit_codes = [(command, 0) for command in ACCEPTED_COMMANDS] + [(command, 1) for command in REJECTED_COMMANDS]
+    for command, exit_code in exit_codes:
         expected = tools.configs("--bootstrap-controller", real_controller.bootstrap, *command)
         actual = tools.configs("--bootstrap-controller", mock.bootstrap, *command)
         assert actual.returncode == expected.returncode, actual.stderr
         assert actual.stdout == expected.stdout, actual.stderr
-        assert actual.returncode == (1 if command in REJECTED_COMMANDS else 0)
+        assert actual.returncode == exit_code
         assert parse_exception_classes(actual.stderr) == parse_exception_classes(expected.stderr)
+    check_only_accepted_changes_are_written(mock)
 
+
+def check_only_accepted_changes_are_written(mock) -> None:
+    """Compare the mock's config records, in which an empty value stands for a deletion."""
     changes = [
         (record.resource_type, record.resource_name, record.name, record.value or "")
         for record in mock.records

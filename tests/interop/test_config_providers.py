@@ -15,8 +15,14 @@ def test_kafka_resolves_provider_references_as_expected(kafka_tools, tmp_path, m
     results = run_java(kafka_tools("4.4.0"), "Providers.java", lines)
 
     for (_, value, expected), result in zip(cases, results, strict=True):
-        if expected is None:
-            # Kafka either fails or leaves the reference unresolved.
-            assert result in ("error", value.encode().hex()), value
-        else:
-            assert result == expected.encode().hex(), value
+        assert result in list_accepted_results(value, expected=expected), value
+
+
+def list_accepted_results(value, *, expected):
+    """List the valid outputs of ``Providers.java``, which prints a value in hex, or ``error``.
+
+    ``expected`` is ``None`` for an unresolvable reference. Kafka then either fails or leaves the value unchanged.
+    """
+    if expected is None:
+        return ["error", value.encode().hex()]
+    return [expected.encode().hex()]

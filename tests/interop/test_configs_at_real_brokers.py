@@ -85,7 +85,6 @@ def test_topic_configs_match_kafkas_tool(real_cluster: RealCluster, tools: Kafka
     assert "retention.ms" not in output
     _heading, *configs = compare_tools(tools, *connection, "--describe", "--topic", name, "--all").splitlines()
     assert len(configs) == TOPIC_CONFIG_COUNT
-    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--topic", "not-there")
 
     for change in ("retention.ms=abc", "no.such=1"):
         assert_one_line_error(run_our_tool(*connection, "--alter", *topic, "--add-config", change))
@@ -103,7 +102,6 @@ def test_group_configs_match_kafkas_tool(real_cluster: RealCluster, tools: Kafka
     output = compare_tools(tools, *connection, "--describe", "--group", name)
     assert "DYNAMIC_GROUP_CONFIG:share.isolation.level=read_committed, DEFAULT_CONFIG:" in output
     assert name in compare_tools(tools, *connection, "--describe", "--entity-type", "groups")
-    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--group", "not-there")
 
     result = run_our_tool(*connection, "--alter", *group, "--add-config", "consumer.heartbeat.interval.ms=1")
     assert_one_line_error(result)
@@ -121,19 +119,28 @@ def test_client_metrics_configs_match_kafkas_tool(real_cluster: RealCluster, too
         "  match=client_id=x.* sensitive=false synonyms={DYNAMIC_CLIENT_METRICS_CONFIG:match=client_id=x.*}" in output
     )
     assert name in compare_tools(tools, *connection, "--describe", "--entity-type", "client-metrics")
-    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--client-metrics", "not-there")
     result = run_our_tool(*connection, "--alter", *subscription, "--delete-config", "metrics,interval.ms,match")
     assert result.returncode == 0
 
 
-@pytest.mark.parametrize("role", ["broker", "controller"])
-def test_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools, role: str) -> None:
-    if role == "broker":
-        connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-        node = BROKER_ID
-    else:
-        connection = ("--bootstrap-controller", real_cluster.controller.bootstrap)
-        node = CONTROLLER_ID
+@pytest.mark.parametrize("option", ["--topic", "--group", "--client-metrics"])
+def test_unknown_entity_is_reported_as_by_kafkas_tool(
+    real_cluster: RealCluster, tools: KafkaTools, option: str
+) -> None:
+    connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
+    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", option, "not-there")
+
+
+def test_broker_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
+    check_logger_commands(tools, ("--bootstrap-server", real_cluster.broker.bootstrap), BROKER_ID)
+
+
+def test_controller_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
+    check_logger_commands(tools, ("--bootstrap-controller", real_cluster.controller.bootstrap), CONTROLLER_ID)
+
+
+def check_logger_commands(tools: KafkaTools, connection: tuple[str, str], node: str) -> None:
+    """Change and restore the node's root level, and try an invalid level and an unknown node."""
     loggers = ("--entity-type", "broker-loggers", "--entity-name", node)
     before = compare_tools(tools, *connection, "--describe", *loggers)
     (level,) = re.findall(r"^  root=(\S+)", before, re.MULTILINE)
@@ -160,19 +167,21 @@ def test_broker_and_default_configs_match_kafkas_tool(real_cluster: RealCluster,
     assert run_our_tool(*connection, "--alter", *defaults, "--delete-config", "background.threads").returncode == 0
 
 
-def test_controller_describes_only_named_entities_with_all(real_cluster: RealCluster, tools: KafkaTools) -> None:
+@pytest.mark.parametrize(
+    ("entity_type", "change"), [("groups", "share.delivery.count.limit=3"), ("client-metrics", "interval.ms=2000")]
+)
+def test_controller_describes_only_named_entities_with_all(
+    real_cluster: RealCluster, tools: KafkaTools, entity_type: str, change: str
+) -> None:
     """Controllers accept changes, but only brokers can list groups and subscriptions."""
     connection = ("--bootstrap-controller", real_cluster.controller.bootstrap)
-    for entity_type, name, change in (
-        ("groups", "configs-at-a-controller", "share.delivery.count.limit=3"),
-        ("client-metrics", "configs-at-a-controller", "interval.ms=2000"),
-    ):
-        entity = ("--entity-type", entity_type, "--entity-name", name)
-        assert run_our_tool(*connection, "--alter", *entity, "--add-config", change).returncode == 0
-        output = compare_tools(tools, *connection, "--describe", *entity, "--all")
-        assert change in output
-        for selection in (entity, ("--entity-type", entity_type)):
-            assert tools.configs(*connection, "--describe", *selection).returncode == 1
-            assert_one_line_error(run_our_tool(*connection, "--describe", *selection))
-        config_name, _, _ = change.partition("=")
-        assert run_our_tool(*connection, "--alter", *entity, "--delete-config", config_name).returncode == 0
+    entity = ("--entity-type", entity_type, "--entity-name", "configs-at-a-controller")
+    assert run_our_tool(*connection, "--alter", *entity, "--add-config", change).returncode == 0
+
+    assert change in compare_tools(tools, *connection, "--describe", *entity, "--all")
+    for selection in (entity, ("--entity-type", entity_type)):
+        assert tools.configs(*connection, "--describe", *selection).returncode == 1
+        assert_one_line_error(run_our_tool(*connection, "--describe", *selection))
+
+    config_name, _, _ = change.partition("=")
+    assert run_our_tool(*connection, "--alter", *entity, "--delete-config", config_name).returncode == 0

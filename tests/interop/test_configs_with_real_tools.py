@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -95,15 +96,24 @@ def replay_configs(mock: MockController, target: tuple[str, tuple[str, ...]]) ->
     return dict(configs.get(Resource(BROKER_RESOURCE, resource_name), {}))
 
 
-def test_only_values_valid_at_the_finalized_level_are_written(
+def test_value_valid_at_the_finalized_level_can_be_set_and_deleted(
     make_mock_controller: MakeMockController, rules: Path, alter: Alter, target: tuple[str, tuple[str, ...]]
 ) -> None:
-    """C4, C8: the INVALID_CONFIG error does not reveal a secret from the same request."""
     mock = make_mock_controller(config_constraints=rules)
     result = alter(mock, "--add-config", "num.io.threads=8")
     assert result.returncode == 0, result.stderr
     assert replay_configs(mock, target)["num.io.threads"] == "8"
 
+    result = alter(mock, "--delete-config", "num.io.threads")
+    assert result.returncode == 0, result.stderr
+    assert "num.io.threads" not in replay_configs(mock, target)
+
+
+def test_invalid_value_is_rejected_without_revealing_secrets(
+    make_mock_controller: MakeMockController, rules: Path, alter: Alter
+) -> None:
+    """C4, C8: nothing is written, and the INVALID_CONFIG error omits a secret from the same request."""
+    mock = make_mock_controller(config_constraints=rules)
     record_count = len(mock.records)
     result = alter(mock, "--add-config", f"num.io.threads=5,ssl.key.password={CANARY}")
     assert result.returncode == 1
@@ -113,10 +123,6 @@ def test_only_values_valid_at_the_finalized_level_are_written(
     exception = next(line for line in result.stderr.splitlines() if "InvalidConfigurationException" in line)
     assert CANARY not in exception
     assert len(mock.records) == record_count
-
-    result = alter(mock, "--delete-config", "num.io.threads")
-    assert result.returncode == 0, result.stderr
-    assert "num.io.threads" not in replay_configs(mock, target)
 
 
 @pytest.mark.parametrize("options", [{"behaviour": "vanilla"}, {"config_validation": "off"}], ids=str)
@@ -168,29 +174,52 @@ def test_describe_prints_values_but_hides_secrets(
     assert CANARY not in result.stdout + result.stderr
 
 
-@pytest.mark.parametrize(
-    ("tool_version", "level", "command", "target_level", "initial_configs", "fixed_configs"),
-    [
-        ("4.4.0", 30, "upgrade", 31, ("num.io.threads=5", "log.cleaner.threads=1"),
-         ("num.io.threads=8", "log.cleaner.threads=2")),
-        ("4.4.0", 31, "downgrade", 30, ("background.threads=30", "num.io.threads=9"), ("background.threads=20",)),
-        ("4.2.1", 29, "upgrade", 31, ("num.io.threads=5",), ("num.io.threads=8",)),
-    ],
-)  # fmt: skip
-def test_metadata_version_is_audited(
-    make_mock_controller: MakeMockController,
-    kafka_tools: GetKafkaTools,
-    rules: Path,
-    tool_version: str,
-    level: int,
-    command: str,
-    target_level: int,
-    initial_configs: tuple[str, ...],
-    fixed_configs: tuple[str, ...],
+class LevelChange(NamedTuple):
+    """A change of metadata.version that ``violations`` block until ``fixes`` replace them."""
+
+    command: str
+    initial_level: int
+    target_level: int
+    violations: tuple[str, ...]
+    fixes: tuple[str, ...]
+    valid_configs: tuple[str, ...] = ()
+    tool_version: str = "4.4.0"
+
+
+LEVEL_CHANGES = {
+    "upgrade with two violations": LevelChange(
+        "upgrade",
+        initial_level=30,
+        target_level=31,
+        violations=("num.io.threads=5", "log.cleaner.threads=1"),
+        fixes=("num.io.threads=8", "log.cleaner.threads=2"),
+    ),
+    "downgrade": LevelChange(
+        "downgrade",
+        initial_level=31,
+        target_level=30,
+        violations=("background.threads=30",),
+        fixes=("background.threads=20",),
+        valid_configs=("num.io.threads=9",),
+    ),
+    "upgrade with an older tool": LevelChange(
+        "upgrade",
+        initial_level=29,
+        target_level=31,
+        violations=("num.io.threads=5",),
+        fixes=("num.io.threads=8",),
+        tool_version="4.2.1",
+    ),
+}
+
+
+@pytest.mark.parametrize("change", LEVEL_CHANGES.values(), ids=list(LEVEL_CHANGES))
+def test_metadata_version_change_is_rejected_until_violations_are_fixed(
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools, rules: Path, change: LevelChange
 ) -> None:
-    """C5: the change is rejected with every violation, and succeeds once they are fixed."""
-    mock = make_mock_controller(config_constraints=rules, metadata_version=level)
-    tools = kafka_tools(tool_version)
+    """C5: the error lists every violation."""
+    mock = make_mock_controller(config_constraints=rules, metadata_version=change.initial_level)
+    tools = kafka_tools(change.tool_version)
 
     def configure(*changes: str) -> None:
         options = ("--bootstrap-controller", mock.bootstrap, "--entity-type", "brokers", *DEFAULT_ENTITY)
@@ -198,24 +227,22 @@ def test_metadata_version_is_audited(
         assert result.returncode == 0, result.stderr
 
     def change_level(*options: str) -> Completed:
-        feature = f"metadata.version={target_level}"
-        return tools.features("--bootstrap-controller", mock.bootstrap, command, "--feature", feature, *options)
+        feature = f"metadata.version={change.target_level}"
+        return tools.features("--bootstrap-controller", mock.bootstrap, change.command, "--feature", feature, *options)
 
-    configure(*initial_configs)
-    # The second config of the downgrade case is valid at both levels.
-    violations = initial_configs if command == "upgrade" else initial_configs[:1]
+    configure(*change.violations, *change.valid_configs)
     record_count = len(mock.records)
     for options in (("--dry-run",), ()):
         result = change_level(*options)
         assert result.returncode == 1
-        for violation in violations:
+        for violation in change.violations:
             assert violation in result.stdout + result.stderr
     assert len(mock.records) == record_count
 
-    configure(*fixed_configs)
+    configure(*change.fixes)
     result = change_level()
     assert result.returncode == 0, result.stdout + result.stderr
     finalized = mock.records[-1]
     assert isinstance(finalized, FeatureLevelRecord)
     assert finalized.name == "metadata.version"
-    assert finalized.feature_level == target_level
+    assert finalized.feature_level == change.target_level

@@ -71,7 +71,8 @@ HEARTBEATS = (
 def send_request(address: tuple[str, int], request: Message, version: int) -> Message:
     frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id="7")
     response = exchange(*address, frame)
-    return kafkaproto.decode_response(len(response).to_bytes(4) + response, request.schema().api_key or 0, version).body
+    sized_response = len(response).to_bytes(4) + response
+    return kafkaproto.decode_response(sized_response, request.schema().api_key, version).body
 
 
 def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bool, bool]]:
@@ -107,20 +108,16 @@ def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bo
     return results
 
 
-def read_broker_records(directory: Path) -> list[tuple[int, object]]:
-    """Return the version and content of each record about the broker, without its epoch."""
-    records: list[tuple[int, object]] = []
-    for batch in read_log(directory, tail=[]):
-        for entry in read_entries(batch):
-            if getattr(entry.message, "broker_id", None) == BROKER_ID:
-                assert entry.message is not None
-                content = kafkaproto.to_json(entry.message, entry.version or 0)
-                assert isinstance(content, dict)
-                content.pop("brokerEpoch")
-                features = content.get("features", [])
-                assert isinstance(features, list)
-                content["features"] = sorted(features, key=str)
-                records.append((entry.version or 0, content))
+def read_broker_records(directory: Path) -> list[tuple[int, dict]]:
+    """Return the version and JSON form of each record about the broker, with sorted features and without its epoch."""
+    entries = [entry for batch in read_log(directory, tail=[]) for entry in read_entries(batch)]
+    records = []
+    for entry in entries:
+        if getattr(entry.message, "broker_id", None) == BROKER_ID:
+            content = kafkaproto.to_json(entry.message, entry.version)
+            del content["brokerEpoch"]
+            content["features"] = sorted(content.get("features", []), key=str)
+            records.append((entry.version, content))
     return records
 
 
@@ -142,4 +139,4 @@ def test_heartbeats_write_the_same_records_as_a_real_controller(
     wait_until(lambda: len(read_broker_records(directory)) >= len(mock_records), "its records are on the disk")
     assert mock_records == read_broker_records(directory)
     changes = [record for version, record in mock_records if version == CORDON_RECORD_VERSION]
-    assert sum("cordonedLogDirs" in str(record) for record in changes) == cordon_record_count
+    assert sum("cordonedLogDirs" in record for record in changes) == cordon_record_count

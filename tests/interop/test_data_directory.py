@@ -17,6 +17,7 @@ from kafkaproto.records.log import log_segments
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
 from mockcontroller import MockController, running
 from mockcontroller.metadata.image import Image
+from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
@@ -60,42 +61,47 @@ def start(controller: RealController) -> None:
     controller.wait_until_ready()
 
 
+def dump_without_errors(tools: KafkaTools, data_dir: Path) -> str:
+    """Dump all snapshots and segments with Kafka's tool. Fails if the tool reports any damage."""
+    partition = data_dir / METADATA_PARTITION
+    files = [str(path) for path in [*snapshots(partition), *log_segments(partition)]]
+    result = tools.dump_log("--cluster-metadata-decoder", "--files", ",".join(files))
+    assert result.returncode == 0
+    assert [line for line in result.stderr.splitlines() if not _is_segment_start_warning(line)] == []
+    assert "isvalid: false" not in result.stdout
+    assert "Error" not in result.stdout
+    return result.stdout
+
+
 @pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
 def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path: Path, version: str) -> None:
-    """Covers segments, snapshots, a marked registration, and a log whose writer was killed during writes."""
-    with running(
-        data_dir=tmp_path / "a",
-        release=strip_patch_version(version),
-        metadata_version="4.2",
-        register=[f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"],
-    ) as mock:
+    """The marked registration appears twice: in a segment and in the snapshot."""
+    release = strip_patch_version(version)
+    registrations = [f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"]
+    with running(data_dir=tmp_path, release=release, metadata_version="4.2", register=registrations) as mock:
         with Client(mock.port) as client:
             assert client.retire(MARKED_ID) == ErrorCode.NONE
         assert mock.snapshot() is not None
-    with running(data_dir=tmp_path / "a", release=strip_patch_version(version)) as mock:
+    with running(data_dir=tmp_path, release=release) as mock:
         record_count = len(mock.records)
-    directories = [tmp_path / "a" / METADATA_PARTITION]
-    if version == NEWEST:
-        # The kill rounds unregister controllers, and older tools cannot read that record.
-        print(run_kills(tmp_path / "b", rounds=3, seed=1))
-        directories.append(tmp_path / "b" / METADATA_PARTITION)
 
-    for directory in directories:
-        files = [str(path) for path in [*snapshots(directory), *log_segments(directory)]]
-        result = kafka_tools(version).dump_log("--cluster-metadata-decoder", "--files", ",".join(files))
-        assert result.returncode == 0
-        assert [line for line in result.stderr.splitlines() if not _is_segment_start_warning(line)] == []
-        assert "isvalid: false" not in result.stdout
-        assert "Error" not in result.stdout
-        if directory == directories[0]:
-            assert result.stdout.count("| offset: ") >= record_count
-            assert result.stdout.count(DECOMMISSION_MARKER) == 2
+    output = dump_without_errors(kafka_tools(version), tmp_path)
+
+    assert output.count("| offset: ") >= record_count
+    assert output.count(DECOMMISSION_MARKER) == 2
+
+
+def test_real_dump_log_reads_a_log_whose_writer_was_killed(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
+    """The kill rounds unregister controllers, and only the newest tool can read that record."""
+    data_dir = tmp_path / "data"
+    print(run_kills(data_dir, rounds=3, seed=1))
+    dump_without_errors(kafka_tools(NEWEST), data_dir)
 
 
 @pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
-@pytest.mark.parametrize("quorum", ["dynamic", "static"])
+@pytest.mark.parametrize(("quorum", "kraft_version"), [("dynamic", 1), ("static", 0)])
 def test_mock_starts_from_directory_formatted_by_kafka(
-    make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum
+    make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum, kraft_version: int
 ) -> None:
     """The ids, voters and metadata.version come from the storage tool, whose file layout differs by release."""
     controller = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version="4.1")
@@ -104,7 +110,7 @@ def test_mock_starts_from_directory_formatted_by_kafka(
         assert mock.node_id == 3000
     image = load_image(controller.data_folder)
     assert image.features.metadata_version == 27
-    assert image.quorum.kraft_version == int(quorum == "dynamic")
+    assert image.quorum.kraft_version == kraft_version
     start(controller)
     assert controller.registered().keys() == {3000}
 
@@ -211,6 +217,20 @@ def test_mock_continues_a_copy_of_a_real_directory(
     assert final_image.registrations[MARKED_ID].record() == registered[MARKED_ID]
 
 
+def create_metadata(tools: KafkaTools, broker: RealBroker) -> None:
+    """Create a topic with a config, an ACL, a quota and a SCRAM credential."""
+    alter_user = "ConfigCommand --alter --entity-type users --entity-name"
+    for command in (
+        "TopicCommand --create --topic orders --partitions 3 --config retention.ms=1000",
+        "AclCommand --add --allow-principal User:alice --operation Read --topic orders",
+        f"{alter_user} bob --add-config producer_byte_rate=1024",
+        f"{alter_user} carol --add-config SCRAM-SHA-256=[iterations=4096,password=secret]",
+    ):
+        class_name, *arguments = command.split()
+        result = tools.run(f"org.apache.kafka.tools.{class_name}", "--bootstrap-server", broker.bootstrap, *arguments)
+        assert result.returncode == 0, result.stderr
+
+
 def test_copied_directory_preserves_every_kind_of_record(
     make_unstarted_controller: Callable[..., RealController], kafka_tools: GetKafkaTools, tmp_path: Path
 ) -> None:
@@ -225,22 +245,10 @@ def test_copied_directory_preserves_every_kind_of_record(
     start(controller)
     add_stale_registration(controller, STALE_ID)
     with RealBroker(controller, folder=tmp_path / "broker", properties=authorizer) as broker:
-        connection = ("--bootstrap-server", broker.bootstrap)
-        acl = ("--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders")
-        for main, *args in (
-            ("org.apache.kafka.tools.TopicCommand", "--create", "--topic", "orders", "--partitions", "3",
-             "--config", "retention.ms=1000"),
-            ("org.apache.kafka.tools.AclCommand", *acl),
-            ("org.apache.kafka.tools.ConfigCommand", "--alter", "--entity-type", "users", "--entity-name", "bob",
-             "--add-config", "producer_byte_rate=1024"),
-            ("org.apache.kafka.tools.ConfigCommand", "--alter", "--entity-type", "users", "--entity-name", "carol",
-             "--add-config", "SCRAM-SHA-256=[iterations=4096,password=secret]"),
-        ):  # fmt: skip
-            result = tools.run(main, *connection, *args)
-            assert result.returncode == 0, result.stderr
+        create_metadata(tools, broker)
     partition = controller.data_folder / METADATA_PARTITION
     end_offset = load_image(controller.data_folder).end_offset
-    wait_until(lambda: load(MetadataDirectory.find(controller.data_folder)).end_offset > end_offset + 2, "no-ops came")
+    wait_until(lambda: load_image(controller.data_folder).end_offset > end_offset + 2, "no-op records are written")
     controller.stop()
     before = fingerprint_files(controller.data_folder)
     image = load_image(controller.data_folder)

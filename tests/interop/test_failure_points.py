@@ -34,7 +34,7 @@ CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
     ("options", "tool", "faults"),
     [
         (
-            ["--register", "9990=4.4"],
+            ["--behaviour", "vanilla", "--register", "9990=4.4"],
             ["kafka-cluster", "unregister-controller", *CONNECTION, "--id", "9990"],
             {"elect@UnregisterController#1": "clean-failure", "drop=after@UnregisterController#1": "false-failure"},
         ),
@@ -50,9 +50,9 @@ CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
 def test_every_fault_reports_the_known_outcomes(
     kafka_tools: GetKafkaTools, options: list[str], tool: list[str], faults: dict[str, str]
 ) -> None:
+    """``faults`` maps each injection point, written as ``action@API#occurrence``, to its expected outcome."""
     kafka_tools("4.4.0")
-    behaviour = [] if "--nodes" in options else ["--behaviour", "vanilla"]
-    command = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(faults), *behaviour, *options]
+    command = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(faults), *options]
 
     result = subprocess.run([*command, "--", REAL_KAFKA, "4.4.0", *tool], capture_output=True, text=True, check=False)
 

@@ -26,10 +26,11 @@ OUTCOMES = {
 
 
 def create_topic(admin, name):
+    """Return the name of the client's error, or ``None`` on success."""
+    topic = NewTopic(name, num_partitions=1, replication_factor=1)
     try:
-        admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)], request_timeout=TIMEOUT_S)[
-            name
-        ].result()
+        creations = admin.create_topics([topic], request_timeout=TIMEOUT_S)
+        creations[name].result()
     except KafkaException as failure:
         return failure.args[0].name()
     return None

@@ -67,42 +67,45 @@ def decommission(mock: MockController) -> None:
 
 
 @pytest.mark.parametrize(
-    ("release", "quorum", "target", "level"),
-    [
-        ("4.0", "dynamic", None, 25),
-        ("4.1", "static", "4.1", 27),
-        ("4.2", "static", "4.2", 29),
-        ("4.2", "dynamic", "4.2", 29),
-    ],
+    ("release", "quorum", "level"), [("4.1", "static", 27), ("4.2", "static", 29), ("4.2", "dynamic", 29)]
 )
 def test_d2_a_stale_controller_blocks_until_it_is_decommissioned(
-    make_mock_controller: MakeMockController, features: Tool, release: str, quorum: str, target: str | None, level: int
+    make_mock_controller: MakeMockController, features: Tool, release: str, quorum: str, level: int
 ) -> None:
-    """The error names the controller and its range, and nothing is written.
+    mock = make_mock_controller(release=release, quorum=quorum, metadata_version="3.7-IV0", register=[f"{STALE}=4.0"])
+    arguments = ["--release-version", release]
+    check_upgrade_is_blocked(features, mock, arguments, level=level, stale_max_level=25)
+    decommission(mock)
+    check_upgrade_succeeds(features, mock, arguments, level=level)
 
-    A 4.0 registration cannot block a 4.0 cluster, so that case (no ``target``) registers a narrower range.
-    """
-    mock = make_mock_controller(
-        release=release, quorum=quorum, metadata_version="3.7-IV0", register=[f"{STALE}=4.0"] if target else []
-    )
-    if target is None:
-        register(mock, STALE, {"metadata.version": (7, 20)})
-        arguments = ["--feature", f"metadata.version={level}"]
-        stale_max_level = "20"
-    else:
-        arguments = ["--release-version", target]
-        stale_max_level = "25"
 
+def test_d2_an_older_controller_blocks_4_0_until_it_is_decommissioned(
+    make_mock_controller: MakeMockController, features: Tool
+) -> None:
+    mock = make_mock_controller(release="4.0", quorum="dynamic", metadata_version="3.7-IV0")
+    register(mock, STALE, {"metadata.version": (7, 20)})
+    arguments = ["--feature", "metadata.version=25"]
+    check_upgrade_is_blocked(features, mock, arguments, level=25, stale_max_level=20)
+    decommission(mock)
+    check_upgrade_succeeds(features, mock, arguments, level=25)
+
+
+def check_upgrade_is_blocked(
+    features: Tool, mock: MockController, arguments: list[str], *, level: int, stale_max_level: int
+) -> None:
+    """Check that the error names the stale controller and its range, and that nothing is written."""
     before = mock.records
     for options in (["--dry-run"], []):
         result = features(mock, "upgrade", *arguments, *options)
         assert result.returncode == 1
         (line,) = (line for line in result.stdout.splitlines() if f"upgrade metadata.version to {level}" in line)
-        for fact in ("metadata.version", str(STALE), "7", stale_max_level):
+        for fact in ("metadata.version", str(STALE), "7", str(stale_max_level)):
             assert fact in line
     assert mock.records == before
 
-    decommission(mock)
+
+def check_upgrade_succeeds(features: Tool, mock: MockController, arguments: list[str], *, level: int) -> None:
+    """Check that the level is finalized while the stale controller stays registered and its marker hidden."""
     result = features(mock, "upgrade", *arguments)
     assert result.returncode == 0, result.stdout
     assert f"metadata.version was upgraded to {level}." in result.stdout
@@ -112,11 +115,15 @@ def test_d2_a_stale_controller_blocks_until_it_is_decommissioned(
     assert STALE in mock.registrations
 
 
-def test_d13_the_marker_is_in_no_output_and_can_not_be_finalized(
-    make_mock_controller: MakeMockController, features: Tool, kafka_tools: GetKafkaTools
-) -> None:
+@pytest.fixture
+def mock(make_mock_controller: MakeMockController) -> MockController:
+    """A 4.2 mock with one marked registration."""
     mock = make_mock_controller(release="4.2", metadata_version="3.9", register=[f"{STALE}=4.0"])
     decommission(mock)
+    return mock
+
+
+def test_d13_the_marker_cannot_be_finalized(mock: MockController, features: Tool) -> None:
     rejected = features(mock, "upgrade", "--feature", f"{DECOMMISSION_MARKER}=1")
     assert rejected.returncode == 1
     for level in (0, 1):
@@ -125,6 +132,8 @@ def test_d13_the_marker_is_in_no_output_and_can_not_be_finalized(
             response = client.ask(UpdateFeaturesRequest(feature_updates=[update]), version=2)
         assert response["errorCode"] == ErrorCode.INVALID_UPDATE_VERSION
 
+
+def test_d13_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools: GetKafkaTools) -> None:
     listed = kafka_tools("4.4.0").cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
     assert str(STALE) in listed.stdout
     assert DECOMMISSION_MARKER not in listed.stdout
@@ -135,15 +144,15 @@ def test_d13_the_marker_is_in_no_output_and_can_not_be_finalized(
 
 
 @pytest.mark.parametrize(
-    ("release", "behaviour", "ranges", "passes"),
+    ("release", "behaviour", "ranges", "exit_code"),
     [
-        ("4.2", "patched", MARKED_4_0, True),
-        ("4.2", "patched", PERMISSIVE_4_0, True),
-        ("4.2", "vanilla", MARKED_4_0, False),
-        ("4.2", "vanilla", PERMISSIVE_4_0, False),
-        ("4.2", "vanilla", PERMISSIVE_4_4, True),
-        ("4.4", "vanilla", MARKED_4_0, False),
-        ("4.4", "vanilla", PERMISSIVE_4_4, True),
+        pytest.param("4.2", "patched", MARKED_4_0, 0, id="patched skips narrow ranges"),
+        pytest.param("4.2", "patched", PERMISSIVE_4_0, 0, id="patched skips missing features"),
+        pytest.param("4.2", "vanilla", MARKED_4_0, 1, id="narrow ranges block 4.2"),
+        pytest.param("4.2", "vanilla", PERMISSIVE_4_0, 1, id="missing features block 4.2"),
+        pytest.param("4.2", "vanilla", PERMISSIVE_4_4, 0, id="wide ranges unblock 4.2"),
+        pytest.param("4.4", "vanilla", MARKED_4_0, 1, id="narrow ranges block 4.4"),
+        pytest.param("4.4", "vanilla", PERMISSIVE_4_4, 0, id="wide ranges unblock 4.4"),
     ],
 )
 def test_d16_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds_its_ranges(
@@ -152,25 +161,23 @@ def test_d16_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds
     release: str,
     behaviour: str,
     ranges: Ranges,
-    passes: bool,
+    exit_code: int,
 ) -> None:
     mock = make_mock_controller(release=release, behaviour=behaviour, metadata_version="3.9")
     register(mock, STALE, ranges)
     result = kafka_tools("4.4.0").features(
         "--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", "4.2"
     )
-    assert (result.returncode == 0) is passes, result.stdout
+    assert result.returncode == exit_code, result.stdout
 
 
+@pytest.mark.parametrize("version", ["4.2.1", "4.4.0"])
 @pytest.mark.parametrize(
-    ("version", "ranges", "passes", "share_passes"),
+    ("ranges", "exit_codes"),
     [
-        ("4.2.1", MARKED_4_0, False, False),
-        ("4.2.1", PERMISSIVE_4_0, True, False),
-        ("4.2.1", PERMISSIVE_4_4, True, True),
-        ("4.4.0", MARKED_4_0, False, False),
-        ("4.4.0", PERMISSIVE_4_0, True, False),
-        ("4.4.0", PERMISSIVE_4_4, True, True),
+        pytest.param(MARKED_4_0, {"metadata.version=29": 1, "share.version=1": 1}, id="marker alone"),
+        pytest.param(PERMISSIVE_4_0, {"metadata.version=29": 0, "share.version=1": 1}, id="widened by 4.0"),
+        pytest.param(PERMISSIVE_4_4, {"metadata.version=29": 0, "share.version=1": 0}, id="widened by 4.4"),
     ],
 )
 def test_d16_permissive_ranges_unblock_real_controllers(
@@ -178,17 +185,16 @@ def test_d16_permissive_ranges_unblock_real_controllers(
     kafka_tools: GetKafkaTools,
     version: str,
     ranges: Ranges,
-    passes: bool,
-    share_passes: bool,
+    exit_codes: dict[str, int],
 ) -> None:
     """An unpatched controller allows an upgrade of each feature that the registration's writer knew."""
     controller = make_real_controller(version, metadata_version="3.9")
     register(controller, STALE, ranges)
-    for level, expected in (("metadata.version=29", passes), ("share.version=1", share_passes)):
+    for level, exit_code in exit_codes.items():
         result = kafka_tools("4.4.0").features(
             "--bootstrap-controller", controller.bootstrap, "upgrade", "--dry-run", "--feature", level
         )
-        assert (result.returncode == 0) is expected, result.stdout
+        assert result.returncode == exit_code, result.stdout
 
 
 def test_d17_marked_or_unregistered_static_voter_blocks_upgrade_until_it_registers(

@@ -58,15 +58,15 @@ def topic(settings, request):
     """A topic with one record in each partition."""
     name = f"topic-{request.node.name}".replace("[", "-").removesuffix("]")
     admin = AdminClient(settings)
-    admin.create_topics([NewTopic(name, num_partitions=len(VALUES), replication_factor=1)], request_timeout=TIMEOUT_S)[
-        name
-    ].result()
+    new_topic = NewTopic(name, num_partitions=len(VALUES), replication_factor=1)
+    creations = admin.create_topics([new_topic], request_timeout=TIMEOUT_S)
+    creations[name].result()
     assert produce(settings, name) == dict.fromkeys(VALUES)
     return name
 
 
 def produce(settings, topic):
-    """By partition, the name of the delivery's error, or ``None``."""
+    """Produce VALUES, and return each partition's delivery error name, or ``None``."""
     errors = {}
 
     def record_delivery(error, message):
@@ -80,7 +80,7 @@ def produce(settings, topic):
 
 
 def run_kafka_python(program, mock, *arguments):
-    """The words that it prints. It runs in its own process, since importing kafka-python raises warnings."""
+    """Run a program and return its output words. A subprocess is used, since importing kafka-python raises warnings."""
     command = [sys.executable, "-c", program, mock.bootstrap_server, *arguments]
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=TIMEOUT_S, check=True).stdout.split()
 

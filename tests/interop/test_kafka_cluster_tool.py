@@ -114,35 +114,41 @@ def test_vanilla_mock_unregisters_a_stale_controller_and_rejects_other_ids() -> 
         assert "INVALID_REQUEST (42)" in err
 
 
-def test_unsupported_cluster_fails_decommission_but_not_unregister() -> None:
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [(("--metadata-version", "4.3"), "UNSUPPORTED_VERSION"), (("--release", "4.2"), "does not list API key 94")],
+    ids=["level too low", "release too old"],
+)
+def test_unsupported_cluster_fails_decommission_but_not_unregister(options: tuple[str, str], reason: str) -> None:
     """Like Kafka's tool, ``unregister-controller`` reports missing support on stdout and exits with 0."""
-    for options, reason in (
-        (("--metadata-version", "4.3"), "UNSUPPORTED_VERSION"),
-        (("--release", "4.2"), "does not list API key 94"),
-    ):
-        with running_mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
-            code, out, err = unregister(bootstrap, controller_id=9990)
-            assert code == 0
-            assert err == ""
-            assert out.startswith("The target cluster does not support unregistering controllers: ")
-            assert reason in out
-            line = get_decommission_error(bootstrap, controller_id=9990)
-            assert "UNSUPPORTED_VERSION (35)" in line
-            assert list_controller_ids(bootstrap) == [3000, 9990]
-
-
-@pytest.mark.parametrize("release", ["4.0", "4.1", "4.2", "4.3", "4.4"])
-def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(release: str) -> None:
-    """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
-    options = ("--release", release, "--metadata-version", "3.7-IV0", "--register", "9990=4.0")
-    with running_mock("--behaviour", "patched", *options) as bootstrap:
-        assert_decommissions(bootstrap, controller_id=9990)
+    with running_mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
+        code, out, err = unregister(bootstrap, controller_id=9990)
+        assert code == 0
+        assert err == ""
+        assert out.startswith("The target cluster does not support unregistering controllers: ")
+        assert reason in out
+        assert "UNSUPPORTED_VERSION (35)" in get_decommission_error(bootstrap, controller_id=9990)
         assert list_controller_ids(bootstrap) == [3000, 9990]
-        assert_decommissions(bootstrap, controller_id=9990)
-        line = get_decommission_error(bootstrap, controller_id=3000)
-        assert "INVALID_REQUEST (42)" in line
-        line = get_decommission_error(bootstrap, controller_id=77)
-        assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
+
+
+@pytest.fixture(scope="module", params=["4.0", "4.1", "4.2", "4.3", "4.4"])
+def patched_bootstrap(request: pytest.FixtureRequest) -> Iterator[str]:
+    """The address of a patched mock of each release, at the lowest metadata.version that has registrations."""
+    options = ("--release", request.param, "--metadata-version", "3.7-IV0", "--register", "9990=4.0")
+    with running_mock("--behaviour", "patched", *options) as bootstrap:
+        yield bootstrap
+
+
+def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(patched_bootstrap: str) -> None:
+    """Covers D1, D4, D5 and D6, together with the next test."""
+    assert_decommissions(patched_bootstrap, controller_id=9990)
+    assert list_controller_ids(patched_bootstrap) == [3000, 9990]
+    assert_decommissions(patched_bootstrap, controller_id=9990)
+
+
+def test_patched_mock_rejects_active_and_unknown_ids(patched_bootstrap: str) -> None:
+    assert "INVALID_REQUEST (42)" in get_decommission_error(patched_bootstrap, controller_id=3000)
+    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in get_decommission_error(patched_bootstrap, controller_id=77)
 
 
 def test_patched_mock_rejects_voters() -> None:
@@ -206,6 +212,9 @@ def test_real_controller_deletes_the_decommissioned_registration(
     assert controller_id not in real_controller.registered()
     line = get_decommission_error(real_controller.bootstrap, controller_id)
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
+
+
+def test_real_controller_rejects_its_own_id(real_controller: RealController) -> None:
     line = get_decommission_error(real_controller.bootstrap, real_controller.node_id)
     assert "INVALID_REQUEST (42)" in line
 
@@ -225,7 +234,7 @@ def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in again.stderr
 
 
-def test_brokers_are_unregistered(make_real_controller: Callable[..., RealController]) -> None:
+def test_stopped_broker_can_be_unregistered_only_once(make_real_controller: Callable[..., RealController]) -> None:
     controller = make_real_controller()
     with RealBroker(controller, node_id=7) as broker:
         broker.stop()

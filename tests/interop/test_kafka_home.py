@@ -155,7 +155,7 @@ def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(plan_with_pr
     assert any(f"without the unknown config {override}" in text for text in report["notChecked"])
 
 
-def test_an_excerpt_is_not_checked(plan, clusters, tmp_path):
+def test_an_incomplete_properties_file_is_not_checked(plan, clusters, tmp_path):
     (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
     rejections, report = plan(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
     assert rejections == []
@@ -168,6 +168,7 @@ def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
     with InputValidator(kafka_tools("4.4.0").distribution.jars) as kafka:
 
         def replay(*records):
+            """Return the offsets of the records that Kafka rejects."""
             values = [encode_metadata_record(SchemaSet.bundled(), record, version=0) for record in records]
             return [rejection.subject for rejection in kafka.replay(enumerate(values))]
 

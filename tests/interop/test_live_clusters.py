@@ -18,7 +18,6 @@ from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
 from mockcontroller.storage.remote_log import read_cluster
-from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster
 from .feature_requests import STALE, register
@@ -29,6 +28,7 @@ MakeController = Callable[..., RealController]
 
 
 def explain(capsys: Capture, target: str, source: str, location: object, *options: str) -> tuple[int, dict[str, Any]]:
+    """Return the exit code and report of ``explain-upgrade``. ``source`` is the option that takes ``location``."""
     capsys.readouterr()
     code = main(["explain-upgrade", source, str(location), "--release-version", target, "--format", "json", *options])
     return code, json.loads(capsys.readouterr().out)
@@ -44,7 +44,7 @@ def strip_roles(report: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_live_verdict_matches_a_directory_copy_and_kafkas_tool(
-    any_release: str, make_real_controller: MakeController, kafka_tools: GetKafkaTools, tmp_path: Path, capsys: Capture
+    any_release: str, make_real_controller: MakeController, tmp_path: Path, capsys: Capture
 ) -> None:
     target = release_of(any_release)
     frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "100"}
@@ -52,42 +52,60 @@ def test_live_verdict_matches_a_directory_copy_and_kafkas_tool(
     register(real, STALE, registered_features("3.9"))
     connection = ("--bootstrap-controller", real.bootstrap)
 
-    before = real.complaints()
+    earlier_warnings = real.complaints()
     code, live = explain(capsys, target, *connection)
     assert code == 1
     assert {obstacle["nodeId"] for obstacle in live["obstacles"]} == {STALE}
     assert {obstacle["role"] for obstacle in live["obstacles"]} == {"stale registration"}
 
+    check_directory_copy_agrees(real, live, capsys, copy=tmp_path / "copy")
+    check_rehearsal_has_the_registrations(real)
+    check_reading_leaves_no_trace(real, earlier_warnings)
+    check_kafkas_tool_is_blocked(real)
+
+    register(real, STALE, registered_features(target))
+    check_planned_command_succeeds(real, capsys)
+
+
+def check_directory_copy_agrees(real: RealController, live: dict[str, Any], capsys: Capture, *, copy: Path) -> None:
+    target = release_of(real.version)
+
     def copy_has_same_verdict() -> bool:
-        copy = tmp_path / "copy"
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(real.data_folder, copy)
         _, report = explain(capsys, target, "--from", copy)
         return strip_roles(report) == strip_roles(live)
 
     wait_until(copy_has_same_verdict, "the registration is on the disk")
+
+
+def check_rehearsal_has_the_registrations(real: RealController) -> None:
     with running(from_controller=real.bootstrap) as rehearsal:
         assert rehearsal.cluster_id == real.cluster_id
         assert rehearsal.registrations.keys() == {real.node_id, STALE}
 
-    # Reading leaves no trace in the quorum or in the node's log.
+
+def check_reading_leaves_no_trace(real: RealController, earlier_warnings: list[str]) -> None:
     wait_until(lambda: read_cluster(real.bootstrap).loaded.snapshot is not None, "it has a snapshot")
     quorum = read_cluster(real.bootstrap).quorum
     assert quorum is not None
     assert quorum.observers == ()
-    assert real.complaints() == before
+    assert real.complaints() == earlier_warnings
 
-    rejected = kafka_tools(any_release).features(*connection, "upgrade", "--release-version", target)
+
+def check_kafkas_tool_is_blocked(real: RealController) -> None:
+    target = release_of(real.version)
+    rejected = real.tools.features("--bootstrap-controller", real.bootstrap, "upgrade", "--release-version", target)
     assert rejected.returncode == 1
     assert str(STALE) in rejected.stdout
 
-    # Once nothing blocks, the planned command succeeds.
-    register(real, STALE, registered_features(target))
-    code, plan = explain(capsys, target, *connection, "--plan")
+
+def check_planned_command_succeeds(real: RealController, capsys: Capture) -> None:
+    code, plan = explain(capsys, release_of(real.version), "--bootstrap-controller", real.bootstrap, "--plan")
     assert code == 0
     (step,) = plan["plan"]
     _, *arguments = shlex.split(step["command"])
-    assert kafka_tools(any_release).features(*arguments).returncode == 0
+    assert real.tools.features(*arguments).returncode == 0
 
 
 def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller: MakeController, capsys: Capture) -> None:

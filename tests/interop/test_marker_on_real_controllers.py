@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +19,7 @@ from kafkaproto.records.entries import metadata_batch, read_entries
 from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
 from mockcontroller import running
+from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.storage.client import Client
 
@@ -79,102 +79,108 @@ def assert_ranges_preserved(snapshot: Registrations, marked_records: Registratio
         assert collect_ranges(snapshot[controller_id]) == collect_ranges(record), controller_id
 
 
-@pytest.fixture
-def make_stopped(kafka_tools: GetKafkaTools, tmp_path: Path) -> Iterator[Callable[[str], RealController]]:
-    """A controller that is formatted and not started, writes snapshots often, and is stopped at the end."""
-    with ExitStack() as nodes:
-
-        def make(version: str) -> RealController:
-            kafka_tools(version)
-            frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "200"}
-            controller = RealController(version, folder=tmp_path / "node", properties=frequent_snapshots)
-            controller.format()
-            nodes.callback(controller.stop)
-            return controller
-
-        yield make
+def list_snapshots(controller: RealController) -> list[Path]:
+    return list(snapshots(controller.data_folder / METADATA_PARTITION))
 
 
-@pytest.mark.parametrize("version", ["4.0.2", "4.2.1", NEWEST])
-def test_unpatched_controller_preserves_marked_registrations(
-    make_stopped: Callable[[str], RealController], kafka_tools: GetKafkaTools, version: str
-) -> None:
-    """It drops an unknown tagged field at the next snapshot, which is why the marker is a feature instead."""
-    tools = kafka_tools(NEWEST)
-    controller = make_stopped(version)
+def upgrade(tools: KafkaTools, controller: RealController, level: str) -> Completed:
+    return tools.features("--bootstrap-controller", controller.bootstrap, "upgrade", "--feature", level)
+
+
+def write_initial_log(controller: RealController) -> Registrations:
+    """Write two marked registrations and the tagged one, and return the marked ones."""
     directory = controller.data_folder
-    shutil.rmtree(directory)
-
-    def upgrade(level: str) -> tuple[bool, str]:
-        result = tools.features("--bootstrap-controller", controller.bootstrap, "upgrade", "--feature", level)
-        return result.returncode == 0, result.stdout
-
-    format_options: dict[str, Any] = {
-        "listen": controller.bootstrap,
-        "cluster_id": CLUSTER_ID,
-        "metadata_version": "3.9",
-    }
+    format_options = {"listen": controller.bootstrap, "cluster_id": CLUSTER_ID, "metadata_version": "3.9"}
     marked_records = {
         MARKED_BY_4_0: mark(directory, MARKED_BY_4_0, OLD_RANGES, release="4.0", **format_options),
         MARKED_BY_4_2: mark(directory, MARKED_BY_4_2, OLD_RANGES, release="4.2"),
     }
-    assert all((DECOMMISSION_MARKER, 1, 1) in collect_ranges(record) for record in marked_records.values())
     append_tagged_registration(directory)
-    batches = read_log(directory / METADATA_PARTITION)
+    return marked_records
+
+
+def check_log_has_markers_and_tag(controller: RealController, marked_records: Registrations) -> None:
+    assert all((DECOMMISSION_MARKER, 1, 1) in collect_ranges(record) for record in marked_records.values())
+    batches = read_log(controller.data_folder / METADATA_PARTITION)
     messages = [entry.message for batch in batches for entry in read_entries(batch)]
-    (tagged,) = [
-        record for record in messages if isinstance(record, RegisterControllerRecord) and record.controller_id == TAGGED
-    ]
+    registrations = [record for record in messages if isinstance(record, RegisterControllerRecord)]
+    (tagged,) = [record for record in registrations if record.controller_id == TAGGED]
     assert tagged.unknown_tagged_fields == (UnknownTag(tag=9, data=b"x"),)
 
-    # The real controller's snapshot keeps the markers and drops the tag.
-    controller.restart()
-    assert controller.registered().keys() == {3000, *marked_records, TAGGED}
-    wait_until(lambda: len(snapshots(directory / METADATA_PARTITION)) > 0, "the real controller has written a snapshot")
-    snapshot_records = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
+
+def check_snapshot_keeps_markers_but_drops_tag(
+    controller: RealController, marked_records: Registrations, *, earlier_snapshots: int
+) -> None:
+    assert controller.registered().keys() == {controller.node_id, *marked_records, TAGGED}
+    wait_until(lambda: len(list_snapshots(controller)) > earlier_snapshots, "the controller has written a snapshot")
+    snapshot_records = read_registrations(list_snapshots(controller)[-1])
     assert_ranges_preserved(snapshot_records, marked_records)
     assert collect_ranges(snapshot_records[TAGGED]) == {(name, *ranges) for name, ranges in RANGES_4_4.items()}
     assert snapshot_records[TAGGED].unknown_tagged_fields == ()
 
-    # A widened registration blocks only the features that its writer did not know, and 4.4 can delete it.
-    passes, output = upgrade("metadata.version=25")
-    assert passes, output
-    if version != "4.0.2":
-        passes, output = upgrade("share.version=1")
-        assert passes is False
-        assert str(MARKED_BY_4_0) in output
-        assert str(MARKED_BY_4_2) not in output
-    if version == NEWEST:
-        passes, output = upgrade("metadata.version=33")
-        assert passes, output
-        connection = ("--bootstrap-controller", controller.bootstrap)
-        for controller_id in (MARKED_BY_4_0, MARKED_BY_4_2):
-            assert tools.cluster("unregister-controller", *connection, "--id", str(controller_id)).returncode == 0
-            marked_records.pop(controller_id)
-        passes, output = upgrade("share.version=1")
-        assert passes, output
-    controller.stop()
 
-    # The mock marks another controller with encoding A, and writes a snapshot.
-    release = version.rpartition(".")[0]
-    marked_records[MARKED_NARROW] = mark(
-        directory, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False
-    )
-    assert collect_ranges(marked_records[MARKED_NARROW]) == {("metadata.version", 7, 20), (DECOMMISSION_MARKER, 1, 1)}
+def check_upgrade_succeeds(tools: KafkaTools, controller: RealController, level: str) -> None:
+    result = upgrade(tools, controller, level)
+    assert result.returncode == 0, result.stdout
+
+
+def check_feature_unknown_to_the_writer_is_blocked(tools: KafkaTools, controller: RealController) -> None:
+    result = upgrade(tools, controller, "share.version=1")
+    assert result.returncode != 0
+    assert str(MARKED_BY_4_0) in result.stdout
+    assert str(MARKED_BY_4_2) not in result.stdout
+
+
+def check_unregistering_unblocks_the_feature(tools: KafkaTools, controller: RealController) -> None:
+    check_upgrade_succeeds(tools, controller, "metadata.version=33")
+    connection = ("--bootstrap-controller", controller.bootstrap)
+    for controller_id in (MARKED_BY_4_0, MARKED_BY_4_2):
+        assert tools.cluster("unregister-controller", *connection, "--id", str(controller_id)).returncode == 0
+    check_upgrade_succeeds(tools, controller, "share.version=1")
+
+
+def check_mock_snapshot_has_no_tag(directory: Path, release: str) -> None:
     with running(data_dir=directory, release=release) as mock:
         path = mock.snapshot()
     assert path is not None
     assert read_registrations(path)[TAGGED].unknown_tagged_fields == ()
 
-    # Without widened ranges, the registration still blocks an unpatched controller.
+
+def check_narrow_registration_still_blocks(tools: KafkaTools, controller: RealController) -> None:
+    result = upgrade(tools, controller, "group.version=1")
+    assert result.returncode != 0
+    assert str(MARKED_NARROW) in result.stdout
+
+
+@pytest.mark.parametrize("version", ["4.0.2", "4.2.1", NEWEST])
+def test_unpatched_controller_preserves_marked_registrations(
+    make_unstarted_controller: Callable[..., RealController], kafka_tools: GetKafkaTools, version: str
+) -> None:
+    """Kafka drops an unknown tagged field at the next snapshot, which is why the marker is a feature instead."""
+    tools = kafka_tools(NEWEST)
+    frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "200"}
+    controller = make_unstarted_controller(version, properties=frequent_snapshots)
+    shutil.rmtree(controller.data_folder)
+    marked_records = write_initial_log(controller)
+    check_log_has_markers_and_tag(controller, marked_records)
+
     controller.restart()
-    assert controller.registered().keys() == {3000, *marked_records, TAGGED}
-    passes, output = upgrade("group.version=1")
-    assert not passes
-    assert str(MARKED_NARROW) in output
-    snapshot_count = len(snapshots(directory / METADATA_PARTITION))
-    wait_until(
-        lambda: len(snapshots(directory / METADATA_PARTITION)) > snapshot_count, "it has written another snapshot"
-    )
-    snapshot_records = read_registrations(snapshots(directory / METADATA_PARTITION)[-1])
-    assert_ranges_preserved(snapshot_records, marked_records)
+    check_snapshot_keeps_markers_but_drops_tag(controller, marked_records, earlier_snapshots=0)
+    check_upgrade_succeeds(tools, controller, "metadata.version=25")
+    if version != "4.0.2":  # 4.0 has no share.version.
+        check_feature_unknown_to_the_writer_is_blocked(tools, controller)
+    if version == NEWEST:  # Earlier releases cannot unregister a controller.
+        check_unregistering_unblocks_the_feature(tools, controller)
+        marked_records = {}
+    controller.stop()
+
+    release = version.rpartition(".")[0]
+    narrow = mark(controller.data_folder, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False)
+    assert collect_ranges(narrow) == {("metadata.version", 7, 20), (DECOMMISSION_MARKER, 1, 1)}
+    marked_records = {**marked_records, MARKED_NARROW: narrow}
+    check_mock_snapshot_has_no_tag(controller.data_folder, release)
+
+    controller.restart()
+    check_narrow_registration_still_blocks(tools, controller)
+    snapshot_count = len(list_snapshots(controller))
+    check_snapshot_keeps_markers_but_drops_tag(controller, marked_records, earlier_snapshots=snapshot_count)

@@ -40,21 +40,22 @@ def list_broker_states(controller: RealController, broker_id: int) -> list[str]:
     return states
 
 
-@pytest.mark.parametrize("fenced", [True, False])
+@pytest.mark.parametrize(
+    ("extra_options", "states"),
+    [(["--stay-fenced"], ["registered"]), ([], ["registered", "unfenced"])],
+    ids=["fenced", "unfenced"],
+)
 def test_broker_registers_and_shuts_down_at_a_real_controller(
-    real_controller: RealController, controller_id: int, fenced: bool
+    real_controller: RealController, controller_id: int, extra_options: list[str], states: list[str]
 ) -> None:
     """A real controller trusts the metadata offset that a broker reports, so it unfences the mock."""
-    options = ["-C", real_controller.bootstrap, "--id", str(controller_id)]
-    if fenced:
-        options.append("--stay-fenced")
-    states = ["registered"] if fenced else ["registered", "unfenced"]
+    options = ["-C", real_controller.bootstrap, "--id", str(controller_id), *extra_options]
     with running_broker_process(*options) as process:
         ready = process.ready()
         assert ready.pop("broker_epoch") > 0
         assert ready == {
             "event": "ready",
-            "state": "registered" if fenced else "unfenced",
+            "state": states[-1],
             "broker_id": controller_id,
             "cluster_id": CLUSTER_ID,
             "registration_version": 4,
@@ -129,7 +130,7 @@ def list_cordoned_dirs(controller: RealController, broker_id: int, directory: Pa
 def test_cordoned_directories_match_a_real_broker(
     real_controller: RealController, controller_id: int, tmp_path: Path, text: str, expected: list[str]
 ) -> None:
-    """KIP-1066."""
+    """``text`` is the value of cordoned.log.dirs (KIP-1066), where DIR stands for the broker's directory."""
     real_dir = tmp_path / "theirs"
     mock_dir = tmp_path / "ours"
     real = RealBroker(
@@ -223,12 +224,8 @@ def test_inconsistent_cluster_id_exits_with_one_error_line(real_controller: Real
         assert process.log().count("\n") == 1
 
 
-@pytest.mark.parametrize("static_configs", [False, True])
-def test_real_controller_loads_the_mocks_log_only_without_static_configs(
-    make_unstarted_controller: Callable[..., RealController], static_configs: bool
-) -> None:
-    """C2: static configs need RegisterBrokerRecord v5, which stops a 4.4.0 controller and which its dump tool omits."""
-    controller = make_unstarted_controller(formatted=False)
+def register_through_mock(controller: RealController, *, static_configs: bool) -> int:
+    """Register a broker at a mock that uses the stopped controller's directory, and return the request's version."""
     options: MockOptions = {
         "data_dir": controller.data_folder,
         "listen": controller.bootstrap,
@@ -236,15 +233,28 @@ def test_real_controller_loads_the_mocks_log_only_without_static_configs(
         "static_configs": static_configs,
     }
     with running(**options) as mock, running_broker_process("-C", mock.bootstrap, "--id", "1") as process:
-        assert process.ready()["registration_version"] == (6 if static_configs else 4)
-    record_types = dump_record_types(controller)
+        return process.ready()["registration_version"]
+
+
+def test_real_controller_loads_a_registration_without_static_configs(
+    make_unstarted_controller: Callable[..., RealController],
+) -> None:
+    controller = make_unstarted_controller(formatted=False)
+    assert register_through_mock(controller, static_configs=False) == 4
+    assert "REGISTER_BROKER_RECORD" in dump_record_types(controller)
     controller.launch()
-    if static_configs:
-        assert "REGISTER_BROKER_RECORD" not in record_types
-        with pytest.raises(NodeFailedError, match="version 5"):
-            controller.wait_until_ready()
-    else:
-        assert "REGISTER_BROKER_RECORD" in record_types
+    controller.wait_until_ready()
+
+
+def test_real_controller_fails_on_a_registration_with_static_configs(
+    make_unstarted_controller: Callable[..., RealController],
+) -> None:
+    """C2: static configs need RegisterBrokerRecord v5, which stops a 4.4.0 controller and which its dump tool omits."""
+    controller = make_unstarted_controller(formatted=False)
+    assert register_through_mock(controller, static_configs=True) == 6
+    assert "REGISTER_BROKER_RECORD" not in dump_record_types(controller)
+    controller.launch()
+    with pytest.raises(NodeFailedError, match="version 5"):
         controller.wait_until_ready()
 
 

@@ -43,14 +43,19 @@ class Tool:
         return sorted(int(line.split()[0]) for line in result.stdout.splitlines()[1:] if line.strip())
 
 
-def test_vanilla_4_4_unregisters_a_stale_controller_and_rejects_other_ids(
+def test_cluster_id_prints_the_mocks_id(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
+    mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
+    tool = Tool(kafka_tools("4.4.0"), mock)
+    assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
+
+
+def test_vanilla_4_4_unregisters_only_a_registered_inactive_controller(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """U1, U2, U5."""
     mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
     tool = Tool(kafka_tools("4.4.0"), mock)
 
-    assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
 
     result = tool.unregister(STALE_ID)
@@ -107,34 +112,54 @@ def test_patched_release_marks_the_registration_once(
     before = mock.records
     assert tool.unregister(STALE_ID).returncode == 0
     assert mock.records == before
+
+
+@pytest.mark.parametrize("release", ["4.0", "4.1", "4.2", "4.3"])
+def test_patched_release_rejects_active_and_unknown_ids(
+    release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+) -> None:
+    mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
+    tool = Tool(kafka_tools("4.4.0"), mock)
+    before = mock.records
     assert INVALID_REQUEST in tool.unregister(ACTIVE_ID).stderr
     assert NOT_REGISTERED in tool.unregister(UNKNOWN_ID).stderr
     assert mock.records == before
 
 
-def test_guards_reject_static_and_dynamic_voters(
-    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    """D9, D10: the static list also counts at kraft.version 1."""
-    tools = kafka_tools("4.4.0")
-    options = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
+PATCHED_4_2 = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
 
-    def get_rejection(mock: MockController) -> str:
-        result = Tool(tools, mock).unregister(STALE_ID)
-        assert result.returncode == 1
-        assert INVALID_REQUEST in result.stderr
-        assert MARKER not in str(mock.registrations[STALE_ID])
-        return result.stderr
 
-    static_list = get_rejection(make_mock_controller(**options, static_voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
-    assert "controller.quorum.voters" in static_list
-    static_quorum = get_rejection(make_mock_controller(**options, quorum="static", voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
-    assert "controller.quorum.voters" in static_quorum
-    live_voter = get_rejection(make_mock_controller(**options, voters=[ACTIVE_ID, STALE_ID]))  # type: ignore[arg-type]
-    assert "remove-controller" in live_voter
-    assert "controller.quorum.voters" not in live_voter
-    non_voter = make_mock_controller(**options)  # type: ignore[arg-type]
-    assert Tool(tools, non_voter).unregister(STALE_ID).returncode == 0
+def assert_guard_rejected(result: Completed, mock: MockController) -> None:
+    assert result.returncode == 1
+    assert INVALID_REQUEST in result.stderr
+    assert MARKER not in str(mock.registrations[STALE_ID])
+
+
+@pytest.mark.parametrize(
+    "quorum_options",
+    [
+        pytest.param({"static_voters": [ACTIVE_ID, STALE_ID]}, id="static list at kraft.version 1"),
+        pytest.param({"quorum": "static", "voters": [ACTIVE_ID, STALE_ID]}, id="static quorum"),
+    ],
+)
+def test_d9_guard_rejects_a_static_voter(make_mock_controller, kafka_tools, quorum_options):
+    mock = make_mock_controller(**PATCHED_4_2, **quorum_options)
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    assert_guard_rejected(result, mock)
+    assert "controller.quorum.voters" in result.stderr
+
+
+def test_d10_guard_rejects_a_dynamic_voter(make_mock_controller, kafka_tools):
+    mock = make_mock_controller(**PATCHED_4_2, voters=[ACTIVE_ID, STALE_ID])
+    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    assert_guard_rejected(result, mock)
+    assert "remove-controller" in result.stderr
+    assert "controller.quorum.voters" not in result.stderr
+
+
+def test_guards_accept_a_non_voter(make_mock_controller, kafka_tools):
+    mock = make_mock_controller(**PATCHED_4_2)
+    assert Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
 
 
 def test_patched_44_marks_below_33_and_deletes_at_33(

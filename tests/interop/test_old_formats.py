@@ -24,19 +24,24 @@ ESCAPED_CHARACTER = re.compile(r"\\(u....|.)|\x7f")
 """Matches a JSON escape sequence, or the DEL character."""
 
 
-def dump_with_both(tools, tmp_path, capsys, data, option):
-    """Return the lines that our tool and Kafka's print for a segment."""
-    segment = tmp_path / f"{0:020}.log"
-    segment.write_bytes(data)
-    assert dump_log.main([option, "--show-secrets", str(segment)]) == 0
-    kafka_result = tools.dump_log(option, "--files", str(segment))
-    return capsys.readouterr().out.splitlines(), kafka_result.stdout.splitlines()
+@pytest.fixture
+def dump_with_both(kafka_tools, tmp_path, capsys):
+    """A function that returns the lines that our tool and Kafka's print for a segment."""
+
+    def dump(data, option):
+        segment = tmp_path / f"{0:020}.log"
+        segment.write_bytes(data)
+        assert dump_log.main([option, "--show-secrets", str(segment)]) == 0
+        kafka_result = kafka_tools("4.4.0").dump_log(option, "--files", str(segment))
+        return capsys.readouterr().out.splitlines(), kafka_result.stdout.splitlines()
+
+    return dump
 
 
-def test_dump_of_legacy_messages_matches_kafka(kafka_tools, tmp_path, capsys):
+def test_dump_of_legacy_messages_matches_kafka(kafka_tools, dump_with_both):
     tools = kafka_tools("4.4.0")
     data = bytes.fromhex("".join(run_java(tools, "LegacyMessages.java", [])))
-    our_lines, kafka_lines = dump_with_both(tools, tmp_path, capsys, data, "--print-data-log")
+    our_lines, kafka_lines = dump_with_both(data, "--print-data-log")
     assert len(kafka_lines) > 100
     assert our_lines == kafka_lines
 
@@ -48,6 +53,7 @@ def draw_printable_message(rng, name, version):
     message = BUNDLED.from_json(name, version, json.loads(printable_json))
     for _, struct in walk_structs(message):
         if type(struct).__name__ == "MemberMetadata":
+            # Both tools decode these bytes as the consumer protocol, so they cannot be random.
             message.protocol_type = "consumer"
             struct.assignment = b""
             subscription = draw_printable_message(rng, "ConsumerProtocolSubscription", version=3)
@@ -55,9 +61,8 @@ def draw_printable_message(rng, name, version):
     return message
 
 
-@pytest.mark.parametrize(("option", "topic"), dump_log._TOPIC_DECODERS.items())
-def test_dump_of_every_coordinator_record_matches_kafka(kafka_tools, tmp_path, capsys, option, topic):
-    rng = random.Random(SEED)
+def draw_coordinator_records(rng, topic):
+    """Draw an unknown record and, for each record type of the topic, a tombstone and three values per version."""
     records = [Record(key=UNKNOWN_RECORD_KEY)]
     key_schemas = [schema for record_type in range(100) for schema in coordinator_keys(BUNDLED, topic, record_type)]
     for schema in key_schemas:
@@ -67,12 +72,19 @@ def test_dump_of_every_coordinator_record_matches_kafka(kafka_tools, tmp_path, c
         for version in [*BUNDLED.schema(name).valid_versions] * 3:
             value = draw_printable_message(rng, name, version)
             if name == "TransactionLogValue":
+                # Small consecutive numbers hit real statuses, which a random byte rarely does.
                 value.transaction_status = len(records)
             records.append(Record(encode_versioned(BUNDLED, value, version), key=key))
     for offset, record in enumerate(records):
         record.offset = offset
+    return records
 
-    our_lines, kafka_lines = dump_with_both(kafka_tools("4.4.0"), tmp_path, capsys, encode_batch(records), option)
+
+@pytest.mark.parametrize(("option", "topic"), dump_log._TOPIC_DECODERS.items())
+def test_dump_of_every_coordinator_record_matches_kafka(dump_with_both, option, topic):
+    records = draw_coordinator_records(random.Random(SEED), topic)
+
+    our_lines, kafka_lines = dump_with_both(encode_batch(records), option)
 
     assert len(kafka_lines) > len(records) > 3
     for our_line, kafka_line in zip(our_lines, kafka_lines, strict=True):

@@ -32,6 +32,8 @@ DEFINITIONS = {
     "4.3.1": (280, 272, 728),
     "4.4.0": (286, 278, 744),
 }
+UNSTABLE_FORMATS = {"4.0.2": {("ReadShareGroupStateSummaryResponse", 0)}}
+"""By release, the message versions whose wire format changed later."""
 
 
 @cache
@@ -46,7 +48,7 @@ def fetch_jars(release: str) -> Path:
 
 
 @pytest.mark.parametrize("release", DEFINITIONS)
-def test_every_definition_of_a_release_loads(release: str) -> None:
+def test_every_definition_of_a_release_loads_and_round_trips(release: str) -> None:
     schemas = SchemaSet.from_path(fetch_jars(release))
     definitions = [schemas.schema(name) for name in schemas.names]
     pairs = [(schema, version) for schema in definitions for version in schema.valid_versions]
@@ -93,7 +95,7 @@ def test_wire_formats_match_the_bundled_set(release: str) -> None:
                 continue
             if describe_wire_format(resolve(schema, version)) != describe_wire_format(resolve(counterpart, version)):
                 differences.add((schema.name, version))
-    assert differences == ({("ReadShareGroupStateSummaryResponse", 0)} if release == "4.0.2" else set())
+    assert differences == UNSTABLE_FORMATS.get(release, set())
 
 
 def test_the_jars_of_4_4_0_are_the_bundled_set(capsys: pytest.CaptureFixture[str]) -> None:
@@ -120,6 +122,10 @@ def test_diff_lists_the_additions_from_4_2_1_to_4_4_0(capsys: pytest.CaptureFixt
         "    validVersions: 0-3 → 0-4",
         "    + cordoned_log_dirs: compact nullable []uuid, tag 1, default null  (new version 4)",
     ]
+
+
+def test_json_diff_lists_the_added_api_keys(capsys: pytest.CaptureFixture[str]) -> None:
+    arguments = ["schemas", "diff", str(fetch_jars("4.2.1")), str(fetch_jars("4.4.0"))]
     assert main([*arguments, "--format", "json"]) == 1
     diff = json.loads(capsys.readouterr().out)
     added_keys = {schema["apiKey"] for schema in diff["added"] if schema["type"] == "request"}
@@ -130,6 +136,10 @@ def test_schemas_option_accepts_a_single_jar(capsys: pytest.CaptureFixture[str])
     jar = fetch_jars("4.0.2") / "kafka-clients-4.0.2.jar"
     assert main(["--schemas", str(jar), "decode", "ApiVersionsRequest", "4", "0261 0231 00", "--compact"]) == 0
     assert json.loads(capsys.readouterr().out) == {"clientSoftwareName": "a", "clientSoftwareVersion": "1"}
+
+
+def test_version_that_the_jar_lacks_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
+    jar = fetch_jars("4.0.2") / "kafka-clients-4.0.2.jar"
     error = run_failing(capsys, 2, "--schemas", str(jar), "decode", "ApiVersionsRequest", "5", "00")
     assert "has the versions 0-4, not 5" in error
 

@@ -43,9 +43,9 @@ def build_settings(mock, **settings):
 
 def create_topic(settings, name):
     admin = AdminClient(settings)
-    admin.create_topics([NewTopic(name, num_partitions=1, replication_factor=1)], request_timeout=TIMEOUT_S)[
-        name
-    ].result()
+    topic = NewTopic(name, num_partitions=1, replication_factor=1)
+    creations = admin.create_topics([topic], request_timeout=TIMEOUT_S)
+    creations[name].result()
 
 
 def produce(settings, topic, values):
@@ -165,21 +165,34 @@ def test_sasl_clients_keep_their_principal_and_permissions(make_mock_controller,
         super_users="User:alice",
     )
 
-    def build_sasl_settings(user, password, mechanism):
-        sasl = {"sasl.username": user, "sasl.password": password, "sasl.mechanism": mechanism}
-        return build_settings(mock, **{"security.protocol": "SASL_PLAINTEXT", **sasl})
+    check_each_mechanism_keeps_the_principal(mock)
+    check_user_without_permission_is_denied(mock)
+    check_invalid_password_is_rejected(mock)
 
+
+def build_sasl_settings(mock, *, user, password, mechanism="PLAIN"):
+    sasl = {"sasl.username": user, "sasl.password": password, "sasl.mechanism": mechanism}
+    return build_settings(mock, **{"security.protocol": "SASL_PLAINTEXT", **sasl})
+
+
+def check_each_mechanism_keeps_the_principal(mock):
     fault = mock.fault("Produce principal=User:alice delay=0.01 times=always")
     for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
-        assert produce(build_sasl_settings("alice", "wonderland", mechanism), "orders", [b"a"]) == [None]
+        settings = build_sasl_settings(mock, user="alice", password="wonderland", mechanism=mechanism)
+        assert produce(settings, "orders", [b"a"]) == [None]
     assert fault.hits == 3
+
+
+def check_user_without_permission_is_denied(mock):
     with pytest.raises(KafkaException) as caught:
-        create_topic(build_sasl_settings("bob", "builder", "PLAIN"), "denied")
+        create_topic(build_sasl_settings(mock, user="bob", password="builder"), "denied")
     assert caught.value.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
     assert [request.principal for request in list_requests(mock, "CreateTopics")] == ["User:bob"]
 
+
+def check_invalid_password_is_rejected(mock):
     errors = []
-    intruder = Producer({**build_sasl_settings("alice", "wrong", "PLAIN"), "error_cb": errors.append})
+    intruder = Producer({**build_sasl_settings(mock, user="alice", password="wrong"), "error_cb": errors.append})
     while not errors:
         intruder.poll(TIMEOUT_S)
     assert errors[0].code() == KafkaError._AUTHENTICATION
@@ -196,14 +209,24 @@ def test_each_broker_has_its_own_proxy_and_replicates_without_it(make_mock_clust
         topic="orders:2:2",
         override="min.insync.replicas=2",
     )
-    addresses = parse_addresses(cluster.bootstrap_server)
     admin = AdminClient(build_settings(cluster))
+    check_brokers_advertise_their_proxies(cluster, admin, first_port=port)
+    check_replication_bypasses_the_proxies(cluster, admin)
+
+
+def check_brokers_advertise_their_proxies(cluster, admin, *, first_port):
+    addresses = parse_addresses(cluster.bootstrap_server)
     metadata = admin.list_topics(timeout=TIMEOUT_S)
-    assert addresses[0].port == port
+    assert addresses[0].port == first_port
     assert [(metadata.brokers[node].host, metadata.brokers[node].port) for node in (1, 2)] == list(addresses)
 
+
+def check_replication_bypasses_the_proxies(cluster, admin):
+    """Writes that need both replicas succeed while the proxies drop every Fetch, even across a controller election."""
     resource = ConfigResource("topic", "orders")
-    assert admin.describe_configs([resource])[resource].result()["min.insync.replicas"].value == "2"
+    configs = admin.describe_configs([resource])[resource].result()
+    assert configs["min.insync.replicas"].value == "2"
+
     fetches = cluster.fault("Fetch drop=before times=always optional")
     second_broker = cluster.fault("Produce node=2 elect=3001")
     producer = Producer(build_settings(cluster, acks="all", **{"enable.idempotence": True}))

@@ -14,12 +14,14 @@ from kafkaproto.messages import VotersRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster
+from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMockController
 
 from .real_kafka import CLUSTER_ID, RealController, RealQuorum, random_uuid, wait_until
 
 THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
 TIMEOUT_S = 90.0
+UNREGISTER_HINT = re.compile(r"kafka-cluster(\.sh)? unregister-controller --id 3001")
 _VARYING = re.compile(r"(HighWatermark:|MaxFollowerLagTimeMs:) +-?\d+|\d+ ms ago|\d{13}")
 
 
@@ -83,7 +85,7 @@ def test_describe_through_a_follower_matches_kafkas_tool(
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_kafkas_tool_removes_and_adds_a_voter(
+def test_kafkas_tool_removes_and_adds_a_voter_only_once(
     version: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools, tmp_path: Path
 ) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES)
@@ -106,7 +108,14 @@ def test_kafkas_tool_removes_and_adds_a_voter(
     assert second_addition.returncode == 1
     assert "DuplicateVoterException" in second_addition.stderr
 
-    # The leader connects to a new voter before it adds it.
+
+@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+def test_adding_an_unreachable_voter_times_out(
+    version: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools, tmp_path: Path
+) -> None:
+    """The leader connects to a new voter before it adds it."""
+    tools = kafka_tools(version)
+    connection = ("--bootstrap-controller", make_mock_cluster(nodes=THREE_NODES).bootstrap)
     unreachable_config = _write_node_files(tmp_path, node_id=3009, address="127.0.0.1:1", directory_id=random_uuid())
     timed_out = tools.metadata_quorum(*connection, "--command-config", str(unreachable_config), "add-controller")
     assert timed_out.returncode == 1
@@ -150,28 +159,32 @@ def test_both_tools_remove_and_unregister_on_one_connection(
     assert kafka_output.splitlines()[1] == "Unregistered KRaft controller 3003"
 
 
-def test_failure_of_either_step_suggests_unregister_controller(
+def test_failed_removal_suggests_unregister_controller(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
-    """U4: a static quorum rejects the removal, and a cluster below 4.4-IV2 rejects the unregistration."""
+    """U4: a static quorum rejects the removal."""
     tools = kafka_tools("4.4.0")
-    hint = re.compile(r"kafka-cluster(\.sh)? unregister-controller --id 3001")
-
     static = make_mock_cluster(nodes=THREE_NODES, quorum="static")
-    old_cluster = make_mock_cluster(nodes=THREE_NODES, metadata_version=32)
     for run in (tools.metadata_quorum, run_our_tool):
         remove = ("remove-controller", "-i", "3001", "-d", random_uuid(), "--unregister")
         result = run("--bootstrap-controller", static.bootstrap, *remove)
         assert result.returncode == 1
         assert result.stdout == ""
-        assert hint.search(result.stderr)
+        assert UNREGISTER_HINT.search(result.stderr)
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in static.nodes[3000].received}
 
+
+def test_failed_unregistration_suggests_unregister_controller(
+    make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
+) -> None:
+    """U4: a cluster below 4.4-IV2 removes the voter, but rejects the unregistration."""
+    tools = kafka_tools("4.4.0")
+    old_cluster = make_mock_cluster(nodes=THREE_NODES, metadata_version=32)
     remove = ("remove-controller", "-i", "3001", "-d", _find_directory_id(old_cluster, voter_id=3001), "--unregister")
     result = tools.metadata_quorum("--bootstrap-controller", old_cluster.bootstrap, *remove)
     assert result.returncode == 1
     assert result.stdout.startswith("Removed KRaft controller 3001")
-    assert hint.search(result.stderr)
+    assert UNREGISTER_HINT.search(result.stderr)
     assert 3001 in old_cluster.registrations
 
 
@@ -195,24 +208,32 @@ def test_active_controller_removes_itself_but_stays_registered(
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_tools_find_the_active_controller_through_a_follower(
+def test_list_endpoints_works_through_a_follower(
     version: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
     tools = kafka_tools(version)
+    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
+    for follower, active in ((3001, 3000), (3000, 3002)):
+        cluster.elect(active)
+        result = tools.cluster("list-endpoints", "--bootstrap-controller", cluster.nodes[follower].bootstrap)
+        _heading, *rows = result.stdout.splitlines()
+        assert {row.split()[0] for row in rows if row.strip()} >= {"3000", "3001", "3002"}
+
+
+def test_unregister_finds_the_active_controller_through_a_follower(
+    make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
+) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
     for follower, active, controller_id in ((3001, 3000, 9990), (3000, 3002, 9991)):
         cluster.elect(active)
         cluster.clear()
         connection = ("--bootstrap-controller", cluster.nodes[follower].bootstrap)
-        listed = tools.cluster("list-endpoints", *connection)
-        assert {line.split()[0] for line in listed.stdout.splitlines()[1:] if line.strip()} >= {"3000", "3001", "3002"}
-        if version == "4.4.0":
-            result = tools.cluster("unregister-controller", *connection, "--id", str(controller_id))
-            assert result.returncode == 0
-            assert result.stdout.strip() == f"Controller {controller_id} is no longer registered."
-            assert ApiKey.UNREGISTER_CONTROLLER in {request.api_key for request in cluster.nodes[active].received}
-            assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in cluster.nodes[follower].received}
-            assert controller_id not in cluster.registrations
+        result = kafka_tools("4.4.0").cluster("unregister-controller", *connection, "--id", str(controller_id))
+        assert result.returncode == 0
+        assert result.stdout.strip() == f"Controller {controller_id} is no longer registered."
+        assert ApiKey.UNREGISTER_CONTROLLER in {request.api_key for request in cluster.nodes[active].received}
+        assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in cluster.nodes[follower].received}
+        assert controller_id not in cluster.registrations
 
 
 def test_unregister_support_in_a_mixed_quorum_depends_on_the_leader(
@@ -236,9 +257,12 @@ def test_unregister_support_in_a_mixed_quorum_depends_on_the_leader(
     assert "__decommissioned_controller" in str(cluster.registrations[9990])
 
 
-@pytest.mark.parametrize(("encoding", "passes"), [("A", False), ("A+G", True)])
+@pytest.mark.parametrize(
+    ("encoding", "exit_code", "output"),
+    [pytest.param("A", 1, "9990", id="marker alone"), pytest.param("A+G", 0, "can be upgraded", id="widened ranges")],
+)
 def test_marked_registration_blocks_an_unpatched_leader_unless_permissive(
-    encoding: str, passes: bool, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
+    encoding: str, exit_code: int, output: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
     """D2, D16."""
     tools = kafka_tools("4.2.1")
@@ -253,9 +277,8 @@ def test_marked_registration_blocks_an_unpatched_leader_unless_permissive(
     assert tools.features(*upgrade).returncode == 0, "the patched node leads"
     cluster.elect(3001)
     result = tools.features(*upgrade)
-    assert (result.returncode == 0) == passes
-    if not passes:
-        assert "9990" in result.stdout + result.stderr
+    assert result.returncode == exit_code
+    assert output in result.stdout + result.stderr
     assert ApiKey.UPDATE_FEATURES in {request.api_key for request in cluster.nodes[3001].received}
     cluster.elect(3000)
     assert tools.features(*upgrade).returncode == 0
@@ -269,44 +292,56 @@ def test_our_tool_adds_describes_and_removes_a_real_voter(
     with RealQuorum("4.4.0", (3000, 3001), "dynamic", folder=tmp_path / "quorum") as quorum:
         active = quorum.active()
         observer = make_real_controller("4.4.0", node_id=3002, join=active)
-        connection = ("--bootstrap-controller", quorum.bootstrap)
-        config = str(observer.folder / "server.properties")
-        directory_id = _read_directory_id(observer)
-        description = (
-            f"controller 3002 with directory id {directory_id} and endpoints: CONTROLLER://{observer.bootstrap}\n"
-        )
-        add = (*connection, "--command-config", config, "add-controller")
-        dry_run = run_our_tool(*add, "--dry-run")
-        assert dry_run.returncode == 0
-        assert dry_run.stdout == tools.metadata_quorum(*add, "--dry-run").stdout
-        added = run_our_tool(*add)
-        assert added.returncode == 0
-        assert added.stdout == f"Added {description}"
-        assert added.stderr == ""
-        assert "DUPLICATE_VOTER (126)" in run_our_tool(*add).stderr
-
-        for command in (("describe", "--status"), ("describe", "--replication")):
-            actual = run_our_tool(*connection, *command)
-            expected = tools.metadata_quorum(*connection, *command)
-            assert actual.returncode == 0, actual.stderr
-            # Offsets advance between the calls, since a real leader writes twice a second.
-            assert _mask_numbers(actual.stdout) == _mask_numbers(expected.stdout)
-
+        check_voter_is_added_once(tools, quorum, observer)
+        check_descriptions_match_kafkas_tool(tools, quorum)
         observer.stop()
-        remove = (*connection, "remove-controller", "-i", "3002", "-d", directory_id, "--unregister")
-        assert run_our_tool(*remove, "--dry-run").stdout == tools.metadata_quorum(*remove, "--dry-run").stdout
-        result = run_our_tool(*remove)
-        assert result.returncode == 0
-        assert result.stderr == ""
-        assert result.stdout == (
-            f"Removed KRaft controller 3002 with directory id {directory_id}\nUnregistered KRaft controller 3002\n"
-        )
-        wait_until(lambda: 3002 not in active.registered(), "3002 is not registered any more")
-        second_removal = run_our_tool(*remove)
-        assert second_removal.returncode == 1
-        assert second_removal.stdout == ""
-        assert "VOTER_NOT_FOUND (127)" in second_removal.stderr
-        assert "kafka-cluster unregister-controller --id 3002" in second_removal.stderr
+        check_voter_is_removed_and_unregistered_once(tools, quorum, observer)
+
+
+def check_voter_is_added_once(tools: KafkaTools, quorum: RealQuorum, observer: RealController) -> None:
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    config = str(observer.folder / "server.properties")
+    directory_id = _read_directory_id(observer)
+    description = f"controller 3002 with directory id {directory_id} and endpoints: CONTROLLER://{observer.bootstrap}\n"
+    add = (*connection, "--command-config", config, "add-controller")
+    dry_run = run_our_tool(*add, "--dry-run")
+    assert dry_run.returncode == 0
+    assert dry_run.stdout == tools.metadata_quorum(*add, "--dry-run").stdout
+    added = run_our_tool(*add)
+    assert added.returncode == 0
+    assert added.stdout == f"Added {description}"
+    assert added.stderr == ""
+    assert "DUPLICATE_VOTER (126)" in run_our_tool(*add).stderr
+
+
+def check_descriptions_match_kafkas_tool(tools: KafkaTools, quorum: RealQuorum) -> None:
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    for command in (("describe", "--status"), ("describe", "--replication")):
+        actual = run_our_tool(*connection, *command)
+        expected = tools.metadata_quorum(*connection, *command)
+        assert actual.returncode == 0, actual.stderr
+        # Offsets advance between the calls, since a real leader writes twice a second.
+        assert _mask_numbers(actual.stdout) == _mask_numbers(expected.stdout)
+
+
+def check_voter_is_removed_and_unregistered_once(tools: KafkaTools, quorum: RealQuorum, voter: RealController) -> None:
+    active = quorum.active()
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    directory_id = _read_directory_id(voter)
+    remove = (*connection, "remove-controller", "-i", "3002", "-d", directory_id, "--unregister")
+    assert run_our_tool(*remove, "--dry-run").stdout == tools.metadata_quorum(*remove, "--dry-run").stdout
+    result = run_our_tool(*remove)
+    assert result.returncode == 0
+    assert result.stderr == ""
+    assert result.stdout == (
+        f"Removed KRaft controller 3002 with directory id {directory_id}\nUnregistered KRaft controller 3002\n"
+    )
+    wait_until(lambda: 3002 not in active.registered(), "3002 is not registered any more")
+    second_removal = run_our_tool(*remove)
+    assert second_removal.returncode == 1
+    assert second_removal.stdout == ""
+    assert "VOTER_NOT_FOUND (127)" in second_removal.stderr
+    assert "kafka-cluster unregister-controller --id 3002" in second_removal.stderr
 
 
 def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: RealQuorum) -> None:

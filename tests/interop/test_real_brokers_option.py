@@ -38,7 +38,7 @@ def test_documented_examples_work(tmp_path, kafka_tools, page):
         Reader(tmp_path, session).read((ROOT / "docs" / page).read_text("utf-8"))
 
 
-def test_real_brokers_share_the_mocks_users_and_acls(make_mock_cluster, kafka_tools):
+def test_secured_cluster_works_with_real_brokers(make_mock_cluster, kafka_tools):
     kafka_tools("4.4.0")
     password = 'wönder "land\\'
     cluster = make_mock_cluster(
@@ -59,26 +59,42 @@ def test_real_brokers_share_the_mocks_users_and_acls(make_mock_cluster, kafka_to
         "ssl.ca.location": cluster.ca_file,
     }
     admin = AdminClient(alice)
+    bob = {**alice, "sasl.mechanism": "PLAIN", "sasl.username": "bob@example.org", "sasl.password": password}
+
+    check_brokers_get_the_lowest_free_ids(cluster, admin)
+    cluster.elect(2)
+    check_mock_listener_refers_clients_to_real_brokers(cluster, alice)
+    check_internal_topics_use_both_brokers(admin)
+    check_user_without_acls_is_denied(AdminClient(bob))
+    check_reset_and_fork_are_rejected(cluster)
+
+
+def check_brokers_get_the_lowest_free_ids(cluster, admin):
     brokers = admin.list_topics(timeout=TIMEOUT_S).brokers
-    # Brokers get the lowest ids that no controller has.
     assert sorted(brokers) == [3, 5]
     assert {f"{broker.host}:{broker.port}" for broker in brokers.values()} == set(cluster.bootstrap_server.split(","))
 
-    cluster.elect(2)
-    # The mock's own broker listener refers clients to the real brokers.
-    produce_and_consume({**alice, "bootstrap.servers": str(cluster.cluster.addresses("broker")[1])})
+
+def check_mock_listener_refers_clients_to_real_brokers(cluster, settings):
+    addresses_by_node = cluster.cluster.addresses("broker")
+    produce_and_consume({**settings, "bootstrap.servers": str(addresses_by_node[1])})
+
+
+def check_internal_topics_use_both_brokers(admin):
     topics = admin.list_topics(timeout=TIMEOUT_S).topics
     for name in ("__consumer_offsets", "__transaction_state"):
         assert sorted(topics[name].partitions[0].isrs) == [3, 5]
 
-    bob = AdminClient(
-        {**alice, "sasl.mechanism": "PLAIN", "sasl.username": "bob@example.org", "sasl.password": password}
-    )
-    assert bob.list_topics(timeout=TIMEOUT_S).topics == {}
+
+def check_user_without_acls_is_denied(admin):
+    assert admin.list_topics(timeout=TIMEOUT_S).topics == {}
+    creations = admin.create_topics([NewTopic("denied", num_partitions=1, replication_factor=1)])
     with pytest.raises(KafkaException) as caught:
-        bob.create_topics([NewTopic("denied", num_partitions=1, replication_factor=1)])["denied"].result()
+        creations["denied"].result()
     assert caught.value.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
 
+
+def check_reset_and_fork_are_rejected(cluster):
     for operation in (cluster.reset, cluster.fork):
         with pytest.raises(ValueError, match="with real brokers cannot be"):
             operation()
@@ -115,7 +131,8 @@ SECURITY = {
 async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
     kafka_tools("4.4.0")
     async with arunning(real_brokers=1, broker_listen="127.0.0.1:0", **SECURITY[security]) as mock:
-        config = ClientConfig.from_properties(read_properties(mock.client_properties) if SECURITY[security] else {})
+        properties = {} if security == "plaintext" else read_properties(mock.client_properties)
+        config = ClientConfig.from_properties(properties)
         (address,) = mock.cluster.addresses("broker").values()
         connection = await open_connection(
             open_stream, address, config, lambda stream: Connection(stream, address, config)

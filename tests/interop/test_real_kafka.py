@@ -117,8 +117,12 @@ def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuor
 
 
 @pytest.mark.parametrize(
-    ("version", "quorum", "metadata_version", "kraft_version"),
-    [("4.4.0", "dynamic", "4.3", 1), ("4.2.1", "static", "3.9-IV0", 0), ("4.0.2", "dynamic", None, 1)],
+    ("version", "quorum", "metadata_version", "expected_level", "kraft_version"),
+    [
+        pytest.param("4.4.0", "dynamic", "4.3", "4.3-IV0", 1, id="release name"),
+        pytest.param("4.2.1", "static", "3.9-IV0", "3.9-IV0", 0, id="exact level"),
+        pytest.param("4.0.2", "dynamic", None, "4.0-IV3", 1, id="latest by default"),
+    ],
 )
 def test_controller_starts_with_the_requested_quorum_and_metadata_version(
     make_real_controller: Callable[..., RealController],
@@ -126,18 +130,18 @@ def test_controller_starts_with_the_requested_quorum_and_metadata_version(
     version: str,
     quorum: str,
     metadata_version: str | None,
+    expected_level: str,
     kraft_version: int,
 ) -> None:
     controller = make_real_controller(version, quorum=quorum, metadata_version=metadata_version)
     result = kafka_tools(version).features("--bootstrap-controller", controller.bootstrap, "describe")
     assert result.returncode == 0, result
     finalized = dict(re.findall(r"^Feature: (\S+).*FinalizedVersionLevel: (\S+)", result.stdout, re.MULTILINE))
-    expected_level = {"4.4.0": "4.3-IV0", "4.2.1": "3.9-IV0", "4.0.2": "4.0-IV3"}[version]
     assert finalized["metadata.version"] == expected_level
     assert finalized.get("kraft.version", "0") == str(kraft_version)
 
 
-def test_an_observer_joins_and_a_node_comes_back_after_a_crash(
+def test_crashed_observer_stays_registered_and_rejoins(
     make_real_controller: Callable[..., RealController],
 ) -> None:
     first = make_real_controller("4.4.0", node_id=3000)
@@ -184,7 +188,9 @@ def test_stopped_nodes_are_gone(make_real_controller: Callable[..., RealControll
         socket.create_connection((controller.host, controller.port), timeout=5)
 
 
-def test_voter_has_a_directory_id_and_a_loopback_address() -> None:
-    directory_id = random_uuid()
-    assert len(directory_id) == 22
-    assert Voter(node_id=3000, port=19093, directory_id=directory_id).address == "127.0.0.1:19093"
+def test_random_uuid_has_the_length_of_a_kafka_uuid() -> None:
+    assert len(random_uuid()) == 22
+
+
+def test_voter_has_a_loopback_address() -> None:
+    assert Voter(node_id=3000, port=19093, directory_id=random_uuid()).address == "127.0.0.1:19093"

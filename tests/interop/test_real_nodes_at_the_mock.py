@@ -79,6 +79,36 @@ def wait_for_leader(mock: MockController, leader_id: int) -> None:
     wait_until(lambda: describe_cluster(mock.host, mock.port).active_id == leader_id, f"the mock names {leader_id}")
 
 
+def remove_from_voters(mock: MockController) -> None:
+    voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK_ID)
+    request = RemoveRaftVoterRequest(cluster_id=None, voter_id=MOCK_ID, voter_directory_id=voter.voter_directory_id)
+    with open_client(mock.host, mock.port) as client:
+        assert client.ask(request, version=0)["errorCode"] == ErrorCode.NONE
+
+
+def check_broker_listener_forwards(mock: MockController) -> None:
+    """L1: a write at the mock's broker listener reaches the new leader."""
+    topic = CreatableTopic(name="t", num_partitions=1, replication_factor=1)
+    host, _, port = mock.bootstrap_server.rpartition(":")
+    with open_client(host, int(port)) as client:
+        response = client.ask(CreateTopicsRequest(topics=[topic]), version=7)
+    assert [result["errorCode"] for result in response["topics"]] == [ErrorCode.NONE]
+
+
+def check_restarted_mock_never_leads(data_dir: Path, leader: RealNode) -> None:
+    for _ in range(3):
+        with running(data_dir=data_dir) as restarted:
+            wait_for_leader(restarted, REAL_ID)
+            assert not leads_quorum(restarted.host, restarted.port)
+            assert leads_quorum(leader.host, leader.port)
+
+
+def check_copy_leads_a_separate_quorum(data_dir: Path, leader: RealNode) -> None:
+    with running(from_=data_dir, node_id=REAL_ID) as rehearsal:
+        assert leads_quorum(rehearsal.host, rehearsal.port)
+    assert leads_quorum(leader.host, leader.port)
+
+
 def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     kafka_tools("4.4.0")
     auto_join = {"controller.quorum.auto.join.enable": "true"}
@@ -90,34 +120,16 @@ def test_n3_a_real_controller_takes_over(kafka_tools: GetKafkaTools, tmp_path: P
             wait_until(lambda: len(get_voters_record(mock).voters) == 2, "the real controller is a voter")
             broker = nodes.enter_context(JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), BROKER_ID))
 
-            # The mock leaves the voter set, and the broker follows the new leader.
-            mock_voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK_ID)
-            request = RemoveRaftVoterRequest(
-                cluster_id=None, voter_id=MOCK_ID, voter_directory_id=mock_voter.voter_directory_id
-            )
-            with open_client(mock.host, mock.port) as client:
-                assert client.ask(request, version=0)["errorCode"] == ErrorCode.NONE
+            remove_from_voters(mock)
             wait_until(lambda: leads_quorum(real.host, real.port), "the real controller leads")
             wait_until(lambda: BROKER_ID in list_observer_ids(real), "the broker follows it")
             wait_for_leader(mock, REAL_ID)
+            check_broker_listener_forwards(mock)
 
-            # The mock's broker listener forwards to the new leader (L1).
-            topic = CreatableTopic(name="t", num_partitions=1, replication_factor=1)
-            host, _, port = mock.bootstrap_server.rpartition(":")
-            with open_client(host, int(port)) as client:
-                created = client.ask(CreateTopicsRequest(topics=[topic]), version=7)
-            assert [result["errorCode"] for result in created["topics"]] == [ErrorCode.NONE]
-
-        # A restarted mock does not become a second leader, but a mock on a copy leads its own quorum.
-        for _ in range(3):
-            with running(data_dir=tmp_path) as restarted:
-                wait_for_leader(restarted, REAL_ID)
-                assert not leads_quorum(restarted.host, restarted.port)
-                assert leads_quorum(real.host, real.port)
-        with running(from_=tmp_path, node_id=REAL_ID) as rehearsal:
-            assert leads_quorum(rehearsal.host, rehearsal.port)
-        assert leads_quorum(real.host, real.port)
+        check_restarted_mock_never_leads(tmp_path, leader=real)
+        check_copy_leads_a_separate_quorum(tmp_path, leader=real)
         assert broker.complaints() == []
+        # Kafka logs every controller activation as a warning.
         assert [line for line in real.complaints() if "Performing controller activation" not in line] == []
 
 

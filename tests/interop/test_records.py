@@ -93,19 +93,35 @@ def test_dump_of_a_real_directory_matches_kafkas_tool(
     assert record_count > 15
 
 
-def test_the_files_of_a_real_controller_are_read(real_controller: RealController, tmp_path: Path) -> None:
+def test_real_meta_properties_identify_the_node(real_controller: RealController) -> None:
     meta = read_meta_properties(real_controller.data_folder / "meta.properties")
     assert meta.cluster_id == CLUSTER_ID
     assert meta.node_id == real_controller.node_id
+
+
+def test_real_partition_metadata_has_the_metadata_topic_id(real_controller: RealController) -> None:
+    directory = real_controller.data_folder / PARTITION_NAME
+    assert read_partition_metadata(directory / "partition.metadata") == METADATA_TOPIC_ID
+
+
+def test_real_quorum_state_names_the_leader_of_the_last_epoch(real_controller: RealController, tmp_path: Path) -> None:
     directory = copy_complete_log(real_controller, tmp_path)
     state, version = read_quorum_state(directory / "quorum-state")
     assert state.leader_id == real_controller.node_id
     assert version == 1
-    assert read_partition_metadata(directory / "partition.metadata") == METADATA_TOPIC_ID
     epochs = read_leader_epochs(directory / "leader-epoch-checkpoint")
     assert epochs[-1].epoch == state.leader_epoch
+
+
+def test_real_quorum_state_round_trips(real_controller: RealController, tmp_path: Path) -> None:
+    directory = copy_complete_log(real_controller, tmp_path)
+    state, version = read_quorum_state(directory / "quorum-state")
     write_quorum_state(tmp_path / "again", state, version)
     assert json.loads((tmp_path / "again").read_text()) == json.loads((directory / "quorum-state").read_text())
+
+
+def test_real_snapshot_is_read_from_header_to_footer(real_controller: RealController, tmp_path: Path) -> None:
+    directory = copy_complete_log(real_controller, tmp_path)
     with SnapshotReader(snapshots(directory)[0]) as snapshot:
         names = [entry.message.NAME for entry in snapshot if entry.message is not None]
     assert names[0] == "SnapshotHeaderRecord"
@@ -203,21 +219,14 @@ def test_real_dump_log_reads_a_segment_and_a_snapshot(kafka_tools: GetKafkaTools
         assert (MARKER_TEXT in output) == ('"controllerId":9990' in output)
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_real_controller_continues_our_log_and_snapshot(
-    make_real_controller: Callable[..., RealController], version: str
-) -> None:
-    """S2: it replays the marked registration, and appends after the last complete batch."""
-    controller = make_real_controller(version)
-    controller.stop()
+def rewrite_data_directory(controller: RealController, *, epoch: int, end_offset: int) -> None:
+    """Replace a stopped node's data with our state files and a snapshot of its feature levels and configs."""
     original_log = copy_complete_log(controller, controller.folder)
     entries = [entry for batch in read_log(original_log) for entry in read_entries(batch)]
 
-    # Replace the node's data with files from our writers.
     shutil.rmtree(controller.data_folder)
     partition = controller.data_folder / PARTITION_NAME
     partition.mkdir(parents=True)
-    epoch = 5
     meta = MetaProperties(CLUSTER_ID, controller.node_id, DIRECTORY_ID)
     write_meta_properties(controller.data_folder / "meta.properties", meta)
     state = QuorumStateData(leader_id=controller.node_id, leader_epoch=epoch, voted_id=-1)
@@ -229,7 +238,6 @@ def test_real_controller_continues_our_log_and_snapshot(
         and entry.control is None
         and entry.message.NAME in {"FeatureLevelRecord", "ConfigRecord"}
     ]
-    end_offset = 40
     with SnapshotWriter(
         partition,
         end_offset=end_offset,
@@ -240,6 +248,19 @@ def test_real_controller_continues_our_log_and_snapshot(
     ) as snapshot:
         for message, message_version in bootstrap_records:
             snapshot.append(message, message_version)
+
+
+@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+def test_real_controller_continues_our_log_and_snapshot(
+    make_real_controller: Callable[..., RealController], version: str
+) -> None:
+    """S2: the controller replays the marked registration, and appends after the last complete batch."""
+    epoch = 5
+    end_offset = 40
+    controller = make_real_controller(version)
+    controller.stop()
+    rewrite_data_directory(controller, epoch=epoch, end_offset=end_offset)
+    partition = controller.data_folder / PARTITION_NAME
     with LogWriter(partition, start_offset=end_offset) as log:
         assert log.append(build_metadata_batch((build_marked_registration(), 0)), epoch) == end_offset
 

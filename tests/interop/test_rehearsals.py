@@ -119,9 +119,8 @@ def test_n4_documented_rehearsal_leaves_the_source_cluster_untouched(
     kafka_tools(any_release)
     with running_source_cluster(any_release) as cluster, ExitStack() as mock_brokers:
         for broker_id in ("2", "3"):
-            mock_brokers.enter_context(
-                running_broker_process("-C", cluster.controller.bootstrap, "--id", broker_id)
-            ).ready()
+            process = running_broker_process("-C", cluster.controller.bootstrap, "--id", broker_id)
+            mock_brokers.enter_context(process).ready()
         write_orders(cluster)
         create_unsynced_partition(cluster)
         before = count_registrations(cluster)

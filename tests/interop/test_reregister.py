@@ -66,13 +66,20 @@ def test_running_observer_paused_observer_and_static_voter_are_rejected(make_rea
     leader = make_real_controller(NEWEST, node_id=1)
     observer = make_real_controller(NEWEST, node_id=2, join=leader)
     assert_rejected(leader, controller_id=2, reason="is fetching")
+    check_paused_observer_is_rejected(leader=leader, observer=observer)
+    check_dead_static_voter_is_rejected(leader=leader, observer=observer)
 
+
+def check_paused_observer_is_rejected(*, leader, observer):
     os.kill(observer.pid, signal.SIGSTOP)
     # The leader records a held fetch again when it completes.
     with AdminClient(bootstrap_controllers=leader.bootstrap) as admin:
         wait_until(lambda: admin.describe_metadata_quorum().find_fetch_age_ms(2) > 1000, "its last fetch has ended")
     assert_rejected(leader, controller_id=2, reason="may be paused")
 
+
+def check_dead_static_voter_is_rejected(*, leader, observer):
+    """Kill the observer, and restart the leader with both nodes in controller.quorum.voters."""
     first_registration = trio.run(read_registrations, leader)[leader.node_id]
     observer.kill()
     leader.kill()

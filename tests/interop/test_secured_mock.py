@@ -49,13 +49,8 @@ def test_kafkas_tool_authenticates_with_the_generated_client_properties(
     assert {request.principal for request in mock.received} == {"User:alice"}
 
 
-def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
-    make_mock_controller: MakeMockController,
-    kafka_tools: GetKafkaTools,
-    tmp_path: Path,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    """As with a real node, Java fails immediately if both sides use TLS."""
+def build_rejected_cases(make_mock_controller: MakeMockController, tmp_path: Path) -> list[ClientCase]:
+    """Start a mock for each client with an invalid password, certificate or security protocol."""
     past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
     (tmp_path / "strangers").mkdir()
     company = Certificates(tmp_path, trustme.CA())
@@ -82,7 +77,7 @@ def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
     short_timeouts = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
     untrusted_reason = "it doesn't accept this listener's certificate"
     no_tls_reason = "it does not use TLS, which this listener requires"
-    cases = [
+    return [
         ClientCase(
             sasl_mock.bootstrap,
             invalid_password,
@@ -111,18 +106,33 @@ def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
             "it looks like TLS (a ClientHello), and this listener is",
         ),
     ]
+
+
+def run_java_clients(kafka_tools: GetKafkaTools, cases: list[ClientCase], tmp_path: Path) -> list[str]:
+    """Run all clients in one JVM, and return each one's cluster id or exception."""
+    lines = []
+    for index, case in enumerate(cases):
+        file = tmp_path / f"{index}.properties"
+        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in case.settings.items()))
+        lines.append(f"{case.address} {file}")
+    return run_java(kafka_tools("4.4.0"), "Admins.java", lines)
+
+
+def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
+    make_mock_controller: MakeMockController,
+    kafka_tools: GetKafkaTools,
+    tmp_path: Path,
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    """As with a real node, Java fails immediately if both sides use TLS."""
+    cases = build_rejected_cases(make_mock_controller, tmp_path)
     tls_mock = make_mock_controller(tls="auto")
     mutual_tls_mock = make_mock_controller(tls="auto", override=CLIENT_AUTH)
     for mock in (tls_mock, mutual_tls_mock):
         settings = read_properties(Path(mock.client_properties))
         cases.append(ClientCase(mock.bootstrap, settings, java_result=mock.cluster_id))
 
-    lines = []
-    for index, case in enumerate(cases):
-        file = tmp_path / f"{index}.properties"
-        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in case.settings.items()))
-        lines.append(f"{case.address} {file}")
-    results = run_java(kafka_tools("4.4.0"), "Admins.java", lines)
+    results = run_java_clients(kafka_tools, cases, tmp_path)
 
     assert results == [case.java_result for case in cases]
     principals = {request.principal for request in mutual_tls_mock.received}
@@ -149,14 +159,13 @@ class SecuredBroker(JoiningNode):
 
     def properties(self) -> dict[str, str]:
         mechanism = self._client_properties["sasl.mechanism"]
+        jaas_config = self._client_properties["sasl.jaas.config"]
         return {
             **super().properties(),
             **{name: value for name, value in self._client_properties.items() if name.startswith("ssl.")},
             "listener.security.protocol.map": "CONTROLLER:SASL_SSL,PLAINTEXT:PLAINTEXT",
             "sasl.mechanism.controller.protocol": mechanism,
-            f"listener.name.controller.{mechanism.lower()}.sasl.jaas.config": self._client_properties[
-                "sasl.jaas.config"
-            ],
+            f"listener.name.controller.{mechanism.lower()}.sasl.jaas.config": jaas_config,
         }
 
 

@@ -114,14 +114,18 @@ def test_collected_configs_match_a_real_broker(
         broker.stop()
 
     reported = dict(collect_static_configs(file))
-    assert reported == dict(
-        BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap).static_configs
-    )
+    settings = BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap)
+    assert reported == dict(settings.static_configs)
     # A real broker derives broker.id from node.id, while we report the default (C7).
     assert reported.pop("broker.id") == "-1"
     assert described.pop("broker.id") == (str(controller_id), False)
     assert _CANARY not in str(reported)
+    assert len(reported) > 290
+    check_only_known_public_configs_are_reported(text, reported=reported, described=described)
 
+
+def check_only_known_public_configs_are_reported(text, *, reported, described):
+    """Compare our configs with those that a broker describes when ``text`` is in its server.properties."""
     configured_names = {line.partition("=")[0] for line in text.splitlines()}
     expected = {}
     for name, (value, sensitive) in described.items():
@@ -135,4 +139,3 @@ def test_collected_configs_match_a_real_broker(
     for name in INTERNAL_AT_KAFKA & configured_names:
         expected.pop(name)
     assert reported == expected
-    assert len(reported) > 290

@@ -92,17 +92,23 @@ def test_lookups_match_kafka(kafka_tools: GetKafkaTools) -> None:
         assert run_our_tool(arguments) == expected, arguments
 
 
-def test_help_and_random_uuids_have_the_same_form(kafka_tools: GetKafkaTools) -> None:
-    command_lines = [["-h"], ["--help"], ["info", "-h"], ["format", "-h"], ["version-mapping", "-h"], ["random-uuid"]]
+def test_help_options_behave_as_in_kafka(kafka_tools: GetKafkaTools) -> None:
+    """The help text is our own, so only its presence on stdout and the exit code are compared."""
+    command_lines = [["-h"], ["--help"], ["info", "-h"], ["format", "-h"], ["version-mapping", "-h"]]
     kafka_results = run_kafka_tool(kafka_tools(NEWEST), command_lines)
-    uuid = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{21}\n")
     for arguments, (kafka_code, kafka_output) in zip(command_lines, kafka_results, strict=True):
         code, output = run_our_tool(arguments)
         assert code == kafka_code
         assert bool(output) == bool(kafka_output)
-        if arguments == ["random-uuid"]:
-            assert uuid.fullmatch(output)
-            assert uuid.fullmatch(kafka_output)
+
+
+def test_random_uuid_has_the_same_form_as_kafkas(kafka_tools: GetKafkaTools) -> None:
+    uuid = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{21}\n")
+    kafka_result = kafka_tools(NEWEST).storage("random-uuid")
+    code, output = run_our_tool(["random-uuid"])
+    assert code == kafka_result.returncode
+    assert uuid.fullmatch(output)
+    assert uuid.fullmatch(kafka_result.stdout)
 
 
 Changes = Mapping[str, str | None]

@@ -20,6 +20,7 @@ from .conftest import NEWEST, RealCluster
 from .real_kafka import RealBroker, RealController, Voter, free_port, random_uuid, wait_until
 
 Quorum = Literal["dynamic", "static"]
+KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
 
 
 def run_our_tool(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -34,13 +35,13 @@ def format_with_our_tool(node: RealController | RealBroker, *extra_options: str)
 
 
 @pytest.mark.parametrize(
-    ("version", "quorum", "level"),
+    ("version", "quorum", "level", "expected_level"),
     [
-        ("4.4.0", "dynamic", None),
-        ("4.4.0", "static", "3.9"),
-        ("4.2.1", "dynamic", "4.2"),
-        ("4.2.1", "static", "4.0"),
-        ("4.2.1", "dynamic", "3.7-IV0"),
+        ("4.4.0", "dynamic", None, "4.4-IV2"),
+        ("4.4.0", "static", "3.9", "3.9-IV0"),
+        ("4.2.1", "dynamic", "4.2", "4.2-IV1"),
+        ("4.2.1", "static", "4.0", "4.0-IV3"),
+        ("4.2.1", "dynamic", "3.7-IV0", "3.7-IV0"),
     ],
 )
 def test_real_controller_starts_with_the_formatted_levels(
@@ -49,7 +50,9 @@ def test_real_controller_starts_with_the_formatted_levels(
     version: str,
     quorum: Quorum,
     level: str | None,
+    expected_level: str,
 ) -> None:
+    """``level`` is the value of --release-version. A release name or no value selects the latest matching level."""
     node = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False)
     result = format_with_our_tool(node)
     assert result.returncode == 0
@@ -59,13 +62,9 @@ def test_real_controller_starts_with_the_formatted_levels(
 
     described = kafka_tools(version).features("--bootstrap-controller", node.bootstrap, "describe")
     assert described.returncode == 0
-    finalized = re.search(r"Feature: metadata.version.*FinalizedVersionLevel: (\S+)", described.stdout)
-    assert finalized is not None
-    expected = {None: "4.4-IV2", "3.9": "3.9-IV0", "4.2": "4.2-IV1", "4.0": "4.0-IV3", "3.7-IV0": "3.7-IV0"}[level]
-    assert finalized[1] == expected
-    kraft = re.search(r"Feature: kraft.version.*FinalizedVersionLevel: (\S+)", described.stdout)
-    assert kraft is not None
-    assert kraft[1] == ("1" if quorum == "dynamic" else "0")
+    finalized = dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", described.stdout))
+    assert finalized["metadata.version"] == expected_level
+    assert finalized["kraft.version"] == KRAFT_VERSIONS[quorum]
 
 
 @pytest.mark.parametrize(("version", "level"), [("4.2.1", "4.2"), ("4.4.0", None)])
@@ -126,7 +125,7 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
 def test_real_controller_and_separate_broker_start_from_our_format(
     make_unstarted_controller, tmp_path, version, quorum
 ):
-    """It also checks the tools where releases differ: SCRAM from the format, group configs and kraft.version."""
+    """Our tools then work against that cluster in the areas where releases differ."""
     release = version[:3]
     level = min(release, "4.0") if quorum == "static" else release
     controller = make_unstarted_controller(
@@ -144,31 +143,44 @@ def test_real_controller_and_separate_broker_start_from_our_format(
             node.launch()
         broker.wait_until_ready()
 
-        # Users from the format and from kafka-configs can both authenticate.
-        connection = ("--bootstrap-server", broker.bootstrap)
-        added = run_our_tool(
-            "kafka_configs", *connection, "--alter", "--user", "bob", "--add-config", "SCRAM-SHA-512=[password=bob]"
-        )
-        assert added.returncode == 0, added.stderr
-        wait_until(
-            lambda: "bob" in run_our_tool("kafka_configs", *connection, "--describe", "--user", "bob").stdout,
-            "bob exists",
-        )
-        port = re.search(r"name='SASL', host='127.0.0.1', port=(\d+)", controller.log())[1]
-        for user in ("alice", "bob"):
-            config = ClientConfig(login=PasswordCredentials(user, user))
-            with AdminClient(bootstrap_servers=f"127.0.0.1:{port}", config=config) as admin:
-                assert admin.describe_cluster().node(1)
-
-        if release >= "4.0":
-            assert run_our_tool("kafka_configs", *connection, "--describe", "--group", "g").returncode == 0
-        if release >= "3.9":
-            result = run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
-            stays_static = quorum == "static" and release < "4.1"
-            assert result.returncode == (1 if stays_static else 0), result
-            assert ("still static" in result.stderr) == stays_static, result
+        check_scram_users_authenticate(controller, broker)
+        if release >= "4.0":  # The first release with group configs.
+            check_group_can_be_described(broker)
+        if release >= "3.9":  # The first release with kraft.version, which can be upgraded from 4.1.
+            check_kraft_upgrade(broker, stays_static=quorum == "static" and release < "4.1")
     finally:
         broker.kill()
+
+
+def check_scram_users_authenticate(controller: RealController, broker: RealBroker) -> None:
+    """Alice comes from the format, and Bob is added with ``kafka-configs``."""
+    connection = ("--bootstrap-server", broker.bootstrap)
+    added = run_our_tool(
+        "kafka_configs", *connection, "--alter", "--user", "bob", "--add-config", "SCRAM-SHA-512=[password=bob]"
+    )
+    assert added.returncode == 0, added.stderr
+    wait_until(
+        lambda: "bob" in run_our_tool("kafka_configs", *connection, "--describe", "--user", "bob").stdout,
+        "bob exists",
+    )
+    port = re.search(r"name='SASL', host='127.0.0.1', port=(\d+)", controller.log())[1]
+    for user in ("alice", "bob"):
+        config = ClientConfig(login=PasswordCredentials(user, user))
+        with AdminClient(bootstrap_servers=f"127.0.0.1:{port}", config=config) as admin:
+            assert admin.describe_cluster().node(1)
+
+
+def check_group_can_be_described(broker: RealBroker) -> None:
+    result = run_our_tool("kafka_configs", "--bootstrap-server", broker.bootstrap, "--describe", "--group", "g")
+    assert result.returncode == 0
+
+
+def check_kraft_upgrade(broker: RealBroker, *, stays_static: bool) -> None:
+    """The tool must fail with an explanation exactly if the quorum stays static."""
+    connection = ("--bootstrap-server", broker.bootstrap)
+    result = run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
+    assert result.returncode == (1 if stays_static else 0), result
+    assert ("still static" in result.stderr) == stays_static, result
 
 
 def test_kafka_configs_output_matches_kafkas_tool(
@@ -186,8 +198,7 @@ def test_kafka_configs_output_matches_kafkas_tool(
         actual = run_our_tool("kafka_configs", *arguments)
         assert actual.returncode == expected.returncode, options
         assert actual.stdout == expected.stdout, options
-        if actual.returncode:
-            assert "Traceback" not in actual.stderr
+        assert "Traceback" not in actual.stderr
 
     for options in (
         "--broker 1 --alter --add-config log.cleaner.threads=2,num.io.threads=[9]",

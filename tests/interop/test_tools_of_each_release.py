@@ -7,25 +7,25 @@ from __future__ import annotations
 
 import pytest
 
-from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-
 STALE = 9990
 RELEASES = ["4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"]
 
 
-@pytest.mark.parametrize("version", RELEASES)
-def test_features_quorum_and_acls_tools_work_against_the_mock(
-    version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    tools = kafka_tools(version)
+def start_mock(make_mock_controller, version):
+    """Start a mock of the tools' release, with an authorizer and a stale 4.0 registration."""
     release = version.rpartition(".")[0]
-    same_release = make_mock_controller(
+    return make_mock_controller(
         release=release,
         metadata_version="3.9",
         register=[f"{STALE}=4.0"],
         authorizer="standard",
         super_users="User:ANONYMOUS",
     )
+
+
+@pytest.mark.parametrize("version", RELEASES)
+def test_tools_describe_a_mock_of_the_newest_release(version, make_mock_controller, kafka_tools):
+    tools = kafka_tools(version)
     newest = make_mock_controller(metadata_version="3.9")
 
     described = tools.features("--bootstrap-controller", newest.bootstrap, "describe")
@@ -35,14 +35,32 @@ def test_features_quorum_and_acls_tools_work_against_the_mock(
     status = tools.metadata_quorum("--bootstrap-controller", newest.bootstrap, "describe", "--status")
     assert ["LeaderId:", "3000"] in [line.split() for line in status.stdout.splitlines()], status.stderr
 
-    connection = ("--bootstrap-controller", same_release.bootstrap)
-    if release == "4.0":
-        # A 4.0 registration blocks nothing that 4.0 supports, so request an unknown feature.
-        rejected = tools.features(*connection, "upgrade", "--feature", "nope=1", "--dry-run")
-    else:
-        rejected = tools.features(*connection, "upgrade", "--feature", "share.version=1", "--dry-run")
-        assert str(STALE) in rejected.stdout
-    assert rejected.returncode == 1
+
+@pytest.mark.parametrize("version", [version for version in RELEASES if version != "4.0.2"])
+def test_features_tool_names_the_stale_controller(version, make_mock_controller, kafka_tools):
+    """Release 4.0 is left out, since a 4.0 registration blocks nothing that it supports."""
+    connection = ("--bootstrap-controller", start_mock(make_mock_controller, version).bootstrap)
+    result = kafka_tools(version).features(*connection, "upgrade", "--feature", "share.version=1", "--dry-run")
+    assert result.returncode == 1
+    assert str(STALE) in result.stdout
+
+
+def test_features_tool_of_4_0_fails_for_an_unknown_feature(make_mock_controller, kafka_tools):
+    connection = ("--bootstrap-controller", start_mock(make_mock_controller, "4.0.2").bootstrap)
+    result = kafka_tools("4.0.2").features(*connection, "upgrade", "--feature", "nope=1", "--dry-run")
+    assert result.returncode == 1
+
+
+def test_cluster_tool_of_4_4_reports_an_unknown_broker(make_mock_controller, kafka_tools):
+    connection = ("--bootstrap-controller", start_mock(make_mock_controller, "4.4.0").bootstrap)
+    result = kafka_tools("4.4.0").cluster("unregister", *connection, "--id", "77")
+    assert "BrokerIdNotRegisteredException" in result.stderr
+
+
+@pytest.mark.parametrize("version", RELEASES)
+def test_features_quorum_and_acls_tools_work_against_the_mock(version, make_mock_controller, kafka_tools):
+    tools = kafka_tools(version)
+    connection = ("--bootstrap-controller", start_mock(make_mock_controller, version).bootstrap)
     assert tools.features(*connection, "upgrade", "--feature", "metadata.version=22").returncode == 0
 
     replication = tools.metadata_quorum(*connection, "describe", "--replication")
@@ -50,6 +68,4 @@ def test_features_quorum_and_acls_tools_work_against_the_mock(
 
     acl = ("--allow-principal", "User:alice", "--operation", "Describe", "--cluster")
     assert tools.acls(*connection, "--add", *acl).returncode == 0
-    if version == "4.4.0":
-        assert "BrokerIdNotRegisteredException" in tools.cluster("unregister", *connection, "--id", "77").stderr
     assert "principal=User:alice" in tools.acls(*connection, "--list").stdout

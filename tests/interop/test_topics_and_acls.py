@@ -38,7 +38,7 @@ def list_unknown(results):
 
 
 def assert_results(results, expected, unknown_items):
-    """``unknown`` lists the items whose outcome must be unknown instead."""
+    """Compare the results, except that the outcome of each of ``unknown_items`` must be unknown."""
     assert list_unknown(results) == unknown_items
     assert name_errors(results) == expected | {item: results[item] for item in unknown_items}
 
@@ -68,10 +68,9 @@ async def wait_until(read, is_done):
             await trio.lowlevel.checkpoint()
 
 
-async def change_everything(admin, broker, name, *, is_lossy=False):
-    """Call every API in CHANGES, leaving the topic ``name`` with three partitions, and one ACL."""
+async def check_topic_changes(admin, name, *, broker, is_unverifiable):
+    """Create, grow and delete topics, leaving the topic ``name`` with three partitions."""
     temporary = f"{name}-gone"
-    is_unverifiable = is_lossy and admin is broker
     topics = [
         NewTopic(name, num_partitions=2, replication_factor=1, configs={"retention.ms": 60_000}),
         temporary,
@@ -89,6 +88,9 @@ async def change_everything(admin, broker, name, *, is_lossy=False):
     unknown_items = [temporary, "none"] if is_unverifiable else []
     assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown_items)
 
+
+async def check_acl_changes(admin, name, *, broker, is_lossy):
+    """Create and delete ACLs, leaving one that denies Bob the groups with the prefix ``name``."""
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
         AclResourceType.GROUP, name, "User:bob", AclOperation.ALL, AclPermission.DENY, "10.0.0.1", PatternType.PREFIXED
@@ -99,6 +101,20 @@ async def change_everything(admin, broker, name, *, is_lossy=False):
     await wait_until(admin.describe_acls, lambda acls: deny in acls)
     assert_results(await admin.delete_acls([read]), {read: [read]}, [read] if is_lossy else [])
     await wait_until(broker.describe_acls, lambda acls: deny in acls and read not in acls)
+
+
+async def check_changes(admin, name, *, broker):
+    await check_topic_changes(admin, name, broker=broker, is_unverifiable=False)
+    await check_acl_changes(admin, name, broker=broker, is_lossy=False)
+
+
+async def check_changes_with_lost_responses(admin, name, *, broker):
+    """The outcome of a retried topic change is known through a controller, but not through a broker."""
+    with pytest.MonkeyPatch.context() as patch:
+        lost_apis = lose_first_responses(patch)
+        await check_topic_changes(admin, name, broker=broker, is_unverifiable=admin is broker)
+        await check_acl_changes(admin, name, broker=broker, is_lossy=True)
+    assert tuple(lost_apis) == WRITE_APIS
 
 
 async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
@@ -113,11 +129,8 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
             await wait_until(broker.list_topics, lambda names: "old" in names)
             names = []
             for kind, admin in (("broker", broker), ("controller", controller)):
-                await change_everything(admin, broker, kind)
-                with pytest.MonkeyPatch.context() as patch:
-                    lost_apis = lose_first_responses(patch)
-                    await change_everything(admin, broker, f"{kind}-lost", is_lossy=True)
-                assert tuple(lost_apis) == WRITE_APIS
+                await check_changes(admin, kind, broker=broker)
+                await check_changes_with_lost_responses(admin, f"{kind}-lost", broker=broker)
                 names += [kind, f"{kind}-lost"]
 
             with pytest.raises(UnsupportedByServerError, match="only brokers"):
@@ -130,6 +143,12 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
         topics = tools.run("org.apache.kafka.tools.TopicCommand", *bootstrap, "--describe").stdout
         acls = tools.acls(*bootstrap, "--list").stdout
 
+    check_topic_listing(topics, described)
+    check_acl_listing(acls, names)
+
+
+def check_topic_listing(topics, described):
+    """Compare the output of ``kafka-topics --describe`` with our client's descriptions."""
     summaries = re.findall(r"Topic: (\S+)\s+TopicId: (\S+)\s+PartitionCount: 3\s.*retention\.ms=60000", topics)
     assert dict(summaries) == {name: uuid_to_text(topic.topic_id) for name, topic in described.items()}
     partitions = re.findall(r"Topic: (\S+)\s+Partition: (\d+)\s+Leader: (\d+)\s+Replicas: (\d+)\s+Isr: (\d+)", topics)
@@ -138,6 +157,10 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
         for name, topic in described.items()
         for partition in topic.partitions
     }
+
+
+def check_acl_listing(acls, names):
+    """The output of ``kafka-acls --list`` must have only Bob's ACL for each name."""
     assert sorted(re.findall(r"resourceType=GROUP, name=(\S+), patternType=PREFIXED", acls)) == sorted(names)
     assert acls.count("principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY") == len(names)
     assert "User:alice" not in acls

@@ -87,6 +87,25 @@ def is_marked(node: MockController | MockCluster, controller_id: int = STALE) ->
     return DECOMMISSION_MARKER in [feature.name for feature in node.registrations[controller_id].features]
 
 
+def check_stale_controller_blocks_until_marked(operator: Operator, mock: MockController) -> None:
+    result = operator.upgrade(mock, "4.2")
+    assert not result.succeeded
+    assert str(STALE) in result.output
+    assert operator.retire(mock, STALE).returncode == 0
+
+
+def check_dead_voter_blocks_until_removed_and_marked(operator: Operator, mock: MockController) -> None:
+    assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29)
+    rejected = operator.retire(mock, GONE_VOTER)
+    assert rejected.returncode == 1
+    assert "remove-controller" in rejected.stderr
+
+    # Removal from the voter set leaves the registration in place.
+    assert operator.remove(mock, GONE_VOTER, "-d", find_directory_id(mock, GONE_VOTER)).returncode == 0
+    assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29)
+    assert operator.retire(mock, GONE_VOTER).returncode == 0
+
+
 def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operator, tmp_path: Path) -> None:
     """D2, D7, D10, D16."""
     options: dict[str, Any] = {"data_dir": tmp_path / "data", "encoding": "A"}
@@ -97,19 +116,8 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
         voters=[3000, GONE_VOTER],
         register=[f"{STALE}=4.0", f"{GONE_VOTER}=4.0"],
     ) as mock:
-        result = operator.upgrade(mock, "4.2")
-        assert not result.succeeded
-        assert str(STALE) in result.output
-        assert operator.retire(mock, STALE).returncode == 0
-        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29), "the other one blocks as well"
-        rejected = operator.retire(mock, GONE_VOTER)
-        assert rejected.returncode == 1
-        assert "remove-controller" in rejected.stderr
-        assert operator.remove(mock, GONE_VOTER, "-d", find_directory_id(mock, GONE_VOTER)).returncode == 0
-        assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29), (
-            "no voter any more, and still registered"
-        )
-        assert operator.retire(mock, GONE_VOTER).returncode == 0
+        check_stale_controller_blocks_until_marked(operator, mock)
+        check_dead_voter_blocks_until_removed_and_marked(operator, mock)
         assert operator.upgrade(mock, "4.2").succeeded
         assert operator.list_ids(mock) == {3000, STALE, GONE_VOTER}
 
@@ -121,25 +129,28 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
         for level in (30, 31, 32, 33):
             assert try_upgrade(mock, "metadata.version", level) == ""
         assert is_marked(mock)
-        assert operator.upgrade_by_newest(mock, "4.4").succeeded, "at 33 the marked ones are still left out"
+        assert operator.upgrade_by_newest(mock, "4.4").succeeded, "marked registrations are still ignored at level 33"
         for controller_id in (STALE, GONE_VOTER):
             assert operator.retire(mock, controller_id).returncode == 0
         assert operator.list_ids(mock) == {3000}
 
 
 def test_d16_registration_marked_by_4_0_blocks_only_newer_features(operator: Operator, tmp_path: Path) -> None:
-    data = {"data_dir": tmp_path / "data"}
-    with running(**data, release="4.0", metadata_version="3.9", register=[f"{STALE}=4.0"]) as mock:  # type: ignore[arg-type]
+    data_dir = tmp_path / "data"
+    with running(data_dir=data_dir, release="4.0", metadata_version="3.9", register=[f"{STALE}=4.0"]) as mock:
         assert operator.retire(mock, STALE).returncode == 0
-    with running(**data, release="4.2", behaviour="vanilla") as mock:  # type: ignore[arg-type]
-        assert not operator.upgrade(mock, "4.2").succeeded, "all at once"
+
+    with running(data_dir=data_dir, release="4.2", behaviour="vanilla") as mock:
+        assert not operator.upgrade(mock, "4.2").succeeded, "release 4.2 includes features that 4.0 did not know"
         assert operator.upgrade(mock, "metadata.version=29").succeeded
         for newer in ("share.version", "streams.version"):
             assert str(STALE) in try_upgrade(mock, newer, level=1)
         unsupported = operator.retire(mock, STALE)
         assert unsupported.returncode == 0
         assert "not support" in unsupported.stdout
-    with running(**data, release="4.4", behaviour="vanilla") as mock:  # type: ignore[arg-type]
+
+    # Only 4.4 can delete the registration, which unblocks the newer features.
+    with running(data_dir=data_dir, release="4.4", behaviour="vanilla") as mock:
         assert try_upgrade(mock, "metadata.version", level=33) == ""
         assert str(STALE) in try_upgrade(mock, "share.version", level=1)
         assert operator.retire(mock, STALE).returncode == 0
@@ -208,7 +219,7 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     assert "3001" in result.output
     assert operator.retire(cluster, 3001).returncode == 0
     assert operator.upgrade(cluster, "metadata.version=27").succeeded
-    assert is_marked(cluster, controller_id=3001), "it sees its own incarnation"
+    assert is_marked(cluster, controller_id=3001), "a node does not register again while its incarnation id is listed"
     cluster.kill(3001)
     cluster.start(3001)
     assert not is_marked(cluster, controller_id=3001)
@@ -249,16 +260,17 @@ def test_u3_running_controller_registers_again_with_the_same_incarnation(
     assert any(isinstance(record, RegisterControllerRecord) for record in cluster.records[deleted:])
 
 
-def test_u4_remove_with_unregister_unblocks_the_upgrade(operator: Operator, make_mock_cluster: MakeMockCluster) -> None:
-    """A patched 4.4 allows it too, since the node is no longer a voter at the second step."""
-    for behaviour in ("vanilla", "patched"):
-        cluster = make_mock_cluster(
-            nodes=f"3000=4.4/{behaviour},3001=4.4/{behaviour}", voters="3000,3001,9991", register=["9991=4.0"]
-        )
-        assert "9991" in try_upgrade(cluster.active, "share.version", level=2)
-        directory = find_directory_id(cluster, GONE_VOTER)
-        assert operator.remove(cluster, GONE_VOTER, "-d", directory, "--unregister").returncode == 0
-        assert try_upgrade(cluster.active, "share.version", level=2) == ""
+@pytest.mark.parametrize("behaviour", ["vanilla", "patched"])
+def test_u4_remove_with_unregister_unblocks_the_upgrade(
+    operator: Operator, make_mock_cluster: MakeMockCluster, behaviour: str
+) -> None:
+    """The voter guard of a patched 4.4 does not apply, since the node is no longer a voter at the second step."""
+    nodes = f"3000=4.4/{behaviour},3001=4.4/{behaviour}"
+    cluster = make_mock_cluster(nodes=nodes, voters=f"3000,3001,{GONE_VOTER}", register=[f"{GONE_VOTER}=4.0"])
+    assert str(GONE_VOTER) in try_upgrade(cluster.active, "share.version", level=2)
+    directory_id = find_directory_id(cluster, GONE_VOTER)
+    assert operator.remove(cluster, GONE_VOTER, "-d", directory_id, "--unregister").returncode == 0
+    assert try_upgrade(cluster.active, "share.version", level=2) == ""
 
 
 class Explanation(NamedTuple):
