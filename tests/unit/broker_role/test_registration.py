@@ -41,7 +41,7 @@ async def test_broker_registers_again_only_after_its_release_has_changed():
         assert not new_registration.fenced
 
 
-async def test_lagging_broker_joins_no_isr():
+async def test_lagging_broker_joins_an_isr_only_after_it_has_caught_up():
     raft = Raft()
     raft.broker_state.endpoints = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
     raft.broker_state.lagging.add(8)

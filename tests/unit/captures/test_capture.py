@@ -123,7 +123,12 @@ def test_truncated_file_yields_its_complete_packets(name: str) -> None:
         with contextlib.suppress(CaptureError):
             readable += read_packets(data[:size])
         assert readable == all_packets[: len(readable)]
-    assert "the file ends in" in read_input(BUNDLED, [data[:-1]]).notes[0]
+
+
+@pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng"])
+def test_truncated_file_is_reported(name: str) -> None:
+    capture = read_input(BUNDLED, [load_capture(name)[:-1]])
+    assert "the file ends in" in capture.notes[0]
 
 
 def test_reordered_and_retransmitted_segments_are_reassembled() -> None:
@@ -177,24 +182,26 @@ def test_frames_are_found_in_truncated_packets() -> None:
     sent = [packet._replace(data=packet.data[:60]) for packet in build_packets(frames)]
     exchanges = [exchange for _, exchange in read_capture(BUNDLED, sent).exchanges]
     assert [exchange.api_key for exchange in exchanges] == [ApiKey.UNREGISTER_CONTROLLER] * 8
-    assert [exchange.request and exchange.request.size for exchange in exchanges] == [
-        len(frame) for frame in frames[::2]
-    ]
-    assert [exchange.answer and exchange.answer.size for exchange in exchanges] == [
-        len(frame) for frame in frames[1::2]
-    ]
+    sizes = [(exchange.request.size, exchange.answer.size) for exchange in exchanges]
+    assert sizes == [(len(request), len(response)) for request, response in pair_frames(frames)]
+
+
+def corrupt_packet(packet: Packet, rng: random.Random) -> Packet:
+    """Overwrite one byte, and truncate the packet to a random size."""
+    data = bytearray(packet.data)
+    data[rng.randrange(len(data))] = rng.randrange(256)
+    size = rng.randrange(20, len(data) + 1)
+    return packet._replace(data=bytes(data[:size]))
 
 
 def test_k5_corrupt_and_missing_packets_never_raise() -> None:
+    """Each round takes 50 consecutive packets, drops about a tenth, and corrupts every fifth of the rest."""
     recorded = list(read_packets(load_capture("programs.pcap")))
     for number in range(150):
         rng = random.Random(f"{SEED} {number}")
         start = rng.randrange(len(recorded) - 50)
         chosen = [packet for packet in recorded[start : start + 50] if rng.random() < 0.9]
-        for index in range(0, len(chosen), 5):
-            data = bytearray(chosen[index].data)
-            data[rng.randrange(len(data))] = rng.randrange(256)
-            chosen[index] = chosen[index]._replace(data=bytes(data[: rng.randrange(20, len(data) + 1)]))
+        chosen[::5] = [corrupt_packet(packet, rng) for packet in chosen[::5]]
         read_capture(BUNDLED, chosen)
 
 

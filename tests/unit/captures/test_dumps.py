@@ -11,14 +11,31 @@ from kafkaproto.captures.packets import payload_of
 from kafkaproto.layout.text import text_in
 from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
 
+ALL_DUMPS = sorted(DUMPS.glob("*.txt"))
+PACKET_DUMPS = [path for path in ALL_DUMPS if path.stem.startswith(("tcpdump", "tshark", "wireshark"))]
+FILE_DUMPS = [path for path in ALL_DUMPS if path not in PACKET_DUMPS]
 
-@pytest.mark.parametrize("path", sorted(DUMPS.glob("*.txt")), ids=lambda path: path.stem)
-def test_output_of_dump_tools_is_read(path: Path) -> None:
-    payloads = [payload_of(data) for data in read_dump(path.read_text("utf-8"))]
-    if path.stem.startswith(("tcpdump", "tshark", "wireshark")):
-        assert payloads == [REQUEST, RESPONSE]
-    else:
-        assert payloads == [REQUEST]
+
+def read_payloads(path: Path):
+    return [payload_of(data) for data in read_dump(path.read_text("utf-8"))]
+
+
+@pytest.mark.parametrize("path", PACKET_DUMPS, ids=lambda path: path.stem)
+def test_dump_of_packets_yields_request_and_response(path: Path) -> None:
+    assert read_payloads(path) == [REQUEST, RESPONSE]
+
+
+@pytest.mark.parametrize("path", FILE_DUMPS, ids=lambda path: path.stem)
+def test_dump_of_a_file_yields_its_request(path: Path) -> None:
+    assert read_payloads(path) == [REQUEST]
+
+
+def escape_as_hex(data: bytes) -> str:
+    return "".join(f"\\x{byte:02x}" for byte in data)
+
+
+def escape_as_python(data: bytes) -> str:
+    return repr(data).removeprefix("b")[1:-1]
 
 
 @pytest.mark.parametrize(
@@ -33,8 +50,8 @@ def test_output_of_dump_tools_is_read(path: Path) -> None:
         REQUEST.hex("-"),
         f'"{REQUEST.hex()}"',
         # String literals: hex escapes, a continued C string, Python bytes, double quotes, octal escapes.
-        "".join(f"\\x{byte:02x}" for byte in REQUEST),
-        '"' + "".join(f"\\x{byte:02x}" for byte in REQUEST[:9]) + '" \\\n"' + str(REQUEST[9:])[2:-1] + '"',
+        escape_as_hex(REQUEST),
+        f'"{escape_as_hex(REQUEST[:9])}" \\\n"{escape_as_python(REQUEST[9:])}"',
         str(REQUEST),
         str(REQUEST).replace("b'", '"')[:-1] + '"',
         "".join(f"\\{byte:03o}" for byte in REQUEST),

@@ -147,8 +147,13 @@ def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
     assert "hunter2" in str(ExchangeFormatter(BUNDLED, show_secrets=True).to_json(exchange))
 
 
-def test_every_exchange_of_a_real_broker_start_is_summarized_and_explained() -> None:
-    exchanges = [exchange for _, exchange in read_input(BUNDLED, [load_capture("broker-start.pcap")]).exchanges]
+def read_broker_start():
+    """Return the exchanges of a real broker's start. The capture ends within the last response."""
+    return [exchange for _, exchange in read_input(BUNDLED, [load_capture("broker-start.pcap")]).exchanges]
+
+
+def test_every_exchange_of_a_real_broker_start_is_summarized() -> None:
+    exchanges = read_broker_start()
     formatter = ExchangeFormatter(BUNDLED)
     lines = [
         f"{formatter.api(exchange)} {formatter.summarize_request(exchange)} → {formatter.summarize_response(exchange)}"
@@ -163,9 +168,13 @@ def test_every_exchange_of_a_real_broker_start_is_summarized_and_explained() -> 
         "BrokerHeartbeat .* → is_caught_up true, is_fenced false",
     ]
     assert re.search(".*".join(expected_patterns), "\n".join(lines), re.DOTALL)
-    # The capture ended within the response to the last request.
     assert lines[-1].endswith("178 bytes, 109 of them not captured")
-    for exchange in exchanges[:-1]:
+
+
+def test_complete_exchanges_of_a_real_broker_start_are_explained_with_all_records() -> None:
+    *complete_exchanges, _truncated = read_broker_start()
+    formatter = ExchangeFormatter(BUNDLED)
+    for exchange in complete_exchanges:
         request_view, response_view = formatter.explain(exchange)
         assert request_view is not None
         assert response_view is not None

@@ -31,8 +31,8 @@ from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
 
 
-def read_beside_kafka(*others):
-    """Return the notes of a capture with a Kafka connection and further packets, each a link type and its data."""
+def assert_notes_beside_kafka(others, *, notes):
+    """Check the notes of a capture with a Kafka connection and other packets, each a link type and its data."""
     packets = number_packets(build_connection(FRAMES))
     packets += [
         Packet(number, time=1.0, link=link, data=data, size=len(data))
@@ -41,12 +41,12 @@ def read_beside_kafka(*others):
     capture = read_capture(BUNDLED, packets)
     assert list_frame_pairs(capture) == PAIRS
     assert capture.packets.total() == len(packets)
-    return capture.notes
+    assert capture.notes == notes
 
 
 @pytest.mark.parametrize(("link", "data", "reason"), SKIPPED, ids=[reason for *_, reason in SKIPPED])
 def test_skipped_packets_are_counted(link, data, reason):
-    assert read_beside_kafka((link, data), (link, data)) == [f"skipped 2 packets: {reason}"]
+    assert_notes_beside_kafka([(link, data)] * 2, notes=[f"skipped 2 packets: {reason}"])
 
 
 def test_flow_without_a_number_has_the_note_of_its_capture():
@@ -56,13 +56,14 @@ def test_flow_without_a_number_has_the_note_of_its_capture():
 
 
 def test_ordinary_packets_get_no_note():
-    assert read_beside_kafka(*ORDINARY) == []
+    assert_notes_beside_kafka(ORDINARY, notes=[])
 
 
 def test_note_has_a_bounded_number_of_examples():
-    assert read_beside_kafka(*((RAW, udp(port, b"")) for port in range(1, 1001))) == [
-        "skipped 1000 packets: UDP that is not a supported tunnel (port 1, port 2, port 3, port 4, port 5 and others)"
-    ]
+    datagrams = [(RAW, udp(port, b"")) for port in range(1, 1001)]
+    examples = "port 1, port 2, port 3, port 4, port 5 and others"
+    note = f"skipped 1000 packets: UDP that is not a supported tunnel ({examples})"
+    assert_notes_beside_kafka(datagrams, notes=[note])
 
 
 @pytest.mark.parametrize("output_format", ["text", "json"])
@@ -74,10 +75,9 @@ def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys)
 
 
 def test_segment_of_returns_none_for_another_protocol():
-    assert [segment_of(packet) for packet in number_packets([udp(port=53, payload=b""), ip(ICMP, bytes(8))])] == [
-        None,
-        None,
-    ]
+    udp_packet, icmp_packet = number_packets([udp(port=53, payload=b""), ip(ICMP, bytes(8))])
+    assert segment_of(udp_packet) is None
+    assert segment_of(icmp_packet) is None
 
 
 def start_pcapng(snapshot_length):

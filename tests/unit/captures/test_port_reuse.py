@@ -41,9 +41,10 @@ def test_handshake_after_the_end_starts_a_new_connection(skipped_count, is_reset
 
 def test_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
     packets = build_connection(FRAMES, numbers=(0, 0))
-    capture = read_ip_packets(
-        packets[:FIRST_FIN] + packets[:FIRST_REQUEST] + packets[FIRST_FIN:] + packets[FIRST_REQUEST:]
-    )
+    handshake = packets[:FIRST_REQUEST]
+    traffic = packets[FIRST_REQUEST:FIRST_FIN]
+    end = packets[FIRST_FIN:]
+    capture = read_ip_packets([*handshake, *traffic, *handshake, *end, *traffic, *end])
     assert list_frame_pairs(capture) == PAIRS * 2
     assert len(capture.dialogues) == 2
     assert capture.notes == []
@@ -90,18 +91,24 @@ def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
     assert len(capture.dialogues) == 1
 
 
+def write_concurrent_connections(writer, count):
+    """Write connections that have the same addresses, are open at the same time, and carry one exchange each."""
+    time_s = 0
+    request, response = PAIRS[0]
+    connections = [writer.connection(CLIENT, SERVER, time_s) for _ in range(count)]
+    for connection in connections:
+        connection.add(request, time_s, by_client=True)
+        connection.end(time_s, by_client=True)
+    for connection in connections:
+        connection.add(response, time_s, by_client=False)
+        connection.end(time_s, by_client=False)
+
+
 def test_saved_connection_gets_another_port_only_while_its_own_is_in_use():
     file = io.BytesIO()
     writer = CaptureWriter(file)
-    time_s = 0
-    for concurrent_count in (3, 1):
-        connections = [writer.connection(CLIENT, SERVER, time_s) for _ in range(concurrent_count)]
-        for connection in connections:
-            connection.add(FRAMES[0], time_s, by_client=True)
-            connection.end(time_s, by_client=True)
-        for connection in connections:
-            connection.add(FRAMES[1], time_s, by_client=False)
-            connection.end(time_s, by_client=False)
+    write_concurrent_connections(writer, count=3)
+    write_concurrent_connections(writer, count=1)
     capture = read_input(BUNDLED, [file.getvalue()])
     assert list_frame_pairs(capture) == PAIRS[:1] * 4
     assert capture.notes == []

@@ -24,6 +24,12 @@ from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
 from tests.unit.tools.inspect.explain_runs import run
 
 HEADER = proxy_v1(ORIGINAL_CLIENT, SERVER)
+HEADERS_WITH_CLIENT = [
+    pytest.param(header, client, id=name) for name, (header, client) in PROXY_HEADERS.items() if client is not None
+]
+HEADERS_WITHOUT_CLIENT = [
+    pytest.param(header, id=name) for name, (header, client) in PROXY_HEADERS.items() if client is None
+]
 
 
 def connect_with(header, **options):
@@ -31,19 +37,25 @@ def connect_with(header, **options):
 
 
 @pytest.mark.parametrize("segment_size", [1, 5, 1400])
-@pytest.mark.parametrize("name", PROXY_HEADERS)
-def test_header_names_the_client(name, segment_size):
-    header, client = PROXY_HEADERS[name]
+@pytest.mark.parametrize(("header", "client"), HEADERS_WITH_CLIENT)
+def test_header_names_the_client(header, client, segment_size):
     capture = read_ip_packets(connect_with(header, segment_size=segment_size))
     (dialogue,) = capture.dialogues
     assert list_frame_pairs(capture) == PAIRS
     assert capture.notes == []
-    if client is None:
-        assert dialogue.client == CLIENT
-        assert dialogue.proxy is None
-    else:
-        assert dialogue.client == client
-        assert dialogue.proxy == CLIENT
+    assert dialogue.client == client
+    assert dialogue.proxy == CLIENT
+
+
+@pytest.mark.parametrize("segment_size", [1, 5, 1400])
+@pytest.mark.parametrize("header", HEADERS_WITHOUT_CLIENT)
+def test_header_without_a_client_leaves_the_tcp_peer_as_the_client(header, segment_size):
+    capture = read_ip_packets(connect_with(header, segment_size=segment_size))
+    (dialogue,) = capture.dialogues
+    assert list_frame_pairs(capture) == PAIRS
+    assert capture.notes == []
+    assert dialogue.client == CLIENT
+    assert dialogue.proxy is None
 
 
 def test_header_is_found_without_the_handshake():

@@ -152,17 +152,16 @@ def test_real_traffic_of_haproxy_across_nat_and_vxlan_is_listed_once():
         ("127.0.0.1:36412", "10.244.0.5:58184", "10.96.0.1:9093"),
         ("127.0.0.1:57908", "10.244.0.5:58188", "10.96.0.1:9093"),
     ]
-    assert [exchange.api_key for _, exchange in capture.exchanges if exchange.answer] == [
-        ApiKey.API_VERSIONS,
-        ApiKey.UNREGISTER_CONTROLLER,
-    ] * 2
+    answered_apis = [exchange.api_key for _, exchange in capture.exchanges if exchange.answer]
+    assert answered_apis == [ApiKey.API_VERSIONS, ApiKey.UNREGISTER_CONTROLLER] * 2
     assert len(capture.exchanges) == 4
     assert [note.endswith(VXLAN) for note in capture.notes] == [True, True]
 
 
 def test_capture_across_nat_may_begin_anywhere():
     packets = interleave(build_connection(FRAMES, CLIENT, SERVICE), build_connection(FRAMES))
-    for skipped_count in range(23):
+    last_request_index = 22
+    for skipped_count in range(last_request_index + 1):
         capture = read_ip_packets(packets[skipped_count:])
         assert len(capture.dialogues) == 1, skipped_count
         assert list_frame_pairs(capture).count(PAIRS[-1]) == 1, skipped_count
@@ -178,7 +177,7 @@ def test_copies_may_be_segmented_differently_and_fill_gaps():
 def test_equal_traffic_with_counted_sequence_numbers_is_not_a_copy():
     """Earlier releases of ``tap`` started each connection at 0, and clients of one kind send the same first request."""
     routes = [build_connection(FRAMES, client, numbers=(0, 0)) for client in (CLIENT, MASQUERADED)]
-    for skipped_count in (0, 14):
+    for skipped_count in (0, len(routes) * SECOND_REQUEST):
         assert len(read_ip_packets(interleave(*routes)[skipped_count:]).dialogues) == 2
 
 
@@ -203,16 +202,22 @@ def change_frame(index):
     return frames, pair_frames(frames)
 
 
-@pytest.mark.parametrize("skipped_count", [0, FIRST_REQUEST], ids=["with handshake", "without"])
+@pytest.mark.parametrize(
+    ("skipped_count", "notes"),
+    [
+        pytest.param(0, [], id="with handshake"),
+        pytest.param(FIRST_REQUEST, ["connection 1: begins before the capture"], id="without"),
+    ],
+)
 @pytest.mark.parametrize("segment_size", [1, 1400])
 @pytest.mark.parametrize("index", range(len(FRAMES)))
-def test_equal_numbers_with_other_bytes_are_not_a_copy(index, segment_size, skipped_count):
+def test_equal_numbers_with_other_bytes_are_not_a_copy(index, segment_size, skipped_count, notes):
     frames, changed_pairs = change_frame(index)
     first = build_connection(FRAMES)[skipped_count:]
     second = build_connection(frames, MASQUERADED, segment_size=segment_size)
     capture = read_ip_packets(first[:FIRST_FIN] + second + first[FIRST_FIN:])
     assert list_by_client(capture) == {CLIENT: PAIRS, MASQUERADED: changed_pairs}
-    assert capture.notes == (["connection 1: begins before the capture"] if skipped_count else [])
+    assert capture.notes == notes
 
 
 def test_connections_with_equal_numbers_each_keep_their_copies():
@@ -255,22 +260,30 @@ def test_route_that_differs_after_its_bytes_were_read_is_separated(late_client, 
     assert "connection 1: some requests may belong to a connection with equal sequence numbers" in capture.notes
 
 
-@pytest.mark.parametrize("segment_size", [9, 1400], ids=["segmented differently", "segmented equally"])
-@pytest.mark.parametrize("index", [2, 3], ids=["request", "response"])
-def test_packet_dropped_between_capture_points_does_not_separate_copies(index, segment_size, monkeypatch):
-    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    client_side = build_connection(FRAMES)
-    server_side = build_connection(FRAMES, MASQUERADED)
-    is_request = index % 2 == 0
-    upstream, downstream = (client_side, server_side) if is_request else (server_side, client_side)
-    dropped = FIRST_REQUEST + 2 * index
-    start = interleave(client_side[:dropped], server_side[:dropped])
-    resegmented = build_connection(
-        FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, segment_size=segment_size
-    )
+def build_frame_segments(index, client, segment_size):
+    """Return only the packets that carry ``FRAMES[index]``."""
+    packets = build_connection(FRAMES[: index + 1], client, segment_size=segment_size)
+    *packets, _ack, _client_fin, _server_fin = packets
     segment_count = math.ceil(len(FRAMES[index]) / segment_size)
-    # The segments of the last frame are followed by an ACK and two FINs.
-    retransmission = resegmented[-3 - segment_count : -3]
+    return packets[-segment_count:]
+
+
+@pytest.mark.parametrize("segment_size", [9, 1400], ids=["segmented differently", "segmented equally"])
+@pytest.mark.parametrize(
+    ("index", "upstream_client", "downstream_client"),
+    [pytest.param(2, CLIENT, MASQUERADED, id="request"), pytest.param(3, MASQUERADED, CLIENT, id="response")],
+)
+def test_packet_dropped_between_capture_points_does_not_separate_copies(
+    index, upstream_client, downstream_client, segment_size, monkeypatch
+):
+    """``FRAMES[index]`` passes the upstream capture point, but only its retransmission reaches the downstream one."""
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
+    routes = {client: build_connection(FRAMES, client) for client in (CLIENT, MASQUERADED)}
+    upstream = routes[upstream_client]
+    downstream = routes[downstream_client]
+    dropped = FIRST_REQUEST + 2 * index  # each frame is followed by its ACK
+    start = interleave(routes[CLIENT][:dropped], routes[MASQUERADED][:dropped])
+    retransmission = build_frame_segments(index, upstream_client, segment_size)
     rest = interleave(upstream[dropped + 1 :], downstream[dropped + 1 :])
     capture = read_ip_packets([*start, upstream[dropped], *PAUSE, *retransmission, downstream[dropped], *rest])
     assert list_by_client(capture) == {CLIENT: PAIRS}

@@ -15,19 +15,38 @@ from tests.unit.captures.conversations import BUNDLED, build_conversation, build
 UNLIMITED = 2**30
 
 
-@pytest.mark.parametrize(("backlog", "skipped"), [(UNLIMITED, 0), (50_000, 0), (UNLIMITED, 999)])
-def test_streamed_real_traffic_is_complete_and_ordered_unless_the_backlog_overflows(monkeypatch, backlog, skipped):
-    sent = list(read_packets(load_capture("programs.pcap")))[skipped:]
-    whole = read_capture(BUNDLED, sent)
-    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 20_000)
-    monkeypatch.setattr(capture_module, "BACKLOG_BYTES", backlog)
-    released = [
+def list_exchanges(*captures):
+    return [
         (exchange.number, exchange.request, exchange.answer)
-        for part in stream_capture(BUNDLED, sent)
-        for _, exchange in part.exchanges
+        for capture in captures
+        for _, exchange in capture.exchanges
     ]
-    assert sorted(released) == [(exchange.number, exchange.request, exchange.answer) for _, exchange in whole.exchanges]
-    assert (released == sorted(released)) == (backlog == UNLIMITED)
+
+
+def stream_exchanges(monkeypatch, packets, *, backlog_bytes):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 20_000)
+    monkeypatch.setattr(capture_module, "BACKLOG_BYTES", backlog_bytes)
+    exchanges = []
+    for part in stream_capture(BUNDLED, packets):
+        exchanges += list_exchanges(part)
+    return exchanges
+
+
+@pytest.mark.parametrize("skipped_count", [0, 999], ids=["from the start", "from the middle"])
+def test_streamed_real_traffic_is_complete_and_ordered(monkeypatch, skipped_count):
+    packets = list(read_packets(load_capture("programs.pcap")))[skipped_count:]
+    expected = list_exchanges(read_capture(BUNDLED, packets))
+    streamed = stream_exchanges(monkeypatch, packets, backlog_bytes=UNLIMITED)
+    assert streamed == expected
+    assert streamed == sorted(streamed)
+
+
+def test_backlog_overflow_reorders_exchanges_but_loses_none(monkeypatch):
+    packets = list(read_packets(load_capture("programs.pcap")))
+    expected = list_exchanges(read_capture(BUNDLED, packets))
+    streamed = stream_exchanges(monkeypatch, packets, backlog_bytes=50_000)
+    assert streamed != expected
+    assert sorted(streamed) == expected
 
 
 def test_packets_reordered_across_windows_are_reassembled(monkeypatch):

@@ -5,12 +5,13 @@ from __future__ import annotations
 import errno
 import uuid
 from collections.abc import Awaitable, Callable
-from contextlib import nullcontext
+from typing import NamedTuple
 
 import pytest
 import trio
 import trio.testing
 
+from kafkaproto import Message
 from kafkaproto.client import (
     Address,
     Admin,
@@ -29,7 +30,6 @@ from kafkaproto.client import (
 from kafkaproto.messages import (
     AddRaftVoterResponse,
     DescribeClusterRequest,
-    DescribeClusterResponse,
     DescribeQuorumResponse,
     MetadataResponse,
     RemoveRaftVoterResponse,
@@ -103,7 +103,7 @@ async def test_describe_cluster_at_a_controller_lists_controllers_by_id(nursery:
 async def test_change_goes_to_the_active_controller(
     nursery: trio.Nursery, call: Callable[[AdminClient, int], object]
 ) -> None:
-    """D14: both calls send the same bytes, key 94 version 0."""
+    """Unregistering and decommissioning send the same bytes: UnregisterController v0 (D14)."""
     follower = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: B_IS_ACTIVE})
     active = make_controller(describe=B_IS_ACTIVE, unregister=UNREGISTERED)
     async with make_controller_client(Network(nursery, {A: follower, B: active}), A) as admin:
@@ -193,42 +193,38 @@ async def test_not_controller_is_retried_with_backoff_until_the_deadline(
             await admin.unregister_controller(5)
     assert isinstance(caught.value.last, AdminError)
     assert 59 <= trio.current_time() - start <= 60
-    # An attempt takes two requests. The backoff is 0.1, 0.2, 0.4 and 0.8 s, then 1 s.
-    assert len(node.keys()) // 2 == 63
+    # The backoff is 0.1, 0.2, 0.4 and 0.8 s, then 1 s, which allows 63 attempts.
+    assert node.keys() == [ApiKey.DESCRIBE_CLUSTER, ApiKey.UNREGISTER_CONTROLLER] * 63
 
 
-@pytest.mark.parametrize(
-    ("description", "reason"),
-    [
-        (build_cluster_response(-1), "no node is listed"),
-        (build_cluster_response(-1, (1, A)), "no controller is active"),
-        (build_cluster_response(9, (1, A)), "active controller 9 is not registered"),
-    ],
-)
-async def test_call_waits_for_an_active_controller_until_the_deadline(
-    nursery: trio.Nursery, autojump_clock: trio.testing.MockClock, description: DescribeClusterResponse, reason: str
-) -> None:
-    node = make_controller(describe=[description, description, SOLE_CONTROLLER], unregister=UNREGISTERED)
+UNREADY_CLUSTERS_BY_REASON = {
+    "no node is listed": build_cluster_response(-1),
+    "no controller is active": build_cluster_response(-1, (1, A)),
+    "active controller 9 is not registered": build_cluster_response(9, (1, A)),
+}
+
+
+@pytest.mark.parametrize("reason", UNREADY_CLUSTERS_BY_REASON)
+async def test_change_waits_for_an_active_controller(nursery, autojump_clock, reason):
+    unready = UNREADY_CLUSTERS_BY_REASON[reason]
+    node = make_controller(describe=[unready, unready, SOLE_CONTROLLER], unregister=UNREGISTERED)
     async with make_controller_client(Network(nursery, {A: node}), A) as admin:
         await admin.unregister_controller(5)
-    assert node.keys() == [
-        ApiKey.DESCRIBE_CLUSTER,
-        ApiKey.DESCRIBE_CLUSTER,
-        ApiKey.DESCRIBE_CLUSTER,
-        ApiKey.UNREGISTER_CONTROLLER,
-    ]
+    assert node.keys() == [ApiKey.DESCRIBE_CLUSTER] * 3 + [ApiKey.UNREGISTER_CONTROLLER]
 
-    node.handlers[ApiKey.DESCRIBE_CLUSTER] = description
+
+@pytest.mark.parametrize("reason", UNREADY_CLUSTERS_BY_REASON)
+async def test_describe_cluster_times_out_without_an_active_controller(nursery, autojump_clock, reason):
+    node = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: UNREADY_CLUSTERS_BY_REASON[reason]})
     async with make_controller_client(Network(nursery, {A: node}), A) as admin:
         with pytest.raises(DeadlineError, match=reason) as caught:
             await admin.describe_cluster()
     assert isinstance(caught.value.last, NotReadyError)
 
 
-async def test_describe_cluster_times_out_if_no_broker_is_listed(
-    nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
-) -> None:
-    """Measured: 4.4.0's tool waits for a minute, and fails."""
+@pytest.fixture
+async def client_of_unlisted_broker(nursery):
+    """A client whose bootstrap broker lists no brokers, not even itself."""
     broker = ScriptedNode(
         apis=BROKER_APIS,
         handlers={
@@ -237,10 +233,17 @@ async def test_describe_cluster_times_out_if_no_broker_is_listed(
         },
     )
     async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
-        with pytest.raises(DeadlineError, match="no node is listed, says a:1"):
-            await admin.describe_cluster()
-        # Changes still pass.
-        await admin.unregister_controller(5)
+        yield admin
+
+
+async def test_describe_cluster_times_out_if_no_broker_is_listed(client_of_unlisted_broker, autojump_clock):
+    """The tool of Kafka 4.4.0 was measured to fail after a minute too."""
+    with pytest.raises(DeadlineError, match="no node is listed, says a:1"):
+        await client_of_unlisted_broker.describe_cluster()
+
+
+async def test_change_succeeds_even_if_no_broker_is_listed(client_of_unlisted_broker):
+    await client_of_unlisted_broker.unregister_controller(5)
 
 
 async def test_lost_connection_is_retried(nursery: trio.Nursery, autojump_clock: trio.testing.MockClock) -> None:
@@ -264,15 +267,26 @@ async def test_lost_connection_is_retried(nursery: trio.Nursery, autojump_clock:
     ]
 
 
-Change = Callable[[AdminClient], Awaitable[None]]
+class Change(NamedTuple):
+    """A call that changes node 5, and the rejection that it gets if the change has already been applied."""
+
+    send: Callable[[AdminClient], Awaitable[None]]
+    rejection: Message
+
+    @property
+    def api_key(self):
+        return self.rejection.schema().api_key
 
 
-def remove_voter(admin: AdminClient) -> Awaitable[None]:
-    return admin.remove_raft_voter(5, DIRECTORY)
-
-
-def add_voter(admin: AdminClient) -> Awaitable[None]:
-    return admin.add_raft_voter(5, DIRECTORY, [])
+REMOVE_VOTER = Change(lambda admin: admin.remove_raft_voter(5, DIRECTORY), VOTER_NOT_FOUND)
+ADD_VOTER = Change(lambda admin: admin.add_raft_voter(5, DIRECTORY, endpoints=[]), DUPLICATE_VOTER)
+UNREGISTER_CONTROLLER = Change(
+    lambda admin: admin.unregister_controller(5),
+    build_unregister_controller_response(ErrorCode.CONTROLLER_ID_NOT_REGISTERED),
+)
+UNREGISTER_BROKER = Change(
+    lambda admin: admin.unregister_broker(5), build_unregister_broker_response(ErrorCode.BROKER_ID_NOT_REGISTERED)
+)
 
 
 def build_quorum(*directories: uuid.UUID) -> DescribeQuorumResponse:
@@ -281,71 +295,104 @@ def build_quorum(*directories: uuid.UUID) -> DescribeQuorumResponse:
     return DescribeQuorumResponse(topics=[TopicData(partitions=[PartitionData(current_voters=voters)])])
 
 
-@pytest.mark.parametrize(
-    ("change", "key", "rejection", "states", "error"),
-    [
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [build_quorum(DIRECTORY), build_quorum()], None),
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [build_quorum(OTHER_DIRECTORY)], AdminError),
-        # The only voter can't be removed, and the error code is the same.
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [build_quorum(DIRECTORY)], AdminError),
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [DENIED], OutcomeUnknownError),
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [CLOSE], OutcomeUnknownError),
-        (remove_voter, ApiKey.REMOVE_RAFT_VOTER, VOTER_NOT_FOUND, [SILENCE], OutcomeUnknownError),
-        (
-            remove_voter,
-            ApiKey.REMOVE_RAFT_VOTER,
-            VOTER_NOT_FOUND,
-            [build_quorum(DIRECTORY), DENIED],
-            OutcomeUnknownError,
-        ),
-        (add_voter, ApiKey.ADD_RAFT_VOTER, DUPLICATE_VOTER, [build_quorum(), build_quorum(DIRECTORY)], None),
-        (add_voter, ApiKey.ADD_RAFT_VOTER, DUPLICATE_VOTER, [build_quorum(DIRECTORY)], AdminError),
-        (add_voter, ApiKey.ADD_RAFT_VOTER, DUPLICATE_VOTER, [build_quorum(OTHER_DIRECTORY)], AdminError),
-        (
-            lambda admin: admin.unregister_controller(5),
-            ApiKey.UNREGISTER_CONTROLLER,
-            build_unregister_controller_response(ErrorCode.CONTROLLER_ID_NOT_REGISTERED),
-            [],
-            AdminError,
-        ),
-        (
-            lambda admin: admin.unregister_broker(5),
-            ApiKey.UNREGISTER_BROKER,
-            build_unregister_broker_response(ErrorCode.BROKER_ID_NOT_REGISTERED),
-            [DENIED],
-            OutcomeUnknownError,
-        ),
-    ],
-)
-@pytest.mark.parametrize("lost", [True, False])
-async def test_only_the_state_turns_a_rejected_retry_into_success(
-    nursery, autojump_clock, change, key, rejection, states, error, lost
-):
+def close_connection(change):
+    return CLOSE
+
+
+def respond_not_controller(change):
+    response_class = type(change.rejection)
+    return response_class(error_code=ErrorCode.NOT_CONTROLLER)
+
+
+@pytest.fixture(params=[close_connection, respond_not_controller])
+def make_rejecting_node(request):
+    """A factory of nodes that leave the first attempt of a change in doubt, and reject all later attempts.
+
+    ``quorums`` are the DescribeQuorum responses before and after the change. A single response serves as both.
+    """
+    fail_first_attempt = request.param
     apis = {
         **CONTROLLER_APIS,
         ApiKey.DESCRIBE_QUORUM: (0, 2),
         ApiKey.ADD_RAFT_VOTER: (0, 1),
         ApiKey.REMOVE_RAFT_VOTER: (0, 0),
     }
-    first = CLOSE if lost else type(rejection)(error_code=ErrorCode.NOT_CONTROLLER)
-    node = ScriptedNode(
-        apis=apis,
-        handlers={
-            ApiKey.DESCRIBE_QUORUM: list(states),
-            ApiKey.DESCRIBE_CLUSTER: SOLE_CONTROLLER,
-            key: [first, rejection],
-        },
-    )
-    async with make_controller_client(Network(nursery, {A: node}), A) as admin:
-        with pytest.raises(error) if error else nullcontext() as caught:
-            await change(admin)
-        if error:
-            assert caught.value.outcome_unknown == (error is OutcomeUnknownError)
 
-        # Without an earlier attempt, the rejection is always an error.
-        with pytest.raises(AdminError):
-            await change(admin)
-    assert node.keys().count(key) == 3
+    def make_node(change, quorums):
+        handlers = {
+            ApiKey.DESCRIBE_QUORUM: list(quorums),
+            ApiKey.DESCRIBE_CLUSTER: SOLE_CONTROLLER,
+            change.api_key: [fail_first_attempt(change), change.rejection],
+        }
+        return ScriptedNode(apis, handlers)
+
+    return make_node
+
+
+async def check_next_call_is_rejected(admin, node, change):
+    """Check that the doubt about a retried call does not carry over to the next call."""
+    with pytest.raises(AdminError):
+        await change.send(admin)
+    # The retried call took two attempts, and the next call only one.
+    assert node.keys().count(change.api_key) == 3
+
+
+@pytest.mark.parametrize(
+    ("change", "quorums"),
+    [
+        pytest.param(REMOVE_VOTER, [build_quorum(DIRECTORY), build_quorum()], id="voter was removed"),
+        pytest.param(ADD_VOTER, [build_quorum(), build_quorum(DIRECTORY)], id="voter was added"),
+    ],
+)
+async def test_rejected_retry_succeeds_if_the_quorum_shows_the_change(
+    nursery, autojump_clock, make_rejecting_node, change, quorums
+):
+    node = make_rejecting_node(change, quorums)
+    async with make_controller_client(Network(nursery, {A: node}), A) as admin:
+        await change.send(admin)
+        await check_next_call_is_rejected(admin, node, change)
+
+
+@pytest.mark.parametrize(
+    ("change", "quorums"),
+    [
+        pytest.param(REMOVE_VOTER, [build_quorum(OTHER_DIRECTORY)], id="voter has another directory"),
+        pytest.param(REMOVE_VOTER, [build_quorum(DIRECTORY)], id="only voter cannot be removed"),
+        pytest.param(ADD_VOTER, [build_quorum(DIRECTORY)], id="voter already existed"),
+        pytest.param(ADD_VOTER, [build_quorum(OTHER_DIRECTORY)], id="voter id was taken"),
+        pytest.param(UNREGISTER_CONTROLLER, [], id="controller was never registered"),
+    ],
+)
+async def test_rejected_retry_fails_if_the_cluster_is_unchanged(
+    nursery, autojump_clock, make_rejecting_node, change, quorums
+):
+    node = make_rejecting_node(change, quorums)
+    async with make_controller_client(Network(nursery, {A: node}), A) as admin:
+        with pytest.raises(AdminError) as caught:
+            await change.send(admin)
+        assert not caught.value.outcome_unknown
+        await check_next_call_is_rejected(admin, node, change)
+
+
+@pytest.mark.parametrize(
+    ("change", "quorums"),
+    [
+        pytest.param(REMOVE_VOTER, [DENIED], id="denied"),
+        pytest.param(REMOVE_VOTER, [CLOSE], id="connection closed"),
+        pytest.param(REMOVE_VOTER, [SILENCE], id="no response"),
+        pytest.param(REMOVE_VOTER, [build_quorum(DIRECTORY), DENIED], id="denied after the change"),
+        pytest.param(UNREGISTER_BROKER, [DENIED], id="denied before unregistering a broker"),
+    ],
+)
+async def test_rejected_retry_has_an_unknown_outcome_if_the_quorum_is_unreadable(
+    nursery, autojump_clock, make_rejecting_node, change, quorums
+):
+    node = make_rejecting_node(change, quorums)
+    async with make_controller_client(Network(nursery, {A: node}), A) as admin:
+        with pytest.raises(OutcomeUnknownError) as caught:
+            await change.send(admin)
+        assert caught.value.outcome_unknown
+        await check_next_call_is_rejected(admin, node, change)
 
 
 async def test_closed_idle_connection_is_replaced_before_sending(nursery):
@@ -416,7 +463,7 @@ async def test_bootstrap_addresses_are_tried_in_turn(
         await admin.unregister_controller(5)
         await admin.unregister_controller(6)
     assert network.attempts == [A, B, C]
-    assert trio.current_time() - start == 10
+    assert trio.current_time() - start == 10  # the default connection setup timeout
 
 
 async def test_call_times_out_if_no_bootstrap_address_is_reachable(
@@ -451,14 +498,20 @@ async def test_invalid_host_name_is_reported_as_unreachable(autojump_clock: trio
             await admin.api_versions(Node(id=1, host="a..b", port=1))
 
 
-async def test_api_versions_is_not_retried(nursery: trio.Nursery) -> None:
-    node = ScriptedNode()
-    network = Network(nursery, {A: node})
+async def test_api_versions_goes_directly_to_the_given_node(nursery: trio.Nursery) -> None:
+    network = Network(nursery, {A: ScriptedNode()})
     async with make_controller_client(network, C) as admin:
-        assert ApiKey.UNREGISTER_CONTROLLER in (await admin.api_versions(Node(id=1, host="a", port=1))).apis
+        versions = await admin.api_versions(Node(id=1, host="a", port=1))
+    assert ApiKey.UNREGISTER_CONTROLLER in versions.apis
+    assert network.attempts == [A]
+
+
+async def test_api_versions_is_not_retried(nursery: trio.Nursery) -> None:
+    network = Network(nursery, {})
+    async with make_controller_client(network, C) as admin:
         with pytest.raises(NodeUnreachableError, match="can't reach b:2: Connection refused"):
             await admin.api_versions(Node(id=2, host="b", port=2))
-    assert network.attempts == [A, B]
+    assert network.attempts == [B]
 
 
 async def test_changes_are_sent_to_any_broker(nursery: trio.Nursery) -> None:
@@ -490,17 +543,24 @@ async def test_describe_cluster_at_a_broker_can_include_fenced_brokers(nursery: 
     assert body.include_fenced_brokers is True
 
 
-async def test_brokers_without_describe_cluster_are_asked_for_metadata(nursery: trio.Nursery) -> None:
+def make_metadata_only_broker() -> ScriptedNode:
     metadata = MetadataResponse(
         cluster_id="old", controller_id=1, brokers=[MetadataResponseBroker(node_id=1, host="a", port=1, rack="r")]
     )
-    broker = ScriptedNode(
+    return ScriptedNode(
         apis={ApiKey.METADATA: (0, 9), ApiKey.API_VERSIONS: (0, 3)}, handlers={ApiKey.METADATA: metadata}
     )
-    async with make_broker_client(Network(nursery, {A: broker}), A) as admin:
+
+
+async def test_brokers_without_describe_cluster_are_asked_for_metadata(nursery: trio.Nursery) -> None:
+    async with make_broker_client(Network(nursery, {A: make_metadata_only_broker()}), A) as admin:
         description = await admin.describe_cluster()
-        assert description.cluster_id == "old"
-        assert description.nodes == (Node(id=1, host="a", port=1, rack="r"),)
+    assert description.cluster_id == "old"
+    assert description.nodes == (Node(id=1, host="a", port=1, rack="r"),)
+
+
+async def test_call_that_an_old_broker_cannot_serve_names_the_missing_api(nursery: trio.Nursery) -> None:
+    async with make_broker_client(Network(nursery, {A: make_metadata_only_broker()}), A) as admin:
         with pytest.raises(UnsupportedByServerError, match="DescribeCluster"):
             await admin.describe_cluster(include_fenced_brokers=True)
         with pytest.raises(UnsupportedByServerError, match="UnregisterController"):
@@ -532,7 +592,7 @@ async def test_describing_controllers_needs_version_1(nursery: trio.Nursery) -> 
             await admin.describe_cluster()
 
 
-async def test_cluster_without_key_94_is_never_sent_it(nursery: trio.Nursery) -> None:
+async def test_unregister_controller_is_not_sent_to_a_cluster_that_lacks_it(nursery: trio.Nursery) -> None:
     apis = {key: versions for key, versions in CONTROLLER_APIS.items() if key != ApiKey.UNREGISTER_CONTROLLER}
     node = ScriptedNode(apis=apis, handlers={ApiKey.DESCRIBE_CLUSTER: SOLE_CONTROLLER})
     async with make_controller_client(Network(nursery, {A: node}), A) as admin:

@@ -39,7 +39,9 @@ def read_topic_overrides(admin, topic):
 
 def collect_project_types(annotation, types):
     """Add kafkaproto's classes in an annotation to ``types``, including those of dataclass fields."""
-    for part in annotation if isinstance(annotation, list) else get_args(annotation):
+    # The parameter types of a Callable come as a list.
+    parts = annotation if isinstance(annotation, list) else get_args(annotation)
+    for part in parts:
         collect_project_types(part, types)
     is_own = isinstance(annotation, type) and annotation.__module__.startswith("kafkaproto")
     if not is_own or annotation in types:
@@ -64,17 +66,20 @@ def test_every_type_in_a_signature_is_exported():
     assert types - exported == codec_types
 
 
+# list_topics is excluded because it takes no topics.
 @pytest.mark.parametrize(
     "name", [name for name in CALLS if name.endswith(("_topics", "_partitions", "_acls")) and name != "list_topics"]
 )
 async def test_topic_and_acl_calls_reject_an_invalid_type_before_connecting(name):
-    parameters = list(inspect.signature(CALLS[name]).parameters)[1:]
-    valid_arguments = {"topics": (), "counts": {}}
+    _self, *parameters = inspect.signature(CALLS[name]).parameters
+    valid_values = {"topics": (), "counts": {}}
+    required_arguments = {parameter: value for parameter, value in valid_values.items() if parameter in parameters}
     async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin:
+        call = getattr(admin, name)
         for parameter in parameters:
-            arguments = {required: valid_arguments[required] for required in parameters if required in valid_arguments}
+            arguments = required_arguments | {parameter: object()}
             with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
-                await getattr(admin, name)(**{**arguments, parameter: object()})
+                await call(**arguments)
 
 
 @pytest.fixture(scope="module")
@@ -156,32 +161,54 @@ def test_type_error_reports_the_argument_path_and_the_types(mock, name, argument
         getattr(admin, name)(*arguments)
 
 
-def test_short_forms_of_arguments_are_accepted():
+@pytest.fixture(scope="module")
+def broker_mock():
     options = {"authorizer": "standard", "super_users": "User:ANONYMOUS", "metadata_version": "4.3"}
-    with (
-        running(broker_listen="127.0.0.1:0", **options) as mock,
-        blocking.AdminClient(
-            bootstrap_servers=Address.parse(mock.bootstrap_server), config={"request.timeout.ms": 20_000}
-        ) as admin,
-    ):
-        assert admin.create_topics("orders") == {"orders": None}
-        admin.alter_configs("orders", {"retention.ms": 5, "preallocate": True, "segment.ms": 9})
-        admin.alter_configs("orders", {"segment.ms": None})
-        overrides = read_topic_overrides(admin, "orders")
-        assert overrides == {"retention.ms": "5", "preallocate": "true"}
+    with running(broker_listen="127.0.0.1:0", topic=["configured", "obsolete"], **options) as mock:
+        yield mock
 
-        assert admin.update_features({"metadata.version": 33}) == {"metadata.version": None}
-        assert admin.describe_features().finalized_features["metadata.version"] == 33
-        assert admin.api_versions(3000) == admin.api_versions(admin.describe_cluster().nodes[0])
 
-        admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1024})
-        assert [quota.entity for quota in admin.describe_client_quotas({}, any_name="user")] == [{"user": "alice"}]
+@pytest.fixture
+def admin(broker_mock):
+    """A client built from short forms: a single address, and a mapping as its config."""
+    address = Address.parse(broker_mock.bootstrap_server)
+    with blocking.AdminClient(bootstrap_servers=address, config={"request.timeout.ms": 20_000}) as admin:
+        yield admin
 
-        admin.create_acls(AclBinding("topic", "orders", "User:alice", "READ"))
-        assert admin.describe_acls() == [AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)]
 
-        mock.fault("DeleteTopics", drop="before")
-        assert admin.delete_topics(name for name in ["orders"]) == {"orders": None}
+def test_new_topic_may_be_a_name(admin):
+    assert admin.create_topics("orders") == {"orders": None}
+
+
+def test_config_changes_may_be_a_mapping(admin):
+    admin.alter_configs("configured", {"retention.ms": 5, "preallocate": True, "segment.ms": 9})
+    admin.alter_configs("configured", {"segment.ms": None})
+    assert read_topic_overrides(admin, "configured") == {"retention.ms": "5", "preallocate": "true"}
+
+
+def test_feature_updates_may_be_a_mapping(admin):
+    assert admin.update_features({"metadata.version": 33}) == {"metadata.version": None}
+    assert admin.describe_features().finalized_features["metadata.version"] == 33
+
+
+def test_node_may_be_an_id(admin):
+    (node,) = admin.describe_cluster().nodes
+    assert admin.api_versions(node.id) == admin.api_versions(node)
+
+
+def test_quota_filter_may_be_a_single_entity_type(admin):
+    admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1024})
+    assert [quota.entity for quota in admin.describe_client_quotas({}, any_name="user")] == [{"user": "alice"}]
+
+
+def test_acls_may_be_a_single_binding_with_enum_names(admin):
+    admin.create_acls(AclBinding("topic", "orders", "User:alice", "READ"))
+    assert admin.describe_acls() == [AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)]
+
+
+def test_generator_argument_survives_a_retry(broker_mock, admin):
+    broker_mock.fault("DeleteTopics", drop="before")
+    assert admin.delete_topics(name for name in ["obsolete"]) == {"obsolete": None}
 
 
 def test_whole_float_is_sent_as_an_integer():
@@ -205,8 +232,11 @@ def test_directory_id_may_be_text():
         assert len(admin.describe_metadata_quorum().voters) == 2
 
 
-def test_mapping_of_settings_rejects_unknown_names():
+def test_mapping_of_settings_accepts_property_names():
     assert ClientConfig.from_mapping({"request.timeout.ms": 5}).request_timeout_ms == 5
+
+
+def test_mapping_of_settings_rejects_unknown_names():
     with pytest.raises(ConfigError, match="request_timeout_ms: unknown setting"):
         AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config={"request_timeout_ms": 5})
 
@@ -220,6 +250,7 @@ def test_name_of_a_broker_must_be_an_id():
 
 
 def test_error_in_a_callback_is_not_blamed_on_an_argument():
+    """``client_id`` and ``dry_run`` contradict their annotations here, but do not cause the error."""
     config = ClientConfig(client_id=None)
     with (
         running(register="9990=4.0") as mock,

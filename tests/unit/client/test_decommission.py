@@ -25,6 +25,22 @@ def reregister(mock, target=9990, *arguments):
     )
 
 
+def check_dry_run_only_reports(mock):
+    record_count = len(mock.records)
+    code, out, _ = reregister(mock, 9990, "--dry-run")
+    assert code == 0
+    assert out.count("  ok: ") == 5
+    assert "metadata.version: 1-32767" in out
+    assert len(mock.records) == record_count
+
+
+def check_only_first_run_writes(mock, api):
+    record_count = len(mock.records)
+    assert f"Written with {api}" in reregister(mock).out
+    assert "Nothing to write" in reregister(mock).out
+    assert len(mock.records) == record_count + 1
+
+
 @pytest.mark.parametrize(
     ("release", "behaviour", "api"),
     [
@@ -35,18 +51,8 @@ def reregister(mock, target=9990, *arguments):
 )
 def test_reregistering_unblocks_the_upgrade_and_writes_one_record(release, behaviour, api):
     with running(**VANILLA_OPTIONS | {"release": release, "behaviour": behaviour}) as mock:
-        record_count = len(mock.records)
-        code, out, _ = reregister(mock, 9990, "--dry-run")
-        assert code == 0
-        assert out.count("  ok: ") == 5
-        assert len(mock.records) == record_count
-        assert "metadata.version: 1-32767" in out
-
-        first_run = reregister(mock)
-        second_run = reregister(mock)
-        assert f"Written with {api}" in first_run.out
-        assert "Nothing to write" in second_run.out
-        assert len(mock.records) == record_count + 1
+        check_dry_run_only_reports(mock)
+        check_only_first_run_writes(mock, api)
 
         upgrade = ("--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", release)
         assert run(kafka_features.main, *upgrade).code == 0
@@ -92,6 +98,7 @@ def test_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
 )
 @pytest.mark.parametrize("assume_stopped", [False, True])
 def test_guard_rejects_and_nothing_is_written(target, options, reason, assume_stopped):
+    """Node 1 leads nodes 2 and 3, and 9990 is a stale registration. ``options`` change that cluster."""
     with (
         running_cluster(**{"nodes": THREE_NODES, "register": ["9990=4.2"], **options}) as mock,
         AdminClient(bootstrap_controllers=mock.bootstrap) as admin,

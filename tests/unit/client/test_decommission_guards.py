@@ -24,6 +24,8 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 THREE_NODES = "1=4.2,2=4.2,3=4.2"
 COMBINED_OBSERVER = {"nodes": THREE_NODES, "voters": [1, 2], "broker_listen": "127.0.0.1:0"}
+MIXED_QUORUM = {"nodes": THREE_NODES, "voters": [1, 2, 8], "register": ["8=4.2", "9=4.2"], "guards": "static"}
+"""Voters 1 and 2 and observer 3 are running. Voter 8 and observer 9 are stopped."""
 
 
 def decommission(mock, target, config=None, **options):
@@ -36,6 +38,10 @@ def assert_rejected(mock, target, reason, **options):
     with pytest.raises(GuardError, match=reason):
         decommission(mock, target, **options)
     assert len(mock.records) == record_count
+
+
+def assert_decommissioned(mock, target):
+    assert mock.registrations[target].features[-1].name == "__decommissioned_controller"
 
 
 def fetch_once(mock, replica_id, config=None):
@@ -79,12 +85,17 @@ def test_either_listener_proves_that_a_combined_node_is_running(unreachable, rea
         assert_rejected(mock, target=3, reason=reason, config=config, assume_stopped=True)
 
 
-def test_fetcher_passes_only_if_its_roles_show_a_broker():
+def test_fetcher_with_empty_roles_is_rejected():
     with running_cluster(**COMBINED_OBSERVER) as mock:
         config = ClientConfig(connect_to={mock.node(3).bootstrap: "127.0.0.1:1"})
         empty_roles_fault = mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": ""}}}, times=2)
         assert_rejected(mock, target=3, reason="returns an empty value", config=config)
         assert empty_roles_fault.hits == 2
+
+
+def test_fetcher_with_only_the_broker_role_passes():
+    with running_cluster(**COMBINED_OBSERVER) as mock:
+        config = ClientConfig(connect_to={mock.node(3).bootstrap: "127.0.0.1:1"})
         mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": "broker"}}}, times="always")
         assert "fetches as 3 is a broker" in decommission(mock, target=3, config=config, dry_run=True).checks[-1]
 
@@ -103,16 +114,33 @@ def test_broker_does_not_explain_two_fetchers():
         assert_rejected(mock, target=3, reason="so it is running", on_progress=on_progress, assume_stopped=True)
 
 
-def test_silent_endpoint_is_rejected_once_its_node_has_fetched(monkeypatch):
+@pytest.fixture
+def paused_cluster(monkeypatch):
+    """A cluster in which the endpoint of controller 9 accepts connections, but never responds."""
     monkeypatch.setattr("kafkaproto.client.endpoint_probe.PROBE_S", 0.5)
     with forwarding() as paused, running_cluster(nodes=THREE_NODES, register=f"9=4.2@{paused.address}") as mock:
-        assert "does not respond" in decommission(mock, target=9, dry_run=True).not_checked[0]
-        fetch_once(mock, replica_id=9)
-        assert_rejected(mock, target=9, reason=r"may be paused.*last fetch was \d+ s ago")
-        assert decommission(mock, target=9, assume_stopped=True, dry_run=True).api is not None
-        # The next leader does not know of that fetch.
-        with pytest.raises(GuardError, match="may be paused"):
-            decommission(mock, target=9, on_progress=run_before_silence_check(lambda: mock.elect(2)))
+        yield mock
+
+
+def test_silent_endpoint_of_a_node_that_never_fetched_is_shown_as_not_checked(paused_cluster):
+    assert "does not respond" in decommission(paused_cluster, target=9, dry_run=True).not_checked[0]
+
+
+def test_silent_endpoint_is_rejected_once_its_node_has_fetched(paused_cluster):
+    fetch_once(paused_cluster, replica_id=9)
+    assert_rejected(paused_cluster, target=9, reason=r"may be paused.*last fetch was \d+ s ago")
+
+
+def test_silent_endpoint_passes_if_its_node_is_assumed_to_be_stopped(paused_cluster):
+    fetch_once(paused_cluster, replica_id=9)
+    assert decommission(paused_cluster, target=9, assume_stopped=True, dry_run=True).api is not None
+
+
+def test_silent_endpoint_is_rejected_even_if_only_the_former_leader_saw_the_fetch(paused_cluster):
+    fetch_once(paused_cluster, replica_id=9)
+    on_progress = run_before_silence_check(lambda: paused_cluster.elect(2))
+    with pytest.raises(GuardError, match="may be paused"):
+        decommission(paused_cluster, target=9, on_progress=on_progress)
 
 
 def test_silent_node_with_an_unreachable_endpoint_passes():
@@ -173,7 +201,11 @@ def test_leader_change_restarts_the_silence_check():
     with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock:
         result = decommission(mock, target=9, dry_run=True, on_progress=run_before_silence_check(lambda: mock.elect(2)))
         assert "under leader 2" in result.checks[-1]
-        elections = [lambda: mock.elect(1), lambda: mock.elect(2)] * 2
+
+
+def test_checks_fail_if_the_leader_keeps_changing():
+    with running_cluster(nodes=THREE_NODES, register="9=4.2") as mock:
+        elections = [lambda: mock.elect(2), lambda: mock.elect(1)] * 2
         with pytest.raises(GuardError, match="the leader keeps changing"):
             decommission(mock, target=9, on_progress=run_before_silence_check(*elections))
 
@@ -202,20 +234,23 @@ def test_unreachable_followers_voter_list_is_shown_as_not_checked():
         (3, [], "node 3 is fetching"),
         (2, ["DescribeQuorum drop=before times=always"], "cannot check whether"),
         (2, ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"], "cannot check whether"),
-        (9, [], None),
     ],
+    ids=["running voter", "stopped voter", "observer", "quorum response lost", "quorum request denied"],
 )
 def test_plain_command_warns_and_still_sends_its_request(target, fault, warning):
-    with running_cluster(
-        nodes=THREE_NODES, voters=[1, 2, 8], register=["8=4.2", "9=4.2"], guards="static", fault=fault
-    ) as mock:
+    with running_cluster(**MIXED_QUORUM, fault=fault) as mock:
         code, _, err = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id {target}")
-        assert mock.registrations[target].features[-1].name == "__decommissioned_controller"
+        assert_decommissioned(mock, target)
     assert code == 0
-    if warning is None:
-        assert err == ""
-    else:
-        assert f"warning: {warning}" in err
+    assert f"warning: {warning}" in err
+
+
+def test_plain_command_does_not_warn_about_a_stopped_observer():
+    with running_cluster(**MIXED_QUORUM) as mock:
+        code, _, err = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id 9")
+        assert_decommissioned(mock, target=9)
+    assert code == 0
+    assert err == ""
 
 
 def test_removing_a_static_voter_points_to_unregistering():

@@ -225,15 +225,20 @@ async def test_forward_that_moves_to_another_cluster_gets_no_retry(nursery, auto
     own_leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
     foreign_leader.handlers[ApiKey.DESCRIBE_CLUSTER].cluster_id = "another"
     network = Network(nursery, {PORT_FORWARD: own_leader})
+
+    def move_forward(error):
+        network.endpoints[PORT_FORWARD] = foreign_leader
+
     with pytest.raises(ClusterIdError) as caught:
-        await unregister(
-            network, PORT_FORWARD, on_retry=lambda _: network.endpoints.update({PORT_FORWARD: foreign_leader})
-        )
+        await unregister(network, PORT_FORWARD, on_retry=move_forward)
     assert caught.value.outcome_unknown
     assert foreign_leader.keys() == [ApiKey.DESCRIBE_CLUSTER]
 
 
-@pytest.mark.parametrize(("bootstrap", "target"), [(PORT_FORWARD, 5), (LEADER, STALE_ID)])
+@pytest.mark.parametrize(
+    ("bootstrap", "target"),
+    [pytest.param(PORT_FORWARD, 5, id="not among the voters"), pytest.param(LEADER, STALE_ID, id="being unregistered")],
+)
 async def test_registration_that_is_known_to_be_stale_is_never_dialled(nursery, autojump_clock, bootstrap, target):
     leader = make_controller(LEADER_ID)
     leader.handlers[ApiKey.UNREGISTER_CONTROLLER] = CLOSE
@@ -255,7 +260,7 @@ def test_client_outlives_its_only_bootstrap_node(security):
             **security,
         ) as mock,
     ):
-        config = ClientConfig.from_file(mock.client_properties) if security else None
+        config = ClientConfig.from_file(mock.client_properties) if "tls" in security else None
         with blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap, config=config) as admin:
             admin.describe_cluster()
             mock.kill(1)
@@ -279,6 +284,7 @@ def test_client_without_seeds_sends_no_password_to_a_registration():
 
 @pytest.mark.parametrize("fault", [[], ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]])
 def test_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
+    """A rehearsal is a mock that has the cluster id of the real cluster, so only its node id gives it away."""
     options = {"nodes": "1=4.4,2=4.4,3=4.4", "cluster_id": "same", "controller_quorum_fetch_timeout_ms": 20}
     with (
         running(cluster_id="same", fault=fault) as rehearsal,
@@ -300,13 +306,8 @@ async def test_follower_that_never_describes_the_quorum_does_not_block_a_call(nu
 
 
 async def test_silent_bootstrap_address_delays_the_advertised_one_briefly(nursery, autojump_clock):
-    await unregister(
-        Network(
-            nursery, {FOLLOWER: make_controller(FOLLOWER_ID), PORT_FORWARD: None, LEADER: make_controller(LEADER_ID)}
-        ),
-        FOLLOWER,
-        PORT_FORWARD,
-    )
+    nodes = {FOLLOWER: make_controller(FOLLOWER_ID), PORT_FORWARD: None, LEADER: make_controller(LEADER_ID)}
+    await unregister(Network(nursery, nodes), FOLLOWER, PORT_FORWARD)
     assert autojump_clock.current_time() == 2
 
 
@@ -314,6 +315,7 @@ async def test_silent_bootstrap_address_delays_the_advertised_one_briefly(nurser
 async def test_follower_is_found_at_a_given_address(nursery, autojump_clock, advertised):
     follower = make_controller(FOLLOWER_ID, advertised=(advertised, LEADER))
     leader = make_controller(LEADER_ID, advertised=(advertised, LEADER))
+    # Only the follower lists this API, which shows which node has responded.
     follower.apis[ApiKey.ADD_RAFT_VOTER] = (0, 0)
     network = Network(nursery, {FOLLOWER: None, PORT_FORWARD: follower, LEADER: leader})
     config = ClientConfig(request_timeout_ms=5000, default_api_timeout_ms=5000)
@@ -350,6 +352,7 @@ async def test_fetch_at_a_broker_does_not_verify_the_id(nursery):
 
 
 async def test_unverified_leader_is_read_but_not_changed():
+    """At metadata.version 3.6, controllers reject DescribeCluster, so the client cannot learn the cluster id."""
     with running_cluster(nodes="1=4.4,2=4.4", metadata_version="3.6") as mock:
         async with MetadataObserver(mock.node(2).bootstrap) as observer:
             assert (await observer.describe_metadata_quorum()).leader_id == 1
@@ -375,8 +378,13 @@ def test_tls_verifies_the_advertised_name_of_a_mapping(tls_mock):
     mock, settings = tls_mock
     config = replace(ClientConfig.from_properties(settings), connect_to={"controller.invalid:9090": mock.bootstrap})
     assert find_leader_id("controller.invalid:9090", config) == find_leader_id(mock.bootstrap, config) == 3000
+
+
+def test_tls_rejects_a_mapping_whose_advertised_name_is_not_in_the_certificate(tls_mock):
+    mock, settings = tls_mock
+    config = replace(ClientConfig.from_properties(settings), connect_to=f"other.invalid:9090={mock.bootstrap}")
     with pytest.raises(AuthenticationError, match=r"other\.invalid"):
-        find_leader_id(mock.bootstrap, replace(config, connect_to=f"other.invalid:9090={mock.bootstrap}"))
+        find_leader_id(mock.bootstrap, config)
 
 
 def test_canonical_name_is_verified_only_on_request(tls_mock):

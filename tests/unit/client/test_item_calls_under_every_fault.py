@@ -17,34 +17,32 @@ from mockcontroller import every_fault
 ACL = AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)
 
 
-def assert_result(result, code, *, may_be_unknown):
-    if may_be_unknown and isinstance(result, OutcomeUnknownError):
-        return
-    if code is None:
-        assert result is None
-    else:
-        assert result.code == code
-
-
 async def change_topics(admin, through_brokers):
-    created = await admin.create_topics(
-        [NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5}), "old"]
-    )
+    new_topic = NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5})
+    created = await admin.create_topics([new_topic, "old"])
     grown = await admin.create_partitions({"a": 3})
     deleted = await admin.delete_topics(["old", "none"])
-    for result, code in [
-        (created["a"], None),
-        (created["old"], ErrorCode.TOPIC_ALREADY_EXISTS),
-        (grown["a"], None),
-        (deleted["old"], None),
-        (deleted["none"], ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
-    ]:
-        assert_result(result, code, may_be_unknown=through_brokers)
+
+    # A broker's metadata may be stale, so only a controller can prove the outcome after a lost response.
+    tolerated_errors = (OutcomeUnknownError,) if through_brokers else ()
+
+    def assert_succeeded(error):
+        assert isinstance(error, tolerated_errors) or error is None
+
+    def assert_rejected(error, code):
+        assert isinstance(error, tolerated_errors) or error.code == code
+
+    assert_succeeded(created["a"])
+    assert_rejected(created["old"], ErrorCode.TOPIC_ALREADY_EXISTS)
+    assert_succeeded(grown["a"])
+    assert_succeeded(deleted["old"])
+    assert_rejected(deleted["none"], ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
 
 async def change_acls(admin, through_brokers):
     assert await admin.create_acls([ACL]) == {ACL: None}
     deleted = (await admin.delete_acls([ACL]))[ACL]
+    # No node can repeat a lost list of deleted ACLs.
     assert deleted == [ACL] or isinstance(deleted, OutcomeUnknownError)
 
 

@@ -2,6 +2,7 @@
 
 import socket
 import threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -16,16 +17,9 @@ def retrieve_token(port, settings):
     return build_token_credentials(settings, {"clientId": "a", "clientSecret": "b"}).retrieve()
 
 
-@pytest.mark.parametrize(
-    ("statuses", "settings", "error"),
-    [
-        ([201], {}, None),
-        ([503, 429, 408, 200], {}, None),
-        ([503, 401], {}, "returned 401"),
-        ([503], {"sasl.login.retry.backoff.max.ms": "0"}, "returned 503"),
-    ],
-)
-def test_only_retriable_http_statuses_are_retried(statuses, settings, error):
+@contextmanager
+def serve_statuses(statuses):
+    """Yield the port of a token endpoint that expects exactly one request for each HTTP status."""
     remaining_statuses = list(statuses)
 
     class Handler(BaseHTTPRequestHandler):
@@ -38,14 +32,28 @@ def test_only_retriable_http_statuses_are_retried(statuses, settings, error):
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
         try:
-            if error is None:
-                assert retrieve_token(server.server_port, settings) == "a.b.c"
-            else:
-                with pytest.raises(SaslError, match=error):
-                    retrieve_token(server.server_port, settings)
+            yield server.server_port
         finally:
             server.shutdown()
     assert remaining_statuses == []
+
+
+@pytest.mark.parametrize(
+    "statuses", [pytest.param([201], id="at once"), pytest.param([503, 429, 408, 200], id="after retriable statuses")]
+)
+def test_token_comes_from_the_first_successful_response(statuses):
+    with serve_statuses(statuses) as port:
+        assert retrieve_token(port, settings={}) == "a.b.c"
+
+
+def test_unauthorized_status_ends_the_retries():
+    with serve_statuses([503, 401]) as port, pytest.raises(SaslError, match="returned 401"):
+        retrieve_token(port, settings={})
+
+
+def test_maximum_backoff_of_zero_disables_retries():
+    with serve_statuses([503]) as port, pytest.raises(SaslError, match="returned 503"):
+        retrieve_token(port, settings={"sasl.login.retry.backoff.max.ms": "0"})
 
 
 def test_silent_endpoint_fails_after_the_read_timeout():

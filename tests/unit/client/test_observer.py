@@ -45,11 +45,12 @@ def build_fetch_response(
     )
 
 
+def list_fetches(node: ScriptedNode) -> list[FetchRequest]:
+    return [request.body for request in node.received if isinstance(request.body, FetchRequest)]
+
+
 def list_fetch_epochs(node: ScriptedNode) -> list[int]:
-    """Return the leader epochs of the node's Fetch requests, and check that none has a replica id."""
-    bodies = [request.body for request in node.received if isinstance(request.body, FetchRequest)]
-    assert all(body.replica_id == body.replica_state.replica_id == -1 for body in bodies)
-    return [body.topics[0].partitions[0].current_leader_epoch for body in bodies]
+    return [fetch.topics[0].partitions[0].current_leader_epoch for fetch in list_fetches(node)]
 
 
 def make_leader(*responses: FetchResponse) -> ScriptedNode:
@@ -77,22 +78,26 @@ async def test_observer_finds_the_leader_and_waits_for_its_high_watermark(
     """A newly elected leader reports a high watermark of -1."""
     follower = ScriptedNode(apis=APIS, handlers={ApiKey.FETCH: build_fetch_response(ErrorCode.FENCED_LEADER_EPOCH)})
     leader = make_leader(build_fetch_response(high_watermark=-1), build_fetch_response())
-    follower.handlers[ApiKey.DESCRIBE_CLUSTER] = leader.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(
-        2, (1, A), (2, B)
-    )
+    for node in (follower, leader):
+        node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(2, (1, A), (2, B))
     async with MetadataObserver(str(A), connect=Network(nursery, {A: follower, B: leader}).connect) as observer:
         assert (await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)).high_watermark == HIGH_WATERMARK
         assert observer.leader_id == 2
     assert list_fetch_epochs(follower)[0] == 0
     assert list_fetch_epochs(leader)[-1] == LEADER_EPOCH
+    for fetch in list_fetches(follower) + list_fetches(leader):
+        assert fetch.replica_id == fetch.replica_state.replica_id == -1
 
 
-async def test_diverging_log_and_missing_snapshot_raise_distinct_errors(
-    nursery: trio.Nursery, autojump_clock: object
-) -> None:
+async def test_diverging_log_is_a_protocol_error(nursery, autojump_clock):
     network = Network(nursery, {B: make_leader(build_fetch_response(diverges_at=3))})
     async with MetadataObserver(str(B), connect=network.connect) as observer:
         with pytest.raises(ProtocolError, match="its log diverges"):
             await observer.fetch(HIGH_WATERMARK, LEADER_EPOCH)
+
+
+async def test_missing_snapshot_is_reported_by_name(nursery, autojump_clock):
+    network = Network(nursery, {B: make_leader()})
+    async with MetadataObserver(str(B), connect=network.connect) as observer:
         with pytest.raises(SnapshotGoneError, match="00000000000000000009-0000000005"):
             await observer.fetch_snapshot(SnapshotId(end_offset=9, epoch=LEADER_EPOCH), 0)

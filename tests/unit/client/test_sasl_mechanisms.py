@@ -48,6 +48,9 @@ APIS: Mapping[int, tuple[int, int]] = {
     ApiKey.SASL_AUTHENTICATE: (0, 2),
 }
 SECRET = "canary-51ab"
+SCRAM_PASSWORD = "½"
+"""SASLprep would change this password, but Kafka does not apply SASLprep."""
+SCRAM_CREDENTIALS = PasswordCredentials("carol", SCRAM_PASSWORD, "SCRAM-SHA-256")
 
 
 def get_auth_bytes(request: Request) -> bytes:
@@ -125,15 +128,13 @@ async def test_client_reauthenticates_before_the_session_expires(
     assert node.connections == 1
 
 
-@pytest.mark.parametrize("server_knows_password", [True, False])
-async def test_scram_verifies_the_server_signature(nursery: trio.Nursery, server_knows_password: bool) -> None:
-    """Kafka does not apply SASLprep, which would change this password."""
-    password = "½"
+def make_scram_node(server_key_label: bytes = b"Server Key") -> ScriptedNode:
+    """Build a node that accepts `SCRAM_CREDENTIALS`. Its own signature is valid only with the default label."""
     salt = b"a salt for this"
     rounds = 4096
-    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, rounds)
+    salted = hashlib.pbkdf2_hmac("sha256", SCRAM_PASSWORD.encode(), salt, rounds)
     stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
-    server_key = hmac.digest(salted, b"Server Key" if server_knows_password else b"?", "sha256")
+    server_key = hmac.digest(salted, server_key_label, "sha256")
     server = scramp.ScramMechanism("SCRAM-SHA-256").make_server(lambda _: (salt, stored_key, server_key, rounds))
 
     def authenticate(request: Request) -> ScriptedResponse:
@@ -144,15 +145,19 @@ async def test_scram_verifies_the_server_signature(nursery: trio.Nursery, server
         server.set_client_final(data)
         return SaslAuthenticateResponse(auth_bytes=server.get_server_final().encode())
 
-    node = ScriptedNode(
+    return ScriptedNode(
         apis=APIS, handlers={ApiKey.SASL_HANDSHAKE: SaslHandshakeResponse(), ApiKey.SASL_AUTHENTICATE: authenticate}
     )
-    credentials = PasswordCredentials("carol", password, "SCRAM-SHA-256")
-    if server_knows_password:
-        await connect(nursery, node, credentials)
-    else:
-        with pytest.raises(AuthenticationError, match="its SCRAM-SHA-256 message is invalid"):
-            await connect(nursery, node, credentials)
+
+
+async def test_scram_accepts_a_valid_server_signature(nursery: trio.Nursery) -> None:
+    connection = await connect(nursery, make_scram_node(), SCRAM_CREDENTIALS)
+    assert not connection.closed
+
+
+async def test_scram_rejects_an_invalid_server_signature(nursery: trio.Nursery) -> None:
+    with pytest.raises(AuthenticationError, match="its SCRAM-SHA-256 message is invalid"):
+        await connect(nursery, make_scram_node(server_key_label=b"?"), SCRAM_CREDENTIALS)
 
 
 REJECTION = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message="no such user")
@@ -206,8 +211,7 @@ async def test_rejected_token_reports_the_reason(nursery: trio.Nursery) -> None:
     assert get_auth_bytes(node.received[-1]) == b"\1"
 
 
-async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nursery: trio.Nursery) -> None:
-    """Both close the connection, but only the restart is worth a retry."""
+async def test_closed_connection_is_an_authentication_error_if_the_node_requires_sasl(nursery: trio.Nursery) -> None:
     sasl_node = ScriptedNode(
         apis=APIS,
         handlers={
@@ -217,6 +221,14 @@ async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nu
             ApiKey.DESCRIBE_CLUSTER: CLOSE,
         },
     )
+    network = Network(nursery, {ADDRESS: sasl_node})
+    reason = r"requires SASL authentication \(PLAIN\); security.protocol must be SASL_PLAIN"
+    async with AdminClient(bootstrap_controllers=str(ADDRESS), connect=network.connect) as admin:
+        with pytest.raises(AuthenticationError, match=reason):
+            await admin.describe_cluster()
+
+
+async def test_closed_connection_is_retried_if_the_node_does_not_use_sasl(nursery: trio.Nursery) -> None:
     restarted = ScriptedNode(
         apis=APIS,
         handlers={
@@ -224,14 +236,6 @@ async def test_node_that_requires_sasl_is_distinguished_from_a_restarted_node(nu
             ApiKey.DESCRIBE_CLUSTER: [CLOSE, build_cluster_response(1, (1, ADDRESS))],
         },
     )
-    async with AdminClient(
-        bootstrap_controllers=str(ADDRESS), connect=Network(nursery, {ADDRESS: sasl_node}).connect
-    ) as admin:
-        with pytest.raises(
-            AuthenticationError, match=r"requires SASL authentication \(PLAIN\); security.protocol must be SASL_PLAIN"
-        ):
-            await admin.describe_cluster()
-    async with AdminClient(
-        bootstrap_controllers=str(ADDRESS), connect=Network(nursery, {ADDRESS: restarted}).connect
-    ) as admin:
+    network = Network(nursery, {ADDRESS: restarted})
+    async with AdminClient(bootstrap_controllers=str(ADDRESS), connect=network.connect) as admin:
         assert (await admin.describe_cluster()).controller_id == 1

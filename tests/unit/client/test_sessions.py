@@ -89,7 +89,13 @@ async def test_broken_stream_is_a_lost_connection():
 
 
 @pytest.mark.parametrize(
-    ("lifetime_ms", "elapsed_s", "authentications"), [(100_000, 84.99, 1), (100_000, 85, 2), (1, 1, 2), (0, 1000, 1)]
+    ("lifetime_ms", "elapsed_s", "authentications"),
+    [
+        pytest.param(100_000, 84.99, 1, id="just before 85 percent"),
+        pytest.param(100_000, 85, 2, id="at 85 percent"),
+        pytest.param(1, 1, 2, id="shortest lifetime"),
+        pytest.param(0, 1000, 1, id="zero means unlimited"),
+    ],
 )
 async def test_limited_session_is_renewed_at_85_percent_of_its_lifetime(
     cluster, mock_clock, lifetime_ms, elapsed_s, authentications

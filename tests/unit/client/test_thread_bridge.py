@@ -40,7 +40,11 @@ def test_blocking_client_returns_results_and_raises_errors(mock_controller: Mock
         assert description.cluster_id == mock_controller.cluster_id
         with pytest.raises(AdminError, match="CONTROLLER_ID_NOT_REGISTERED"):
             assert_type(admin.request(REQUEST, UnregisterControllerResponse), UnregisterControllerResponse)
-    # A closed client reconnects on its next call.
+
+
+def test_closed_blocking_client_reconnects_on_its_next_call(mock_controller: MockController) -> None:
+    with blocking.AdminClient(bootstrap_controllers=mock_controller.bootstrap) as admin:
+        description = admin.describe_cluster()
     assert admin.describe_cluster() == description
     admin.close()
 
@@ -84,6 +88,15 @@ def make_silent_node(on_request: Callable[[], object]) -> ScriptedNode:
     return ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: wait})
 
 
+async def cancel_call_in_flight(admin: for_asyncio.AdminClient, request_received: asyncio.Event) -> None:
+    call = asyncio.create_task(admin.describe_cluster())
+    await request_received.wait()
+    request_received.clear()
+    call.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await call
+
+
 def test_cancelled_asyncio_call_closes_its_connection() -> None:
     async def main() -> None:
         loop = asyncio.get_running_loop()
@@ -91,13 +104,8 @@ def test_cancelled_asyncio_call_closes_its_connection() -> None:
         node = make_silent_node(lambda: loop.call_soon_threadsafe(request_received.set))
         with serve_over_tcp(node) as addresses:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
-                for _ in range(2):
-                    call = asyncio.create_task(admin.describe_cluster())
-                    await request_received.wait()
-                    request_received.clear()
-                    call.cancel()
-                    with pytest.raises(asyncio.CancelledError):
-                        await call
+                await cancel_call_in_flight(admin, request_received)
+                await cancel_call_in_flight(admin, request_received)
         assert node.connections == 2, node.keys()
 
     asyncio.run(main())

@@ -77,8 +77,7 @@ def name_errors(results):
     return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
 
 
-@pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
-def test_each_topic_has_its_own_result(admin, other_admin):
+def check_creation_results(admin, *, other_admin):
     topics = [
         NewTopic("a", num_partitions=2, replication_factor=1, configs={"retention.ms": 5}),
         "old",
@@ -94,9 +93,14 @@ def test_each_topic_has_its_own_result(admin, other_admin):
     configs = {entry.name: entry.value for entry in other_admin.describe_configs("a")}
     assert configs["retention.ms"] == "5"
 
+
+def check_partition_increase_results(admin):
     assert admin.create_partitions({"a": 9}, validate_only=True) == {"a": None}
     grown = admin.create_partitions({"a": 3, "old": 2, "none": 2})
     assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS", "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+
+
+def check_description_results(other_admin):
     described = name_errors(other_admin.describe_topics(["a", "none"]))
     assert described["a"].partitions == tuple(
         PartitionDescription(i, leader=3000, leader_epoch=0, replicas=(3000,), isr=(3000,), offline_replicas=())
@@ -104,8 +108,18 @@ def test_each_topic_has_its_own_result(admin, other_admin):
     )
     assert described["none"] == "UNKNOWN_TOPIC_OR_PARTITION"
 
+
+def check_deletion_results(admin, *, other_admin):
     assert name_errors(admin.delete_topics(["a", "none", "a"])) == {"a": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
     assert other_admin.list_topics() == ["d", "old"]
+
+
+@pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
+def test_each_topic_has_its_own_result_from_creation_to_deletion(admin, other_admin):
+    check_creation_results(admin, other_admin=other_admin)
+    check_partition_increase_results(admin)
+    check_description_results(other_admin)
+    check_deletion_results(admin, other_admin=other_admin)
 
 
 @pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
@@ -152,9 +166,13 @@ def test_controllers_do_not_describe_topics(mock):
                 call()
 
 
-def test_empty_and_invalid_arguments_send_nothing(mock, admin):
+def test_empty_arguments_send_nothing(mock, admin):
     for call in (admin.create_topics, admin.describe_topics, admin.delete_topics, admin.create_acls, admin.delete_acls):
         assert call([]) == {}
+    assert not mock.received
+
+
+def test_invalid_arguments_send_nothing(mock, admin):
     with pytest.raises(ConfigError, match="topics: 'a' is given twice"):
         admin.create_topics([NewTopic("a", num_partitions=1), NewTopic("a", num_partitions=2)])
     with pytest.raises(ConfigError, match="acls: the operation of an AclBinding can't be ANY"):
@@ -200,6 +218,9 @@ def test_item_that_the_response_omits_is_not_a_success(mock, admin):
     error = admin.create_topics(["a"])["a"]
     assert isinstance(error, ProtocolError)
     assert error.outcome_unknown
+
+
+def test_response_with_too_few_acl_results_is_a_protocol_error(mock, admin):
     mock.fault("CreateAcls", edit=lambda response: response.results.clear())
     with pytest.raises(ProtocolError, match="0 results for 1 items; the outcome is unknown"):
         admin.create_acls([READ])
@@ -320,22 +341,36 @@ def test_deletion_is_retried_after_a_leader_change(mock, admin, other_admin):
     assert other_admin.list_topics() == []
 
 
-def test_snapshot_shows_the_earlier_state_only_if_it_precedes_the_change(tmp_path):
-    def replace_log_by_snapshot(_=None):
+@pytest.fixture
+def short_log_mock(tmp_path):
+    """A mock that retains very little of its log, with a topic for `replace_log_by_snapshot` to alter."""
+    storage = {"data_dir": tmp_path, "metadata_log_segment_bytes": 1500, "metadata_max_retention_bytes": 3000}
+    options = OPTIONS | storage | {"topic": ["old:2", "filler"]}
+    with running(**options) as mock:
+        yield mock
+
+
+def replace_log_by_snapshot(mock):
+    """Write records and snapshots until retention has deleted the current log segments."""
+    with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
         for retention in range(1, 30):
-            other_admin.alter_configs("filler", {"retention.ms": retention})
+            admin.alter_configs("filler", {"retention.ms": retention})
             mock.snapshot()
 
-    storage = {"data_dir": tmp_path, "metadata_log_segment_bytes": 1500, "metadata_max_retention_bytes": 3000}
-    with running(**OPTIONS, **storage) as mock, AdminClient(bootstrap_servers=mock.bootstrap_server) as other_admin:
-        other_admin.create_topics(["filler"])
-        replace_log_by_snapshot()
-        mock.fault("DeleteTopics", drop="after")
-        with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
-            assert admin.delete_topics(["old"]) == {"old": None}
 
-        mock.fault("CreateTopics", drop="after")
-        with AdminClient(bootstrap_controllers=mock.bootstrap, on_retry=replace_log_by_snapshot) as admin:
-            error = admin.create_topics(["a"])["a"]
+def test_lost_change_is_verified_against_an_earlier_snapshot(short_log_mock):
+    replace_log_by_snapshot(short_log_mock)
+    short_log_mock.fault("DeleteTopics", drop="after")
+    with AdminClient(bootstrap_controllers=short_log_mock.bootstrap) as admin:
+        assert admin.delete_topics(["old"]) == {"old": None}
+
+
+def test_snapshot_after_a_lost_change_leaves_the_outcome_unknown(short_log_mock):
+    def on_retry(error):
+        replace_log_by_snapshot(short_log_mock)
+
+    short_log_mock.fault("CreateTopics", drop="after")
+    with AdminClient(bootstrap_controllers=short_log_mock.bootstrap, on_retry=on_retry) as admin:
+        error = admin.create_topics(["a"])["a"]
     assert isinstance(error, OutcomeUnknownError)
     assert "a snapshot has replaced that part of the log" in str(error)

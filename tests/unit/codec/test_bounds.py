@@ -66,34 +66,39 @@ def test_every_request_handles_a_maximal_array_length_without_elements(array_len
                 assert 0 <= error.offset <= len(array_length)  # noqa: PT017
 
 
-def test_memory_for_dense_input_is_proportional_to_its_size() -> None:
-    # The message, its version, and bytes with thousands of the smallest possible elements.
-    dense_inputs: dict[str, tuple[type[kafkaproto.Message], int, bytes]] = {
-        "structs of 3 bytes": (DescribeQuorumRequest, 0, encode_varint(2001) + b"\x01\x01\x00" * 2000 + b"\0"),
-        "structs of 2 bytes": (
+def encode_compact_array(element: bytes, count: int) -> bytes:
+    return encode_varint(count + 1) + element * count
+
+
+def encode_empty_tags(count: int) -> bytes:
+    return encode_varint(count) + b"".join(encode_varint(tag) + b"\0" for tag in range(count))
+
+
+@pytest.mark.parametrize(
+    ("message_class", "version", "data"),
+    [
+        pytest.param(
+            DescribeQuorumRequest, 0, encode_compact_array(b"\x01\x01\0", count=2000) + b"\0", id="topics of 3 bytes"
+        ),
+        pytest.param(
             CreatePartitionsRequest,
             3,
-            b"\x02\x01\0\0\0\0" + encode_varint(3001) + b"\x01\0" * 3000 + bytes(7),
+            b"\x02\x01\0\0\0\0" + encode_compact_array(b"\x01\0", count=3000) + bytes(7),
+            id="one topic with assignments of 2 bytes",
         ),
-        "empty names": (MetadataRequest, 0, (3000).to_bytes(4, "big") + b"\0\0" * 3000),
-        "empty tags": (
-            UnregisterControllerRequest,
-            0,
-            bytes(4) + encode_varint(3000) + b"".join(encode_varint(n) + b"\0" for n in range(3000)),
-        ),
-    }
-    for label, (message_class, version, data) in dense_inputs.items():
-        peak = measure_peak_memory(partial(kafkaproto.decode, message_class, version, data))
-        limit = FIXED_OVERHEAD + MEMORY_PER_INPUT_BYTE * len(data)
-        assert peak < limit, f"{label}: {peak / len(data):.0f} bytes per input byte"
+        pytest.param(MetadataRequest, 0, (3000).to_bytes(4, "big") + b"\0\0" * 3000, id="empty names"),
+        pytest.param(UnregisterControllerRequest, 0, bytes(4) + encode_empty_tags(3000), id="empty tags"),
+    ],
+)
+def test_memory_for_dense_input_is_proportional_to_its_size(message_class, version, data) -> None:
+    """Each input has thousands of the smallest possible elements."""
+    peak = measure_peak_memory(partial(kafkaproto.decode, message_class, version, data))
+    assert peak < FIXED_OVERHEAD + MEMORY_PER_INPUT_BYTE * len(data)
 
 
 def decode_request_with_tags(count: int) -> UnregisterControllerRequest:
     controller_id = bytes(4)
-    empty_tags = b"".join(encode_varint(tag) + b"\0" for tag in range(count))
-    return kafkaproto.decode(
-        UnregisterControllerRequest, version=0, data=controller_id + encode_varint(count) + empty_tags
-    )
+    return kafkaproto.decode(UnregisterControllerRequest, version=0, data=controller_id + encode_empty_tags(count))
 
 
 def test_tagged_fields_are_limited_to_ten_thousand() -> None:
@@ -112,34 +117,37 @@ def test_arrays_are_limited_to_a_million_elements() -> None:
     assert error.reason == "an array of 1000001 elements, more than 1000000"
 
 
+def takes_bytes(node: nodes.Node) -> bool:
+    """Return whether every encoding of the node has at least one byte."""
+    match node:
+        case nodes.Fixed():
+            return node.scalar.size > 0
+        case nodes.Struct():
+            return node.tags is not None or any(takes_bytes(field.node) for field in node.fields)
+        case _:
+            # All other nodes start with a length or a null marker.
+            return True
+
+
+def check_array_elements_take_bytes(node: nodes.Node) -> None:
+    match node:
+        case nodes.Array():
+            assert takes_bytes(node.element)
+            check_array_elements_take_bytes(node.element)
+        case nodes.NullableStruct():
+            check_array_elements_take_bytes(node.struct)
+        case nodes.Struct():
+            tagged_fields = [] if node.tags is None else [tagged.field for tagged in node.tags.fields]
+            for field in (*node.fields, *tagged_fields):
+                check_array_elements_take_bytes(field.node)
+
+
 def test_every_bundled_array_element_takes_at_least_one_byte() -> None:
     """Otherwise a few bytes could make the decoder build as many elements as they declare."""
-
-    def check_min_size(node: nodes.Node) -> int:
-        """Check the arrays within a node, and return a lower bound of its encoded size."""
-        match node:
-            case nodes.Fixed():
-                return node.scalar.size
-            case nodes.Array():
-                assert check_min_size(node.element) > 0
-                return 1
-            case nodes.NullableStruct():
-                check_min_size(node.struct)
-                return 1
-            case nodes.Struct():
-                size = sum(check_min_size(field.node) for field in node.fields)
-                if node.tags:
-                    size += 1
-                    for tagged in node.tags.fields:
-                        check_min_size(tagged.field.node)
-                return size
-            case _:
-                return 1
-
     bundled = kafkaproto.SchemaSet.bundled()
     for name in bundled.names:
         for version in bundled.schema(name).valid_versions:
-            check_min_size(resolve(bundled.schema(name), version).root)
+            check_array_elements_take_bytes(resolve(bundled.schema(name), version).root)
 
 
 def test_large_fields_are_held_once() -> None:

@@ -143,21 +143,22 @@ def test_path_of_an_oversized_length_ends_at_the_array(version: int, length_size
     assert error.offset == length_offset
 
 
-def test_offsets_count_from_the_start_of_the_data() -> None:
-    error = catch_decode_error(
-        lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"ab" + bytes(3), offset=2)
-    )
-    assert error.offset == 2
-    error = catch_decode_error(
-        lambda: kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=b"ab", offset=9)
-    )
-    assert error.offset == 9
+@pytest.mark.parametrize(
+    ("data", "offset"),
+    [pytest.param(b"ab" + bytes(3), 2, id="truncated field"), pytest.param(b"ab", 9, id="past the end")],
+)
+def test_offsets_count_from_the_start_of_the_data(data: bytes, offset: int) -> None:
+    with pytest.raises(DecodeError) as caught:
+        kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=data, offset=offset)
+    assert caught.value.offset == offset
 
 
 def test_tag_of_another_version_is_rejected() -> None:
     """As in Kafka, a tag that only other versions define does not count as unknown."""
     schema = SchemaSet.bundled().schema("FetchRequest")
-    tagged_field = next(spec for spec in schema.root.fields if spec.tag is not None and spec.versions.lowest > 12)
+    first_flexible_version = schema.flexible_versions.lowest
+    tagged_fields = [spec for spec in schema.root.fields if spec.tag is not None]
+    tagged_field = next(spec for spec in tagged_fields if spec.versions.lowest > first_flexible_version)
     version = tagged_field.versions.lowest - 1
     tag_section = bytes((1, tagged_field.tag, 0))  # count, tag, size
     data = kafkaproto.encode(FetchRequest(), version)[:-1] + tag_section
@@ -317,7 +318,7 @@ def test_setting_a_field_that_the_version_lacks_is_an_error() -> None:
 
 
 def test_empty_tuple_is_the_empty_array() -> None:
-    """At a version that lacks the field, and for a tagged field at its default."""
+    """Versions 0 to 2 lack ``supported_features``, and later versions omit that tagged field if it is empty."""
     with_tuple = ApiVersionsResponse(api_keys=(ApiVersion(),), supported_features=())  # type: ignore[arg-type]
     with_list = ApiVersionsResponse(api_keys=[ApiVersion()], supported_features=[])
     for version in range(5):
@@ -353,7 +354,7 @@ def test_all_errors_derive_from_kafkaproto_error() -> None:
 
 
 def test_location_is_computed_lazily_and_once() -> None:
-    """A server that only closes the connection never pays for it."""
+    """A server that only closes the connection never pays for locating the error."""
     locate_calls: list[int] = []
 
     def locate() -> tuple[str, int]:

@@ -27,6 +27,8 @@ from tests.unit.codec.samples import catch_decode_error
 BUNDLED = SchemaSet.bundled()
 # The length; API key, version, correlation id, client id and tag count; controller id and tag count.
 REQUEST = bytes.fromhex("00000015  005e 0000 0000002a 0005 61646d696e 00  00002706 00")
+# The length; correlation id and tag count; throttle time, error code, null error message and tag count.
+RESPONSE = bytes.fromhex("0000000d  00000001 00  00000000 0000 00 00")
 LENGTH_PREFIX_BYTES = 4
 UNKNOWN_API_KEY = 95
 
@@ -141,13 +143,9 @@ def test_unknown_tags_of_a_header_are_kept() -> None:
 def test_any_int32_is_a_valid_correlation_id(correlation_id: int) -> None:
     frame = kafkaproto.encode_request(UnregisterControllerRequest(), version=0, correlation_id=correlation_id)
     assert kafkaproto.decode_request(frame).correlation_id == correlation_id
-    response_frame = kafkaproto.encode_response(
-        UnregisterControllerResponse(), version=0, correlation_id=correlation_id
-    )
-    assert (
-        kafkaproto.decode_response(response_frame, ApiKey.UNREGISTER_CONTROLLER, version=0).correlation_id
-        == correlation_id
-    )
+    frame = kafkaproto.encode_response(UnregisterControllerResponse(), version=0, correlation_id=correlation_id)
+    response = kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0)
+    assert response.correlation_id == correlation_id
 
 
 @pytest.mark.parametrize(("version", "request_header", "response_header"), [(8, 1, 0), (9, 2, 1)])
@@ -217,24 +215,28 @@ def test_correlation_id_outside_int32_is_rejected() -> None:
     assert caught.value.path == "correlation_id"
 
 
-def test_invalid_response_key_version_or_frame_is_rejected() -> None:
-    frame = build_frame("00000001 00  00000000 0000 00 00")
+def test_response_with_an_unknown_api_key_is_rejected() -> None:
     with pytest.raises(UnknownMessageError):
-        kafkaproto.decode_response(frame, UNKNOWN_API_KEY, version=0)
+        kafkaproto.decode_response(RESPONSE, UNKNOWN_API_KEY, version=0)
+
+
+def test_response_in_an_unknown_version_is_rejected() -> None:
     with pytest.raises(UnsupportedVersionError):
-        kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=1)
-    error = catch_decode_error(lambda: kafkaproto.decode_response(frame[:-1], ApiKey.UNREGISTER_CONTROLLER, version=0))
-    assert error.path == "length"
-    error = catch_decode_error(
-        lambda: kafkaproto.decode_response(build_frame("0000"), ApiKey.UNREGISTER_CONTROLLER, version=0)
-    )
-    assert error.path == "header.correlation_id"
-    assert error.offset == 4
-    error = catch_decode_error(
-        lambda: kafkaproto.decode_response(build_frame("00000001 00 000000"), ApiKey.UNREGISTER_CONTROLLER, version=0)
-    )
-    assert error.path == "body.throttle_time_ms"
-    assert error.offset == 9
+        kafkaproto.decode_response(RESPONSE, ApiKey.UNREGISTER_CONTROLLER, version=1)
+
+
+@pytest.mark.parametrize(
+    ("frame", "path", "offset"),
+    [
+        pytest.param(RESPONSE[:-1], "length", 0, id="frame"),
+        pytest.param(build_frame("0000"), "header.correlation_id", 4, id="header"),
+        pytest.param(build_frame("00000001 00 000000"), "body.throttle_time_ms", 9, id="body"),
+    ],
+)
+def test_truncated_response_reports_path_and_offset(frame: bytes, path: str, offset: int) -> None:
+    error = catch_decode_error(lambda: kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0))
+    assert error.path == path
+    assert error.offset == offset
 
 
 def test_patched_set_has_its_own_names() -> None:
@@ -264,7 +266,12 @@ def test_response_class_can_replace_the_api_key() -> None:
     explained_by_key = kafkaproto.explain_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0)
     assert str(explained_by_class) == str(explained_by_key)
 
-    overlaid = kafkaproto.decode_response(frame, DecommissionControllerResponse, version=0)
-    assert type(overlaid.body) is DecommissionControllerResponse
+
+def test_response_class_of_an_overlay_is_the_class_of_the_body() -> None:
+    response = kafkaproto.decode_response(RESPONSE, DecommissionControllerResponse, version=0)
+    assert type(response.body) is DecommissionControllerResponse
+
+
+def test_request_class_cannot_decode_a_response() -> None:
     with pytest.raises(UnknownMessageError, match=r"no response MetadataRequest .*it is a message of type request"):
-        kafkaproto.decode_response(frame, MetadataRequest, version=0)
+        kafkaproto.decode_response(RESPONSE, MetadataRequest, version=0)

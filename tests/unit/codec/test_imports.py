@@ -71,9 +71,15 @@ def test_using_the_codec_loads_no_event_loop() -> None:
     assert not loaded & {"trio", "asyncio", "socket", "ssl", "rich", "mockcontroller"}
 
 
-@pytest.mark.parametrize("package", ["", "decommission", "static_configs"])
-def test_star_import_provides_every_message_class(package: str) -> None:
-    module = f"kafkaproto.messages.{package}".rstrip(".")
-    rows = OVERLAYS[package.replace("_", "-")] if package else MESSAGES
+@pytest.mark.parametrize(
+    ("module", "rows"),
+    [
+        ("kafkaproto.messages", MESSAGES),
+        ("kafkaproto.messages.decommission", OVERLAYS["decommission"]),
+        ("kafkaproto.messages.static_configs", OVERLAYS["static-configs"]),
+    ],
+)
+def test_star_import_provides_every_message_class(module, rows) -> None:
+    """The program evaluates each class name of the bundled index, so a missing class raises NameError."""
     loaded = list_loaded_modules(f"from {module} import *\n{', '.join(rows)}")
     assert {f"kafkaproto.messages.{row.module}" for row in rows.values()} <= loaded

@@ -100,9 +100,12 @@ def test_uuid_is_22_characters() -> None:
     assert uuid_to_text(uuid.UUID(int=0)) == "A" * 22
     assert uuid_from_text("A" * 22) == uuid.UUID(int=0)
     assert uuid_from_text(uuid_to_text(SAMPLE_UUID)) == SAMPLE_UUID
-    for text in ("", "A" * 21, "A" * 23, "A" * 21 + "!", "é" * 22, "A" * 20 + "=="):
-        with pytest.raises(ValueError, match="not a UUID of 22"):
-            uuid_from_text(text)
+
+
+@pytest.mark.parametrize("text", ["", "A" * 21, "A" * 23, "A" * 21 + "!", "é" * 22, "A" * 20 + "=="])
+def test_invalid_uuid_text_is_rejected(text: str) -> None:
+    with pytest.raises(ValueError, match="not a UUID of 22"):
+        uuid_from_text(text)
 
 
 INVALID_JSON: dict[str, tuple[type[Message], int, object, str, str]] = {

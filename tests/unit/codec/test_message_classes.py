@@ -125,13 +125,16 @@ def test_every_generated_class_knows_its_definition() -> None:
         assert message() == message()
 
 
-def test_lazy_modules_reject_unknown_names_and_list_known_ones() -> None:
+def test_lazy_modules_reject_unknown_names() -> None:
     with pytest.raises(AttributeError, match="NoSuchThing"):
         kafkaproto.messages.NoSuchThing  # noqa: B018
     with pytest.raises(AttributeError, match="nothing"):
         kafkaproto.nothing  # noqa: B018
     with pytest.raises(ImportError):
         from kafkaproto.messages import AlsoMissing  # noqa: F401
+
+
+def test_lazy_modules_list_known_names() -> None:
     assert "FetchRequest" in dir(kafkaproto.messages)
     assert "decode" in dir(kafkaproto)
 
@@ -141,8 +144,10 @@ def load_definition(directory: Path, value: Definition) -> SchemaSet:
     return SchemaSet.from_path(directory)
 
 
-def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None:
-    schemas = load_definition(
+@pytest.fixture
+def schemas(tmp_path: Path) -> SchemaSet:
+    """A set whose only definition, `Sample`, has no generated class."""
+    return load_definition(
         tmp_path,
         build_definition(
             build_field("Id", "uuid"),
@@ -157,17 +162,27 @@ def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None
             commonStructs=[{"name": "Other", "versions": "0+", "fields": [build_field("Size", "uint16", default="5")]}],
         ),
     )
+
+
+@pytest.fixture
+def message(schemas: SchemaSet) -> Message:
     sample_class = schemas.message("Sample")
-    assert sample_class is schemas.message("Sample")
     part = sample_class.STRUCTS["Part"]
     other = sample_class.STRUCTS["Other"]
-    message = sample_class(
+    return sample_class(
         id=uuid.UUID(int=7),
         notes=None,
         parts=[part(kraft_name="x", data=b"yz")],  # type: ignore[call-arg]
         one=other(),
         late=other(size=6),  # type: ignore[call-arg]
     )
+
+
+def test_runtime_class_is_built_once(schemas: SchemaSet) -> None:
+    assert schemas.message("Sample") is schemas.message("Sample")
+
+
+def test_runtime_message_round_trips_through_bytes(schemas: SchemaSet, message: Message) -> None:
     data = schemas.encode(message, version=2)
     assert data == bytes.fromhex(
         f"{7:032x}"  # Id
@@ -177,12 +192,21 @@ def test_new_definition_gets_a_working_class_at_run_time(tmp_path: Path) -> None
         "01 00 03 0006 00"  # the tag section with Late
     )
     assert schemas.decode("Sample", version=2, data=data) == message
-    assert schemas.decode(sample_class, version=2, data=data) == message
+    assert schemas.decode(type(message), version=2, data=data) == message
+
+
+def test_runtime_message_round_trips_through_json(schemas: SchemaSet, message: Message) -> None:
     value = schemas.to_json(message, version=2)
     assert value["parts"] == [{"kRaftName": "x", "data": "eXo="}]
     assert value["late"] == {"size": 6}
     assert schemas.from_json("Sample", version=2, value=value) == message
+
+
+def test_runtime_message_can_be_copied(message: Message) -> None:
     assert copy.deepcopy(message) == message
+
+
+def test_runtime_message_rejects_a_version_that_lacks_a_set_field(schemas: SchemaSet, message: Message) -> None:
     with pytest.raises(kafkaproto.UnsupportedVersionError) as caught:
         schemas.encode(message, version=0)
     assert caught.value.path == "notes"

@@ -22,6 +22,8 @@ from tests.unit.codec.samples import catch_decode_error
 BUNDLED = SchemaSet.bundled()
 ENCODED_RECORD = bytes.fromhex("01 1d 00  00002706 00")
 """Frame version 1, key 29, version 0, then the record."""
+OFFSET_COMMIT_KEY = bytes.fromhex("0001 0001 67 0001 74 00000001")
+"""Type 1, group "g", topic "t", partition 1."""
 
 
 def test_metadata_record_round_trips() -> None:
@@ -30,6 +32,7 @@ def test_metadata_record_round_trips() -> None:
     assert prefixes.decode_metadata_record(BUNDLED, ENCODED_RECORD) == Prefixed(record, version=0)
 
 
+# Each record in hex, and the path, offset and reason of its error.
 INVALID_RECORDS = {
     "nothing": ("", "frame_version", 0, "the data ends inside a varint"),
     "frame version 0": ("00 1d 00 00002706 00", "frame_version", 0, "frame version 0, not 1"),
@@ -75,6 +78,7 @@ def test_metadata_record_is_encoded_only_in_a_valid_version() -> None:
 def test_every_metadata_record_round_trips_in_every_version() -> None:
     for name in BUNDLED.names:
         schema = BUNDLED.schema(name)
+        # Tiered storage's records have the same kind, but are not part of the cluster metadata log.
         if schema.kind.value != "metadata" or name.startswith("Remote"):
             continue
         for version in schema.valid_versions:
@@ -98,17 +102,24 @@ def test_record_version_of_an_overlay_needs_that_overlay() -> None:
 
 def test_coordinator_key_is_prefixed_with_its_type() -> None:
     key = OffsetCommitKey(group="g", topic="t", partition=1)
-    data = bytes.fromhex("0001 0001 67 0001 74 00000001")
-    assert prefixes.encode_coordinator_key(BUNDLED, key) == data
-    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data) == Prefixed(key, version=0)
-    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data + b"x").trailing == 1
+    assert prefixes.encode_coordinator_key(BUNDLED, key) == OFFSET_COMMIT_KEY
+    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, OFFSET_COMMIT_KEY) == Prefixed(key, version=0)
 
-    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, data))
+
+def test_bytes_after_a_coordinator_key_are_counted() -> None:
+    assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, OFFSET_COMMIT_KEY + b"x").trailing == 1
+
+
+def test_coordinator_key_of_another_type_is_rejected() -> None:
+    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, TransactionLogKey, OFFSET_COMMIT_KEY))
     assert error.path == "type"
     assert error.offset == 0
     assert "a key of type 1, where TransactionLogKey has 0" in error.reason
+
+
+def test_truncated_coordinator_key_reports_the_field() -> None:
     assert catch_decode_error(lambda: prefixes.coordinator_key_type(b"\0")).path == "type"
-    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, data[:5]))
+    error = catch_decode_error(lambda: prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, OFFSET_COMMIT_KEY[:5]))
     assert error.path == "topic"
     assert error.offset == 5
 
@@ -164,11 +175,14 @@ def test_control_record_type_outside_int16_is_rejected() -> None:
         prefixes.encode_control_record_key(ControlRecordKey(2**15))
 
 
-def test_encoding_rejects_another_message_kind_or_an_invalid_field() -> None:
+def test_encoding_rejects_another_message_kind() -> None:
     with pytest.raises(EncodeError, match="a message of type coordinator-key, expected a metadata"):
         prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), version=0)
     with pytest.raises(EncodeError, match="expected a coordinator-key"):
         prefixes.encode_coordinator_key(BUNDLED, ClearElrRecord())
+
+
+def test_encoding_reports_the_path_of_an_invalid_field() -> None:
     with pytest.raises(EncodeError) as caught:
         prefixes.encode_metadata_record(BUNDLED, RegisterControllerRecord(controller_id="x"), version=0)  # type: ignore[arg-type]
     assert caught.value.path == "controller_id"

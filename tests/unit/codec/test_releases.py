@@ -35,11 +35,20 @@ def test_releases_3_9_to_4_4_are_known() -> None:
         "4.3.1",
         "4.4.0",
     ]
+
+
+def test_facts_are_loaded_once() -> None:
     assert release_facts("4.4") is release_facts("4.4")
+
+
+def test_release_is_found_by_its_full_version() -> None:
     assert release_facts("4.4.0").release == "4.4"
-    for other in ("3.8", "4.4.1", "4", "", "4.5"):
-        with pytest.raises(ValueError, match=r"there are 3\.9, 4\.0, 4\.1, 4\.2, 4\.3, 4\.4"):
-            release_facts(other)
+
+
+@pytest.mark.parametrize("release", ["3.8", "4.4.1", "4", "", "4.5"])
+def test_unknown_release_reports_the_known_ones(release: str) -> None:
+    with pytest.raises(ValueError, match=r"there are 3\.9, 4\.0, 4\.1, 4\.2, 4\.3, 4\.4"):
+        release_facts(release)
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -132,18 +141,26 @@ def test_enumerations_are_those_of_4_4() -> None:
     assert ApiKey(94) is ApiKey.UNREGISTER_CONTROLLER
 
 
-def test_apis_and_definitions_agree() -> None:
+def test_apis_and_definitions_agree_on_names() -> None:
     """The facts and the definitions of 4.4.0 were extracted independently."""
     bundled = SchemaSet.bundled()
     for api in release_facts("4.4").apis.values():
-        valid = bundled.request(api.key).schema().valid_versions
         assert bundled.request(api.key) is bundled.message(f"{api.name}Request")
-        if api.max < 0:
-            assert not valid
-        else:
-            assert valid.lowest == api.min
-            assert valid.highest == api.max_unstable
-            assert api.max <= api.max_unstable
+
+
+def test_apis_and_definitions_agree_on_versions() -> None:
+    supported_apis = [api for api in release_facts("4.4").apis.values() if api.max >= 0]
+    for api in supported_apis:
+        versions = SchemaSet.bundled().request(api.key).schema().valid_versions
+        assert versions.lowest == api.min
+        assert versions.highest == api.max_unstable
+        assert api.max <= api.max_unstable
+
+
+def test_definitions_of_removed_apis_have_no_versions() -> None:
+    removed_apis = [api for api in release_facts("4.4").apis.values() if api.max < 0]
+    for api in removed_apis:
+        assert not SchemaSet.bundled().request(api.key).schema().valid_versions
 
 
 def write_changed_facts(directory: Path, change: Callable[[dict[str, Any]], object]) -> Path:

@@ -318,11 +318,10 @@ def test_invalid_definition_reports_field_rule_and_line(source: Definition, fiel
     error = catch_schema_error(source)
     assert error.field == field_path
     assert rule in error.rule
-    if error.field:
-        lines = dump_definition(source).splitlines()
-        assert error.line is not None
-        field_name = error.field.split(".")[-1]
-        assert f'"{field_name}"' in lines[error.line - 1]
+    lines = dump_definition(source).splitlines()
+    assert error.line is not None
+    field_name = error.field.split(".")[-1]
+    assert f'"{field_name}"' in lines[error.line - 1]
 
 
 def test_text_of_an_error_names_file_line_field_and_rule() -> None:
@@ -388,17 +387,27 @@ def test_string_null_makes_null_the_default(kind: str) -> None:
     assert schema.root.fields[0].default is None
 
 
-@pytest.mark.parametrize(
-    ("range_text", "low", "high"), [("3", 3, 3), ("0-4", 0, 4), ("2+", 2, 32767), (" none ", 0, -1)]
-)
+@pytest.mark.parametrize(("range_text", "low", "high"), [("3", 3, 3), ("0-4", 0, 4), ("2+", 2, 32767)])
 def test_version_range_is_parsed_with_inclusive_bounds(range_text: str, low: int, high: int) -> None:
     versions = Versions.parse(range_text)
     assert versions.lowest == low
     assert versions.highest == high
-    assert str(versions) == range_text.strip()
-    assert list(versions)[:2] == list(range(low, high + 1))[:2]
-    assert (low in versions) == bool(versions)
+    assert str(versions) == range_text
+    assert list(versions) == list(range(low, high + 1))
+    assert versions
+    assert low in versions
     assert high + 1 not in versions
+    assert "3" not in versions
+
+
+def test_version_range_none_is_empty() -> None:
+    versions = Versions.parse(" none ")
+    assert versions.lowest == 0
+    assert versions.highest == -1
+    assert str(versions) == "none"
+    assert list(versions) == []
+    assert not versions
+    assert 0 not in versions
     assert "3" not in versions
 
 
