@@ -104,6 +104,7 @@ class Session:
         self._jobs: dict[int, _Server] = {}
         self._exit_code = 0
         self._actual_values: dict[str, str] = {}
+        """The actual value of each example port or id on the page."""
 
     def __enter__(self) -> Self:
         return self
@@ -142,11 +143,11 @@ class Session:
         return self._call_main(arguments)
 
     def _run_process(self, arguments: list[str]) -> str:
-        if arguments[-1].startswith("2>"):
-            arguments = arguments[:-1]
+        arguments, _ = _split_redirection(arguments)
         return subprocess.run(arguments, cwd=self._directory, check=True, capture_output=True, text=True).stdout
 
     def _call_main(self, arguments: list[str]) -> str:
+        """Run one of this project's programs in this process, which is faster. Return its stdout and stderr."""
         printed = io.StringIO()
         with (
             contextlib.chdir(self._directory),
@@ -161,20 +162,17 @@ class Session:
         return printed.getvalue()
 
     def _start_server(self, arguments: list[str], ports: set[str]) -> str:
+        """Start a server, and return its ready line, or its stderr if it exits without one."""
         busy_ports = ports & self._actual_values.keys()
         assert not busy_ports, f"another server of the page listens on {busy_ports}"
         in_background = arguments[-1] == "&"
         if in_background:
-            arguments.pop()
-        log = self._directory / "terminal.log"
-        if arguments[-1].startswith("2>"):
-            log = self._directory / arguments.pop().removeprefix("2>")
-        module, *options = _SERVERS[arguments[0]]
-        if "--broker-listen" in arguments:
-            options += ["--broker-listen", "127.0.0.1:0"]
+            arguments = arguments[:-1]
+        arguments, log_name = _split_redirection(arguments)
+        log = self._directory / (log_name or "terminal.log")
         with log.open("w") as errors:
             process = subprocess.Popen(
-                [sys.executable, "-m", module, *arguments[1:], *options],
+                _build_server_command(*arguments),
                 cwd=self._directory,
                 stdout=subprocess.PIPE,
                 stderr=errors,
@@ -223,6 +221,22 @@ class Session:
             return False
         self._actual_values |= {example: match[group] for example, group in new_groups.items()}
         return True
+
+
+def _split_redirection(arguments: list[str]) -> tuple[list[str], str | None]:
+    """Return the arguments without a trailing ``2>FILE``, and that file's name if there is one."""
+    *leading, last = arguments
+    if last.startswith("2>"):
+        return leading, last.removeprefix("2>")
+    return arguments, None
+
+
+def _build_server_command(program: str, *arguments: str) -> list[str]:
+    """Return the command that runs a server on free ports instead of those of the page."""
+    module, *overrides = _SERVERS[program]
+    if "--broker-listen" in arguments:
+        overrides += ["--broker-listen", "127.0.0.1:0"]
+    return [sys.executable, "-m", module, *arguments, *overrides]
 
 
 def _build_text_pattern(shown: str) -> str:

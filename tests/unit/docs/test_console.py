@@ -32,7 +32,7 @@ def test_ellipsis_matches_omitted_text_and_lines(tmp_path: Path) -> None:
         session.check(Step("echo $?", ("0",)))
 
 
-def test_two_servers_on_one_port_fail(tmp_path: Path) -> None:
+def test_second_server_on_a_port_fails_until_the_first_is_killed(tmp_path: Path) -> None:
     ready = '{"event": "ready", "bootstrap_controller": "127.0.0.1:9093", …}'
     with Session(tmp_path) as session:
         session.check(Step("mock-controller 2>mock.log &", (ready,)))

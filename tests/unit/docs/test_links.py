@@ -23,6 +23,7 @@ def list_anchors(page: Path) -> set[str]:
 
 
 def find_dead_links(page: Path) -> Iterator[str]:
+    """Yield the broken links that lead into docs or to the page itself. Links to other files are not checked."""
     for target, heading in _LINK.findall(page.read_text("utf-8")):
         path = page.parent / target if target else page
         if path != page and DOCS not in [path, *path.parents]:

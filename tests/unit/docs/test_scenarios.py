@@ -38,6 +38,10 @@ def test_each_scenario_matches_the_json_schema() -> None:
     schema = json.loads(SCHEMA.read_text("utf-8"))
     for name in list_scenarios():
         jsonschema.validate(tomllib.loads((SCHEMA.parent / f"{name}.toml").read_text("utf-8")), schema)
+
+
+def test_json_schema_rejects_an_unknown_option() -> None:
+    schema = json.loads(SCHEMA.read_text("utf-8"))
     with pytest.raises(jsonschema.ValidationError):
         jsonschema.validate({"options": {"nods": "3000=4.4"}}, schema)
 
@@ -51,7 +55,6 @@ def test_explicit_options_override_the_scenario() -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        (None, "unknown scenario (did you mean lost-majority?)"),
         ("about = 1 = 2", "scenario"),
         ("options = 3", "an [options] table"),
         ("[options]\nnodes = '3000=4.4'\nnods = 3", "'nods' (did you mean nodes?)"),
@@ -59,10 +62,15 @@ def test_explicit_options_override_the_scenario() -> None:
         ("[options]\nnodes = '3000=4.4'\nkilled = [3007]", "killed 3007: the nodes are 3000"),
     ],
 )
-def test_invalid_scenario_reports_reason(text: str | None, reason: str, tmp_path: Path) -> None:
+def test_invalid_scenario_reports_reason(text: str, reason: str, tmp_path: Path) -> None:
     path = tmp_path / "mine.toml"
-    if text is not None:
-        path.write_text(text, "utf-8")
-    with pytest.raises(OptionError) as error, running_cluster(scenario="lost-majorty" if text is None else str(path)):
-        pytest.fail("it started")
+    path.write_text(text, "utf-8")
+    with pytest.raises(OptionError) as error, running_cluster(scenario=str(path)):
+        pytest.fail("the cluster started")
     assert reason in str(error.value)
+
+
+def test_unknown_scenario_gets_a_suggestion() -> None:
+    with pytest.raises(OptionError) as error, running_cluster(scenario="lost-majorty"):
+        pytest.fail("the cluster started")
+    assert "unknown scenario (did you mean lost-majority?)" in str(error.value)

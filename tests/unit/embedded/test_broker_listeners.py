@@ -58,16 +58,21 @@ def list_brokers(server: str) -> dict[int, str]:
     return {broker.node_id: f"{broker.host}:{broker.port}" for broker in response.brokers}
 
 
-def test_single_node_is_a_broker_that_forwards_decommissioning() -> None:
-    with running(broker_listen=ANY_PORT, register=["9990=4.0"]) as mock:
+def test_single_node_is_listed_as_a_broker_at_its_broker_address() -> None:
+    with running(broker_listen=ANY_PORT) as mock:
         assert list_brokers(mock.bootstrap_server) == {3000: mock.bootstrap_server}
         assert mock.bootstrap_server != mock.bootstrap
         with Client(parse_port(mock.bootstrap_server)) as client:
             description = client.ask(DescribeClusterRequest(), version=2)
-            assert isinstance(description, DescribeClusterResponse)
-            assert [f"{broker.broker_id}={broker.host}:{broker.port}" for broker in description.brokers] == [
-                f"3000={mock.bootstrap_server}"
-            ]
+        assert isinstance(description, DescribeClusterResponse)
+        (broker,) = description.brokers
+        assert broker.broker_id == 3000
+        assert f"{broker.host}:{broker.port}" == mock.bootstrap_server
+
+
+def test_broker_advertises_and_forwards_decommissioning() -> None:
+    with running(broker_listen=ANY_PORT, register=["9990=4.0"]) as mock:
+        with Client(parse_port(mock.bootstrap_server)) as client:
             versions = client.ask(ApiVersionsRequest(client_software_name="t", client_software_version="1"), version=4)
             assert isinstance(versions, ApiVersionsResponse)
             assert ApiKey.UNREGISTER_CONTROLLER in {api.api_key for api in versions.api_keys}
@@ -79,7 +84,7 @@ def test_single_node_is_a_broker_that_forwards_decommissioning() -> None:
 
 def test_metadata_has_the_advertised_address() -> None:
     with running(broker_listen=ANY_PORT, broker_advertise="mock.example:0") as mock:
-        port = mock.bootstrap_server.rpartition(":")[2]
+        port = parse_port(mock.bootstrap_server)
         assert list_brokers(mock.bootstrap_server) == {3000: f"mock.example:{port}"}
 
 
@@ -94,21 +99,30 @@ def test_each_node_is_a_broker_until_its_session_expires() -> None:
         assert list_brokers(servers[3001]) == servers
 
 
-def test_fork_keeps_the_topics_at_its_own_address_and_reset_deletes_them() -> None:
+def test_fork_keeps_the_topics_at_its_own_address() -> None:
     with running_cluster(nodes="3000=4.4", broker_listen=ANY_PORT) as cluster:
         create_topic(cluster.bootstrap_server, "t")
         fork = cluster.fork()
         assert list_brokers(fork.bootstrap_server) == {3000: fork.bootstrap_server}
         assert fork.bootstrap_server != cluster.bootstrap_server
         assert list_leaders(fork.bootstrap_server, "t") == [3000]
+
+
+def test_reset_of_a_forked_cluster_keeps_its_broker_but_no_topics() -> None:
+    with running_cluster(nodes="3000=4.4", broker_listen=ANY_PORT) as cluster:
+        create_topic(cluster.bootstrap_server, "t")
+        cluster.fork()
         cluster.reset()
         assert list_brokers(cluster.bootstrap_server) == {3000: cluster.bootstrap_server}
         assert list_leaders(cluster.bootstrap_server, "t") == []
 
 
-def test_broker_addresses_require_a_broker_listener() -> None:
+def test_bootstrap_server_requires_a_broker_listener() -> None:
     with running() as mock, pytest.raises(LookupError, match="broker_listen"):
         mock.bootstrap_server  # noqa: B018 – it raises
+
+
+def test_broker_advertise_requires_a_broker_listener() -> None:
     with pytest.raises(OptionError, match="broker_advertise requires broker_listen"):
         running(broker_advertise=ANY_PORT).__enter__()
 
@@ -122,19 +136,25 @@ def test_broker_unregisters_when_the_mock_stops(tmp_path: Path) -> None:
 
 
 def test_no_client_is_sent_to_a_broker_that_was_copied(tmp_path: Path) -> None:
-    """It would write to the real cluster."""
+    """Such a client would write to the real cluster."""
     root = write_cluster_directory(tmp_path, extra_records=[BROKER])
     with running(from_=root, broker_listen=ANY_PORT) as mock:
         assert list_brokers(mock.bootstrap_server) == {1: mock.bootstrap_server}
 
 
-def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.LogCaptureFixture) -> None:
+def test_list_groups_is_empty_without_a_hint_about_real_brokers(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
     with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
         groups = client.ask(ListGroupsRequest(), version=5)
         assert isinstance(groups, ListGroupsResponse)
         assert groups.error_code == ErrorCode.NONE
         assert groups.groups == []
+    assert "real-kafka" not in caplog.text
+
+
+def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.WARNING)
+    with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
         for _ in range(2):
             rejection = client.ask(JoinGroupRequest(group_id="g"), version=7)
             assert rejection.error_code == ErrorCode.NOT_COORDINATOR  # type: ignore[attr-defined]

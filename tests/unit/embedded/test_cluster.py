@@ -41,22 +41,37 @@ def read_leader_id(bootstrap: str) -> int:
     return body.controller_id
 
 
-def test_blocking_handle_elects_leaders_and_shows_each_node(make_mock_cluster: MakeMockCluster) -> None:
+def test_new_cluster_reports_its_leader_addresses_and_registrations(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes=MIXED_NODES, register=["9990=4.0"])
     assert cluster.active_id == 3000
     assert cluster.bootstrap == ",".join(node.bootstrap for node in cluster.nodes.values())
     assert list(cluster.registrations) == [3000, 3001, 3002, STALE]
+
+
+def test_every_node_reports_an_elected_leader(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=MIXED_NODES)
     cluster.elect(3001)
     assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3001] * 3
-    assert [request.api for request in cluster.nodes[3002].received] == ["DescribeCluster"]
     assert cluster.active.node_id == 3001
+
+
+def test_resignation_elects_the_next_voter(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=MIXED_NODES)
+    cluster.elect(3001)
     assert cluster.resign() == 3002
+
+
+def test_node_keeps_only_its_own_requests_until_they_are_cleared(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=MIXED_NODES)
+    for node in cluster.nodes.values():
+        read_leader_id(node.bootstrap)
+    assert [request.api for request in cluster.nodes[3002].received] == ["DescribeCluster"]
     cluster.clear()
     assert cluster.nodes[3002].received == []
 
 
 def test_restarted_node_replaces_its_marked_registration(make_mock_cluster: MakeMockCluster) -> None:
-    """D3: its registration and its mark stay until it comes back as another incarnation."""
+    """D3: a killed node stays registered, and stays marked until it returns as another incarnation."""
     cluster = make_mock_cluster(nodes="3000=4.2,3001=4.2,3002=4.2", voters="3000,3001,3003", guards="none")
     before = cluster.registrations[3001]
     address = cluster.nodes[3001].bootstrap
@@ -83,14 +98,30 @@ def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockClust
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
     assert cluster.kill(3000) == NO_LEADER
     assert cluster.active_id == NO_LEADER
+    # A follower names the old leader until the election.
     assert read_leader_id(cluster.nodes[3002].bootstrap) == 3000
     assert cluster.wait_for(lambda: cluster.active_id == 3001)
     assert read_leader_id(cluster.nodes[3002].bootstrap) == 3001
+
+
+def test_restarted_leader_follows_its_successor(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
+    cluster.kill(3000)
+    cluster.elect(3001)
     cluster.start(3000)
     assert read_leader_id(cluster.nodes[3000].bootstrap) == 3001
+
+
+def test_node_cannot_be_killed_twice(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=MIXED_NODES)
+    cluster.elect(3001)
     assert cluster.kill(3001) == NO_LEADER
     with pytest.raises(ValueError, match="does not run"):
         cluster.kill(3001)
+
+
+def test_running_node_cannot_be_started(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes="3000=4.4")
     with pytest.raises(ValueError, match="runs"):
         cluster.start(3000)
 
@@ -117,13 +148,19 @@ def test_only_a_running_voter_can_be_elected(make_mock_cluster: MakeMockCluster)
         cluster.elect(3001)
     with pytest.raises(ValueError, match="does not run"):
         cluster.elect(3002)
+
+
+def test_node_can_be_elected_after_resigning_to_an_absent_voter(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002")
     assert cluster.resign() == 3002
     cluster.elect(3000)
     assert cluster.active_id == 3000
 
 
-def test_fail_commits_applies_to_a_new_leader(make_mock_cluster: MakeMockCluster) -> None:
-    """U1: the write is rejected, and leaves nothing in the log."""
+def test_failed_commit_at_a_new_leader_writes_nothing_and_leaves_the_cluster_usable(
+    make_mock_cluster: MakeMockCluster,
+) -> None:
+    """Requirement U1."""
     cluster = make_mock_cluster(nodes=MIXED_NODES, register=["9990=4.0"])
     cluster.elect(3002)
     cluster.fail_commits()
@@ -137,7 +174,11 @@ def test_fail_commits_applies_to_a_new_leader(make_mock_cluster: MakeMockCluster
             return rejection.value.code
 
     assert trio.run(decommission) == ErrorCode.NOT_CONTROLLER
-    assert not any("__decommissioned" in str(record) for record in cluster.records)
+    registrations = [record for record in cluster.records if isinstance(record, RegisterControllerRecord)]
+    for registration in registrations:
+        assert "__decommissioned_controller" not in {feature.name for feature in registration.features}
+
+    # The handle still controls commits and leadership.
     cluster.hold_commits()
     cluster.release_commits()
     assert cluster.resign() == 3000
@@ -156,6 +197,9 @@ def test_nodes_run_on_a_copy_without_changing_its_directory(
     cluster.elect(3)
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
     assert fingerprint_files(root) == before
+
+
+def test_cluster_rejects_a_data_directory(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
     with pytest.raises(OptionError, match=r"data.dir"):
         make_mock_cluster(nodes="2=4.2", data_dir=tmp_path / "new")  # type: ignore[call-arg]
 
@@ -208,12 +252,12 @@ async def test_writes_are_rejected_when_the_majority_is_lost(make_mock_cluster: 
     assert codes == [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]
 
 
-async def test_a_port_in_use_leaves_nothing_open() -> None:
+async def test_port_in_use_is_an_os_error() -> None:
     with socket.create_server(("127.0.0.1", 0)) as busy_socket:
         address = f"127.0.0.1:{busy_socket.getsockname()[1]}"
         with pytest.raises(OSError, match="in use"):
             async with arunning_cluster(nodes=MIXED_NODES, listen=address):
-                raise AssertionError
+                pytest.fail("the cluster started")
 
 
 def unregister(cluster: MockCluster, node_id: int) -> None:
@@ -224,30 +268,50 @@ def unregister(cluster: MockCluster, node_id: int) -> None:
     trio.run(send_request)
 
 
-def test_fork_starts_with_the_same_state_and_changes_independently(make_mock_cluster: MakeMockCluster) -> None:
-    """P2: the same state, leader and killed nodes, at other addresses; a new cluster id only if asked for."""
+@pytest.fixture
+def original(make_mock_cluster: MakeMockCluster) -> MockCluster:
+    """A cluster to fork (P2), whose leader, running nodes and registrations have changed since its start."""
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
     cluster.elect(3001)
     cluster.kill(3000)
     unregister(cluster, node_id=9990)
-    before = cluster.records
-    fork = cluster.fork()
-    renamed = cluster.fork(new_cluster_id=True)
-    assert fork.cluster_id == cluster.cluster_id != renamed.cluster_id
-    assert not {*fork.bootstrap.split(",")} & {*cluster.bootstrap.split(",")}
-    for copy in (fork, renamed):
-        assert list(copy.nodes) == [3001, 3002]
-        assert copy.active_id == 3001
-        assert read_leader_id(copy.active.bootstrap) == 3001
-        assert copy.records[: len(before)] == before
-        assert {*copy.registrations} == {3000, 3001, 3002, 9991}
+    return cluster
+
+
+@pytest.mark.parametrize("new_cluster_id", [False, True])
+def test_fork_starts_with_the_same_state_at_other_addresses(original: MockCluster, new_cluster_id: bool) -> None:
+    records = original.records
+    fork = original.fork(new_cluster_id=new_cluster_id)
+    assert set(fork.bootstrap.split(",")).isdisjoint(original.bootstrap.split(","))
+    assert list(fork.nodes) == [3001, 3002]
+    assert fork.active_id == 3001
+    assert read_leader_id(fork.active.bootstrap) == 3001
+    assert fork.records[: len(records)] == records
+    assert set(fork.registrations) == {3000, 3001, 3002, 9991}
+
+
+def test_fork_gets_a_new_cluster_id_only_on_request(original: MockCluster) -> None:
+    assert original.fork().cluster_id == original.cluster_id
+    assert original.fork(new_cluster_id=True).cluster_id != original.cluster_id
+
+
+def test_change_to_a_fork_does_not_affect_the_original(original: MockCluster) -> None:
+    records = original.records
+    fork = original.fork()
     unregister(fork, node_id=9991)
     assert 9991 not in fork.registrations
-    assert 9991 in cluster.registrations
-    assert cluster.records == before
+    assert 9991 in original.registrations
+    assert original.records == records
+
+
+def test_reset_returns_a_fork_to_the_state_that_it_copied(original: MockCluster) -> None:
+    fork = original.fork()
+    unregister(fork, node_id=9991)
     fork.start(3000)
     assert read_leader_id(fork.nodes[3000].bootstrap) == 3001
+
     fork.reset()
+
     assert list(fork.nodes) == [3001, 3002]
     assert 9991 in fork.registrations
 
@@ -263,6 +327,7 @@ def test_reset_restores_the_initial_state_at_the_same_addresses(make_mock_cluste
     cluster.reset()
     assert (cluster.cluster_id, cluster.bootstrap, cluster.registrations) == initial_state
     assert [read_leader_id(node.bootstrap) for node in cluster.nodes.values()] == [3000] * 2
+    # Each history holds only the request that has just read the leader.
     assert [len(node.received) for node in cluster.nodes.values()] == [1, 1]
 
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import filterfalse
+
 import pytest
 
 from kafkaproto.constants import ConfigResourceType
@@ -56,13 +59,16 @@ def _list_arrays(struct: Struct) -> list[list]:
     return [value for value in _get_fields(struct).values() if isinstance(value, list)]
 
 
-def _list_error_results(
-    body: Message, version: int, code: ErrorCode = ErrorCode.NOT_CONTROLLER
-) -> list[dict[str, object]]:
-    """Return the fields of each result in the error response to ``body``, as a client decodes them."""
-    response = error_response(SCHEMA_SET, _build_request(body, version), code, "text")
-    decoded = SCHEMA_SET.decode(type(response), version, SCHEMA_SET.encode(response, version))
-    results, *_ = _list_arrays(decoded)
+def _reject(request: Request) -> Message:
+    """Return the NOT_CONTROLLER response to a request, as a client decodes it."""
+    response = error_response(SCHEMA_SET, request, ErrorCode.NOT_CONTROLLER, "text")
+    return SCHEMA_SET.decode(type(response), request.api_version, SCHEMA_SET.encode(response, request.api_version))
+
+
+def _list_error_results(body: Message, version: int) -> list[dict[str, object]]:
+    """Return the fields of each result in the error response to ``body``. The results are its first array."""
+    response = _reject(_build_request(body, version))
+    results, *_ = _list_arrays(response)
     return [_get_fields(result) for result in results]
 
 
@@ -80,29 +86,42 @@ def _fill_arrays(struct: Struct, struct_name: str, message: type[Message], versi
                 setattr(struct, field.attribute, [_SAMPLES[element]])
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_every_api_version_has_an_encodable_error_response(release: str) -> None:
+def _iter_filled_requests(release: str) -> Iterator[Request]:
+    """Yield a request with filled arrays for each API version that the release serves."""
     for key, (low, high) in list_api_versions(release_facts(release)).items():
+        request_type = SCHEMA_SET.request(key)
         for version in range(low, high + 1):
-            request_type = SCHEMA_SET.request(key)
             body = request_type()
             _fill_arrays(body, request_type.NAME, request_type, version)
-            response = error_response(SCHEMA_SET, _build_request(body, version), ErrorCode.NOT_CONTROLLER, "text")
-            decoded = SCHEMA_SET.decode(type(response), version, SCHEMA_SET.encode(response, version))
-            label = f"{request_type.NAME} v{version}"
-            has_items = any(_list_arrays(body))
-            if has_items:
-                assert errors_of(decoded) == [ErrorCode.NOT_CONTROLLER], label
-            else:
-                assert errors_of(decoded) in ([ErrorCode.NOT_CONTROLLER], []), label
-                assert "ErrorCode" in [field.name for field in decoded.schema().root.fields], label
+            yield _build_request(body, version)
 
 
-def test_results_repeat_the_topic_names() -> None:
+def _has_items(request: Request) -> bool:
+    return any(_list_arrays(request.body))
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_response_to_every_request_with_items_carries_the_error(release: str) -> None:
+    for request in filter(_has_items, _iter_filled_requests(release)):
+        assert errors_of(_reject(request)) == [ErrorCode.NOT_CONTROLLER], request.header
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_response_to_every_request_without_items_defines_a_top_level_error(release: str) -> None:
+    for request in filterfalse(_has_items, _iter_filled_requests(release)):
+        response = _reject(request)
+        assert "ErrorCode" in [field.name for field in response.schema().root.fields], request.header
+        assert errors_of(response) == [ErrorCode.NOT_CONTROLLER], request.header
+
+
+def test_create_topics_results_repeat_the_topic_names() -> None:
     topics = [CreatableTopic(name="a"), CreatableTopic(name="b")]
     (single_result,) = _list_error_results(CreateTopicsRequest(topics=topics[:1]), version=5)
     results = _list_error_results(CreateTopicsRequest(topics=topics), version=5)
     assert results == [single_result | {"name": "a"}, single_result | {"name": "b"}]
+
+
+def test_create_partitions_results_repeat_the_topic_names() -> None:
 
     partitions = CreatePartitionsRequest(topics=[CreatePartitionsTopic(name="a", count=3)])
     assert _list_error_results(partitions, version=3) == [
@@ -110,7 +129,7 @@ def test_results_repeat_the_topic_names() -> None:
     ]
 
 
-def test_results_repeat_the_config_resources() -> None:
+def test_alter_configs_results_repeat_the_resources() -> None:
     alter_request = AlterConfigsRequest(
         resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1")]
     )
@@ -122,6 +141,9 @@ def test_results_repeat_the_config_resources() -> None:
             "resource_name": "1",
         }
     ]
+
+
+def test_describe_configs_results_repeat_the_resources() -> None:
     describe_request = DescribeConfigsRequest(
         resources=[DescribeConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1")]
     )
@@ -139,6 +161,9 @@ def test_results_repeat_names_that_are_plain_strings() -> None:
         ("a", ErrorCode.NOT_CONTROLLER),
         ("b", ErrorCode.NOT_CONTROLLER),
     ]
+
+
+def test_results_repeat_names_that_are_in_structs() -> None:
     v6_results = _list_error_results(DeleteTopicsRequest(topics=[DeleteTopicState(name="a")]), version=6)
     assert [(result["name"], result["error_code"]) for result in v6_results] == [("a", ErrorCode.NOT_CONTROLLER)]
 
@@ -154,6 +179,9 @@ def test_each_partition_gets_a_result() -> None:
         (3, ErrorCode.NOT_CONTROLLER),
         (4, ErrorCode.NOT_CONTROLLER),
     ]
+
+
+def test_election_of_all_partitions_gets_no_results() -> None:
     assert _list_error_results(ElectLeadersRequest(topic_partitions=None), version=0) == []
 
 

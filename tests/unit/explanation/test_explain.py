@@ -18,10 +18,12 @@ from kafkaproto.explanation.text import lines, plain_text
 from kafkaproto.messages import ApiVersionsRequest, MetadataRequest, MetadataResponse, UnregisterControllerRequest
 from kafkaproto.messages import metadata_request as metadata
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.schema.model import MessageKind
 from tests.golden.corpora import format_failures, format_row, load_rows
 from tests.unit.codec.samples import build_definition, build_field, catch_decode_error, dump_definition
 
+MAX_VARINT_BYTES = 5
 UNTAGGED_SAMPLE = "00 0000000000000000 00000000000000000000000000000000 00 00 ff 0100"
 """A `Sample` message up to its tag section, with every nullable field null."""
 
@@ -91,32 +93,37 @@ def test_every_recorded_message_is_explained_completely_with_kafkas_values() -> 
     assert not failures, format_failures(failures)
 
 
+def find_error_differences(explanation: Explanation, schema_name: str, version: int) -> Iterator[str]:
+    """Describe how the explanation's fault differs from the result of decoding the same data."""
+    fault = explanation.fault
+    try:
+        kafkaproto.decode(schema_name, version, explanation.data)
+    except kafkaproto.DecodeError as error:
+        if fault is None or (fault.path, fault.offset, fault.reason) != (error.path, error.offset, error.reason):
+            yield f"explained as {fault}, decoded: {error}"
+        # A tag whose size can't be read has no row, so the error may be one varint after the last row.
+        if not explanation.end <= error.offset <= explanation.end + MAX_VARINT_BYTES:
+            yield f"the rows end at {explanation.end}, the fault is at {error.offset}"
+    else:
+        if fault is not None:
+            yield str(fault)
+
+
+def check_views_are_printable(explanation: Explanation) -> None:
+    """Check that the JSON view can be serialized, and that the text view has no control characters."""
+    json.dumps(explanation.to_json())
+    assert all(line.isprintable() for line in str(explanation).split("\n")), explanation.data.hex()
+
+
 @pytest.mark.extended
-def test_every_mutated_message_reports_the_same_error_as_decoding() -> None:
+def test_every_mutated_message_gets_a_printable_explanation_that_agrees_with_decoding() -> None:
     failures = []
     for row in load_rows("mutated"):
         data = bytes.fromhex(row["hex"])
         explanation = kafkaproto.explain(row["schema"], row["version"], data)
         problems = list(find_gaps(explanation))
-        try:
-            kafkaproto.decode(row["schema"], row["version"], data)
-        except kafkaproto.DecodeError as error:
-            explained_error = explanation.fault and (
-                explanation.fault.path,
-                explanation.fault.offset,
-                explanation.fault.reason,
-            )
-            if explained_error != (error.path, error.offset, error.reason):
-                problems.append(f"explained as {explained_error}, decoded: {error}")
-            # A tag whose size can't be read has no row.
-            if not explanation.end <= error.offset <= explanation.end + 5:
-                problems.append(f"the rows end at {explanation.end}, the fault is at {error.offset}")
-        else:
-            if explanation.fault:
-                problems.append(str(explanation.fault))
-        json.dumps(explanation.to_json())
-        if not all(line.isprintable() for line in str(explanation).split("\n")):
-            problems.append("the view contains control characters")
+        problems += find_error_differences(explanation, row["schema"], row["version"])
+        check_views_are_printable(explanation)
         if problems:
             failures.append(f"{'; '.join(problems)}\n  {format_row(row)}")
     assert not failures, format_failures(failures)
@@ -174,8 +181,9 @@ def test_nulls_are_visible(sample: SchemaSet) -> None:
     data = bytes.fromhex(f"{UNTAGGED_SAMPLE} 01 01 01 00")
     explanation = sample.explain("Sample", version=0, data=data)
     assert explanation.fault is None
-    nulls = [line.split()[3] for line in str(explanation).splitlines() if line.endswith(" null")]
-    assert nulls == ["data", "batches", "inner", "struct"]
+    null_rows = [line.split() for line in str(explanation).splitlines() if line.endswith(" null")]
+    names = [name for _offset, _length, _raw, name, *_ in null_rows]
+    assert names == ["data", "batches", "inner", "struct"]
 
 
 def test_null_array_is_distinguished_from_an_empty_one() -> None:
@@ -202,10 +210,10 @@ def test_unknown_tag_is_shown_inside_its_struct() -> None:
 @pytest.mark.parametrize(
     ("tags", "note"),
     [
-        ("01 05 00", ""),
-        ("01 8500 00", "written back as 05 00"),
-        ("02 05 00 05 00", "tags are not ascending"),
-        ("02 06 00 05 00", "tags are not ascending"),
+        pytest.param("01 05 00", "", id="canonical"),
+        pytest.param("01 8500 00", "written back as 05 00", id="overlong varint"),
+        pytest.param("02 05 00 05 00", "tags are not ascending", id="repeated"),
+        pytest.param("02 06 00 05 00", "tags are not ascending", id="descending"),
     ],
 )
 def test_non_canonical_unknown_tag_gets_a_note(tags: str, note: str) -> None:
@@ -300,15 +308,11 @@ def test_json_view_shows_bytes_as_base64() -> None:
     assert row.to_json(show_secrets=True)["value"] == base64.b64encode(b"\xff\xfe").decode()
 
 
-def test_known_error_code_is_annotated_with_its_name() -> None:
-    explanation = kafkaproto.explain(
-        "UnregisterControllerResponse", version=0, data=bytes.fromhex("00000000 0088 00 00")
-    )
-    assert find_row(explanation, "error_code").note == "CONTROLLER_ID_NOT_REGISTERED"
-    explanation = kafkaproto.explain(
-        "UnregisterControllerResponse", version=0, data=bytes.fromhex("00000000 7000 00 00")
-    )
-    assert find_row(explanation, "error_code").note == ""
+@pytest.mark.parametrize(("code", "note"), [(136, "CONTROLLER_ID_NOT_REGISTERED"), (0x7000, "")])
+def test_error_code_is_annotated_with_its_name_only_if_it_is_known(code: int, note: str) -> None:
+    data = bytes.fromhex(f"00000000 {code:04x} 00 00")
+    explanation = kafkaproto.explain("UnregisterControllerResponse", version=0, data=data)
+    assert find_row(explanation, "error_code").note == note
 
 
 @pytest.fixture
@@ -330,7 +334,8 @@ def test_request_frame_is_identified_by_its_header(frame: bytes) -> None:
 
 
 def test_trailing_bytes_of_a_request_are_not_an_error(frame: bytes) -> None:
-    longer = (len(frame) - 1).to_bytes(4, "big") + frame[4:] + b"\x01\x02\x03"
+    payload = frame[LENGTH_BYTES:] + b"\x01\x02\x03"
+    longer = with_length(payload)
     explanation = kafkaproto.explain_request(longer)
     assert explanation.fault is None
     assert explanation.rest == b"\x01\x02\x03"
@@ -346,19 +351,20 @@ def test_each_prefix_of_a_frame_is_explained_as_far_as_it_goes(frame: bytes) -> 
         assert not list(find_gaps(explanation))
         ends.append(explanation.end)
     assert ends == sorted(ends)
+    # No row, or the end of the API version, correlation id, client id, header and controller id.
     assert set(ends) == {0, 8, 12, 16, 17, 21}
 
 
 @pytest.mark.parametrize(
     ("data", "path", "end"),
     [
-        ("", "length", 0),
-        ("0000", "length", 0),
-        ("ffffffff", "length", 0),
-        ("00000002 005e", "header.request_api_key", 4),
-        ("00000004 7000 0000", "header.request_api_key", 4),
-        ("00000004 005e 0009", "header.request_api_version", 6),
-        ("00000008 005e 0000 00000007", "header.client_id", 12),
+        pytest.param("", "length", 0, id="empty"),
+        pytest.param("0000", "length", 0, id="truncated length"),
+        pytest.param("ffffffff", "length", 0, id="negative length"),
+        pytest.param("00000002 005e", "header.request_api_key", 4, id="no version"),
+        pytest.param("00000004 7000 0000", "header.request_api_key", 4, id="unknown API"),
+        pytest.param("00000004 005e 0009", "header.request_api_version", 6, id="unknown version"),
+        pytest.param("00000008 005e 0000 00000007", "header.client_id", 12, id="no client id"),
     ],
 )
 def test_invalid_frame_reports_the_same_error_as_decoding(data: str, path: str, end: int) -> None:
@@ -373,21 +379,31 @@ def test_invalid_frame_reports_the_same_error_as_decoding(data: str, path: str, 
     assert error.reason == explanation.fault.reason
 
 
-def test_frame_of_every_request_and_response_is_explained_completely() -> None:
+def iter_default_messages(kind: MessageKind):
+    """Yield a default message and a version, for each version of each bundled schema of that kind."""
     schemas = SchemaSet.bundled()
-    for schema in map(schemas.schema, schemas.names):
-        for version in schema.valid_versions:
-            message = schemas.message(schema.name)()
-            if schema.kind is MessageKind.REQUEST:
-                explanation = schemas.explain_request(schemas.encode_request(message, version, client_id="é"))
-            elif schema.kind is MessageKind.RESPONSE:
-                frame = schemas.encode_response(message, version, correlation_id=1)
-                explanation = schemas.explain_response(frame, schema.api_key, version)
-            else:
-                continue
-            assert explanation.fault is None, f"{schema.name} {version}: {explanation}"
-            assert explanation.rest == b"", f"{schema.name} {version}: {explanation}"
-            assert list(find_gaps(explanation)) == [], f"{schema.name} {version}: {explanation}"
+    names = [name for name in schemas.names if schemas.schema(name).kind is kind]
+    for name in names:
+        for version in schemas.schema(name).valid_versions:
+            yield schemas.message(name)(), version
+
+
+def check_complete(explanation: Explanation) -> None:
+    assert explanation.fault is None, str(explanation)
+    assert explanation.rest == b"", str(explanation)
+    assert list(find_gaps(explanation)) == [], str(explanation)
+
+
+def test_frame_of_every_request_is_explained_completely() -> None:
+    for request, version in iter_default_messages(MessageKind.REQUEST):
+        frame = kafkaproto.encode_request(request, version, client_id="é")
+        check_complete(kafkaproto.explain_request(frame))
+
+
+def test_frame_of_every_response_is_explained_completely() -> None:
+    for response, version in iter_default_messages(MessageKind.RESPONSE):
+        frame = kafkaproto.encode_response(response, version, correlation_id=1)
+        check_complete(kafkaproto.explain_response(frame, response.schema().api_key, version))
 
 
 def test_response_frame_shows_header_and_body() -> None:
@@ -424,19 +440,35 @@ def test_any_bytes_like_input_is_accepted(kind: type) -> None:
     assert kafkaproto.explain(UnregisterControllerRequest, version=0, data=kind(b"\0\0'\x06\0")).fault is None
 
 
-@pytest.mark.parametrize("width", [140, 100, 80, 60, 50])
-def test_table_fits_into_the_width(width: int) -> None:
-    """A narrow table drops columns and then wraps values, but keeps the name and note of every field."""
+@pytest.fixture
+def explanation_with_notes() -> Explanation:
+    """A request with invalid UTF-8, non-canonical tags and trailing bytes."""
     frame = bytes.fromhex("0000001e 005e 0000 00000007 0003 6dff65 00 00002706 02 8500 01 ff 04 03 616263 dead")
-    explanation = kafkaproto.explain_request(frame)
-    rendered = []
-    for line in lines(explanation, width=width):
-        rendered.append("".join(span for _, span in line))
-    _, header, *body = rendered
+    return kafkaproto.explain_request(frame)
+
+
+def render_lines(explanation: Explanation, width: int) -> list[str]:
+    return ["".join(span for _, span in line) for line in lines(explanation, width=width)]
+
+
+def test_wide_table_has_the_bytes_column(explanation_with_notes: Explanation) -> None:
+    _title, header, *_ = render_lines(explanation_with_notes, width=140)
+    assert "bytes" in header
+
+
+@pytest.mark.parametrize("width", [100, 80, 60, 50])
+def test_narrow_table_drops_the_bytes_column(explanation_with_notes: Explanation, width: int) -> None:
+    _title, header, *_ = render_lines(explanation_with_notes, width)
+    assert "bytes" not in header
+
+
+@pytest.mark.parametrize("width", [140, 100, 80, 60, 50])
+def test_table_fits_into_the_width_with_every_name_and_note(explanation_with_notes: Explanation, width: int) -> None:
+    rendered = render_lines(explanation_with_notes, width)
+    _title, header, *body = rendered
 
     assert [line for line in (header, *body) if len(line.rstrip()) > width] == []
     without_spaces = "".join("".join(rendered).split())
-    for row in explanation.rows:
+    for row in explanation_with_notes.rows:
         assert row.name.replace(" ", "") in without_spaces
         assert row.note.replace(" ", "") in without_spaces
-    assert ("bytes" in header) == (width == 140)

@@ -89,7 +89,7 @@ def _corrupt(frame: bytes) -> list[bytes]:
     return variants
 
 
-def test_corrupt_message_reveals_no_part_of_a_secret() -> None:
+def test_corrupt_message_reveals_no_part_of_a_secret_unless_secrets_are_requested() -> None:
     """This includes a corrupt length that makes another string extend over the secret."""
     fragments = [CANARY[start : start + 5] for start in range(len(CANARY) - 4)]
     for data in _corrupt(_encode_alter("ssl.key.password")):
@@ -97,6 +97,7 @@ def test_corrupt_message_reveals_no_part_of_a_secret() -> None:
         views = _render_all_views(explanation)
         assert not any(_leaks(views, fragment) for fragment in fragments)
 
+        # On request, every byte is shown.
         document: dict[str, Any] = dict(explanation.to_json(show_secrets=True))
         rest = document["rest"]["raw"] if document["rest"] else ""
         assert "".join(row["raw"] for row in document["rows"]) + rest == data.hex()
@@ -129,29 +130,35 @@ def test_unknown_tags_are_hidden_where_a_secret_may_be() -> None:
     assert not _leaks(_render_all_views(explanation))
     assert _leaks(plain_text(explanation, full=True, show_secrets=True))
 
-    # A message without secret fields shows its tags.
+
+def test_unknown_tags_are_shown_if_the_message_has_no_secret_field() -> None:
+    tagged = UnknownTag(tag=9, data=CANARY.encode())
     request_data = kafkaproto.encode(UnregisterControllerRequest(unknown_tagged_fields=(tagged,)), version=0)
     explanation = kafkaproto.explain(UnregisterControllerRequest, version=0, data=request_data)
     assert _leaks(plain_text(explanation, full=True))
 
 
+def _build_fetch_response(version: int, *, name: str, topic_id: uuid.UUID) -> FetchResponse:
+    """Build a response with the canary as its records. It identifies the topic by name, or by id from version 13."""
+    identity = {"topic": name} if version < 13 else {"topic_id": topic_id}
+    topic = FetchableTopicResponse(**identity, partitions=[PartitionData(records=CANARY.encode())])
+    return FetchResponse(responses=[topic])
+
+
 @pytest.mark.parametrize("version", [4, 12, 13, 17])
 def test_records_of_the_metadata_log_are_hidden(version: int) -> None:
-    """Fetch identifies the topic by name, or by id from version 13. Records of other topics are shown."""
-    for topic, topic_id, hidden in (
-        (METADATA_TOPIC, METADATA_TOPIC_ID, True),
-        ("other", uuid.UUID(int=99), False),
-    ):
-        partition = PartitionData(records=CANARY.encode())
-        response = FetchResponse(responses=[FetchableTopicResponse(partitions=[partition])])
-        if version < 13:
-            response.responses[0].topic = topic
-        else:
-            response.responses[0].topic_id = topic_id
-        explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
-        assert _leaks(_render_all_views(explanation)) is not hidden
-        form = kafkaproto.to_json(response, version)
-        assert hide_in_form(response, form) == hidden
+    response = _build_fetch_response(version, name=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID)
+    explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
+    assert not _leaks(_render_all_views(explanation))
+    assert hide_in_form(response, kafkaproto.to_json(response, version)) == 1
+
+
+@pytest.mark.parametrize("version", [4, 12, 13, 17])
+def test_records_of_other_topics_are_shown(version: int) -> None:
+    response = _build_fetch_response(version, name="other", topic_id=uuid.UUID(int=99))
+    explanation = kafkaproto.explain(FetchResponse, version, kafkaproto.encode(response, version))
+    assert _leaks(_render_all_views(explanation))
+    assert hide_in_form(response, kafkaproto.to_json(response, version)) == 0
 
 
 def test_credential_fields_are_always_hidden() -> None:

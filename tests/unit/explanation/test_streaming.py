@@ -69,34 +69,53 @@ def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeyp
     assert capsys.readouterr() == kept
 
 
-def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
-    rng = random.Random(SEED)
+def check_same_views(*, streamed, kept, capsys):
+    json_stream.print_json(json_stream.Members(streamed.iter_json(show_secrets=False, make_array=iter)))
+    assert capsys.readouterr().out == json_text(kept.to_json(), indent=1) + "\n", SEED
+    assert str(streamed) == str(kept), SEED
+    assert streamed.hidden == kept.hidden, SEED
+    assert streamed.rows == kept.rows, SEED
+
+
+def draw_inputs(rng):
+    """Yield the name, version and bytes of 100 random messages, each intact and then damaged."""
     for name, version in rng.sample(PAIRS, 100):
         valid = BUNDLED.encode(random_message(rng, name, version), version)
-        for data in (valid, random_damage(rng, valid)):
-            kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
-            with monkeypatch.context() as patch:
-                patch.setattr(streams, "KEPT_BYTES", 0)
-                streamed = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
-                json_stream.print_json(json_stream.Members(streamed.iter_json(False, iter)))
-                assert capsys.readouterr().out == json_text(kept.to_json(), indent=1) + "\n", SEED
-                assert str(streamed) == str(kept), SEED
-                assert streamed.hidden == kept.hidden, SEED
-                assert streamed.rows == kept.rows, SEED
+        yield name, version, valid
+        yield name, version, random_damage(rng, valid)
 
 
-def test_rows_are_nested_tuples_at_any_size(monkeypatch):
+def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
+    for name, version, data in draw_inputs(random.Random(SEED)):
+        kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
+        with monkeypatch.context() as patch:
+            patch.setattr(streams, "KEPT_BYTES", 0)
+            streamed = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
+            check_same_views(streamed=streamed, kept=kept, capsys=capsys)
+
+
+@pytest.fixture
+def streamed(monkeypatch):
+    """The explanation of a Produce request, whose rows are not kept."""
     monkeypatch.setattr(streams, "KEPT_BYTES", 0)
-    frame = build_produce_frame(1)
-    explanation = expand_nested(BUNDLED, kafkaproto.explain_request(frame))
-    stream = explanation.stream
+    return expand_nested(BUNDLED, kafkaproto.explain_request(build_produce_frame(1)))
+
+
+def test_streamed_explanation_equals_its_copies(streamed):
+    copies = [pickle.loads(pickle.dumps(streamed)), copy.copy(streamed), replace(streamed)]
+    assert copies == [streamed] * 3
+
+
+def test_rows_are_nested_tuples_at_any_size(streamed):
+    assert type(streamed.rows) is tuple
+    assert all(type(row.inside) is tuple for row in streamed.rows)
+
+
+def test_stream_supports_length_and_indexing(streamed):
+    stream = streamed.stream
     assert isinstance(stream, RowStream)
-    copies = [pickle.loads(pickle.dumps(explanation)), copy.copy(explanation), replace(explanation)]
-    assert copies == [explanation] * 3
-    assert type(explanation.rows) is tuple
-    assert all(type(row.inside) is tuple for row in explanation.rows)
-    assert len(stream) == len(explanation.rows)
-    assert stream[0] == explanation.rows[0]
+    assert len(stream) == len(streamed.rows)
+    assert stream[0] == streamed.rows[0]
 
 
 @pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
@@ -145,20 +164,32 @@ def test_repeated_tag_shows_its_structs_again():
     assert [row.path for row in explanation.rows if row.kind is Kind.STRUCT] == ["supported_features[0]"] * 2
 
 
+def has_nested_content(field):
+    """Whether a field holds record batches or a message of the consumer protocol."""
+    is_embedded = any(field.attribute == attribute for _, attribute in expand._OF_CONSUMERS)
+    return isinstance(field.node, nodes.Blob) and (field.node.records or is_embedded)
+
+
+def find_late_context_fields(fields):
+    """Yield the path of each field that describes nested content, but follows such content in its struct."""
+    content_paths = []
+    for path, field, _ in fields:
+        parent, _, _ = path.rpartition(".")
+        follows_content = any(content_path.startswith(parent) for content_path in content_paths)
+        if field.attribute in expand._CONTEXT_FIELDS and follows_content:
+            yield path
+        if has_nested_content(field):
+            content_paths.append(path)
+
+
 def test_fields_that_describe_nested_content_come_before_it():
     """Rows are expanded in one pass, which could not use a topic's name after its records."""
-    container_count = 0
+    content_paths = []
     for name, version in PAIRS:
-        containers = []
-        for path, field, _ in fields_of(get_layout(name, version)):
-            parent = path.rpartition(".")[0]
-            if field.attribute in expand._CONTEXT_FIELDS:
-                assert not any(container.startswith(parent) for container in containers), (name, version, path)
-            is_embedded = any(field.attribute == attribute for _, attribute in expand._OF_CONSUMERS)
-            if isinstance(field.node, nodes.Blob) and (field.node.records or is_embedded):
-                containers.append(path)
-        container_count += len(containers)
-    assert container_count > 50
+        fields = list(fields_of(get_layout(name, version)))
+        assert list(find_late_context_fields(fields)) == [], (name, version)
+        content_paths += [path for path, field, _ in fields if has_nested_content(field)]
+    assert len(content_paths) > 50, "the search misses fields with nested content"
 
 
 @pytest.mark.parametrize(

@@ -18,15 +18,26 @@ from tests.unit.failure_points.broker_clients import (
 )
 
 
-def test_a_failure_at_an_offline_partition_is_not_counted(tmp_path):
-    report = every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKER_OPTIONS)
+@pytest.fixture(scope="module")
+def report():
+    """The report on a client that fails because the kill of node 3000 leaves its topic offline."""
+    return every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKER_OPTIONS)
+
+
+def test_a_failure_at_an_offline_partition_is_not_counted(report):
     (case,) = report.as_json()["cases"]
     assert case["outcome"] == "clean-failure"
     assert case["right"] is True
     assert case["offline"] == ["t-0", "t-1"]
     assert "none wrong, 1 offline" in str(report)
+
+
+def test_the_html_report_marks_an_offline_case_as_untested(report, tmp_path):
     write_page(report, tmp_path / "page.html", "", {report.results[0].name: ""})
     assert 'class="badge untested" href="#case-0">offline<' in (tmp_path / "page.html").read_text()
+
+
+def test_the_junit_report_skips_an_offline_case(report, tmp_path):
     write_junit(report, tmp_path / "report.xml", "")
     assert ElementTree.parse(tmp_path / "report.xml").getroot().get("skipped") == "1"
 
@@ -49,7 +60,7 @@ def test_a_failure_counts_if_a_rerun_succeeds_without_the_partition():
 
 
 @pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
-def test_a_client_may_wait_for_a_leader(topics):
+def test_a_client_that_requires_a_leader_is_not_blamed(topics):
     def require_leader(mock):
         response = send(get_server(mock), "Metadata", version=9, topics=topics)
         assert response.topics[0].partitions[0].leader_id in mock.nodes

@@ -5,7 +5,6 @@ from __future__ import annotations
 import secrets
 import threading
 from collections import Counter
-from collections.abc import Callable
 from contextlib import suppress
 
 import pytest
@@ -49,7 +48,9 @@ def collect_outcomes(report: Report) -> dict[str, str]:
     return {result.name: result.outcome.value for result in report.results}
 
 
-async def test_client_that_retries_passes_every_case(autojump_clock: trio.testing.MockClock) -> None:
+async def test_client_that_retries_passes_each_default_fault_at_each_request(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
     report = await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS)
     assert report.wrong == [], str(report)
     assert {result.outcome for result in report.results} == {Outcome.SAME}
@@ -82,7 +83,9 @@ async def test_failures_of_a_client_without_retries_are_classified_by_the_state(
     assert outcomes["drop=before@UnregisterController#2"] == "half-done"
     assert outcomes["drop=after@UnregisterController#2"] == "false-failure"
     assert outcomes["error=NOT_CONTROLLER@UnregisterController#2"] == "half-done"
-    assert {(result.wrong, result.tries) for result in report.wrong} == {(3, 3)}
+    assert {(result.wrong, result.tries) for result in report.wrong} == {(3, 3)}, "each case fails in all three tries"
+
+    # `rerun` says whether running the client again repairs the cluster.
     reruns = {result.name: result.rerun for result in report.results}
     assert reruns["drop=before@UnregisterController#1"] is True
     # The rerun fails at the first controller, which is already gone.
@@ -202,26 +205,28 @@ async def test_invalid_option_reports_reason(
         await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, **options)  # type: ignore[arg-type]
 
 
-def test_blocking_function_runs_in_parallel_unless_there_is_one_job() -> None:
-    running_threads: list[int] = []
-    peak_threads = Counter[int]()
+class ConcurrencyProbe:
+    """A blocking client that records the highest number of its simultaneous runs."""
 
-    def build_client(jobs: int) -> Callable[[MockCluster], None]:
-        def run(cluster: MockCluster) -> None:
-            running_threads.append(threading.get_ident())
-            peak_threads[jobs] = max(peak_threads[jobs], len(running_threads))
-            with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
-                admin.unregister_controller(9990)
-            running_threads.remove(threading.get_ident())
+    def __init__(self) -> None:
+        self.peak = 0
+        self._running_threads: list[int] = []
 
-        return run
+    def run(self, cluster: MockCluster) -> None:
+        self._running_threads.append(threading.get_ident())
+        self.peak = max(self.peak, len(self._running_threads))
+        with blocking.AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
+            admin.unregister_controller(9990)
+        self._running_threads.remove(threading.get_ident())
 
-    for jobs in (1, 4):
-        report = every_fault(build_client(jobs), register=STALE_CONTROLLERS, faults="elect,drop=after", jobs=jobs)
-        assert report.wrong == [], str(report)
-        assert len(report.results) == 6
-    assert peak_threads[1] == 1
-    assert peak_threads[4] > 1
+
+@pytest.mark.parametrize(("jobs", "possible_peaks"), [(1, {1}), (4, {2, 3, 4})])
+def test_blocking_function_runs_in_parallel_unless_there_is_one_job(jobs: int, possible_peaks: set[int]) -> None:
+    probe = ConcurrencyProbe()
+    report = every_fault(probe.run, register=STALE_CONTROLLERS, faults="elect,drop=after", jobs=jobs)
+    assert report.wrong == [], str(report)
+    assert len(report.results) == 6
+    assert probe.peak in possible_peaks
 
 
 def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:

@@ -22,23 +22,19 @@ with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
     server.sendall(bytes.fromhex("0000000a 0012 0000 00000001 0000"))
     print(sys.argv[1], bool(server.recv(1)))
 """
+CLIENT_COMMAND = (sys.executable, "-Sc", CLIENT_WITHOUT_EXIT_CODE, "{bootstrap_controller}")
+ARGUMENTS = ("--faults", "delay=0.001,drop=before", "--", *CLIENT_COMMAND)
 
 
-def test_only_compare_output_finds_a_command_that_hides_a_failure(tmp_path):
-    arguments = (
-        "--faults",
-        "delay=0.001,drop=before",
-        "--",
-        sys.executable,
-        "-Sc",
-        CLIENT_WITHOUT_EXIT_CODE,
-        "{bootstrap_controller}",
-    )
-    plain = run("--html", str(tmp_path / "page.html"), *arguments)
+def test_command_that_hides_a_failure_passes_with_a_notice_by_default(tmp_path):
+    plain = run("--html", str(tmp_path / "page.html"), *ARGUMENTS)
     assert plain.returncode == 0
     assert "only the exit code was judged" in plain.stdout
     assert "only the exit code was judged" in (tmp_path / "page.html").read_text()
-    report = json.loads(run("--compare-output", "--format", "json", *arguments).stdout)
+
+
+def test_compare_output_finds_a_command_that_hides_a_failure():
+    report = json.loads(run("--compare-output", "--format", "json", *ARGUMENTS).stdout)
     assert report["judged"] == ["exit-code", "output"]
     assert [case["outcome"] for case in report["cases"]] == ["same", "wrong-output"]
 
@@ -57,9 +53,8 @@ def test_an_empty_result_for_an_offline_partition_is_wrong():
 def test_rerun_that_reaches_no_broker_does_not_excuse_wrong_output():
     def list_quietly(mock):
         with suppress(Exception):
-            return [
-                topic.name for topic in send(get_server(mock, node_id=3000), "Metadata", version=9, topics=None).topics
-            ]
+            response = send(get_server(mock, node_id=3000), "Metadata", version=9, topics=None)
+            return [topic.name for topic in response.topics]
         return []
 
     report = every_fault(list_quietly, faults="kill", compare_output=True, topic=["t:3:3"], **BROKER_OPTIONS)
@@ -99,7 +94,9 @@ def test_comparison_ignores_ports_varying_numbers_and_a_new_leader():
 
 def test_output_that_differs_without_faults_is_rejected():
     varying_texts = iter("ab")
+
+    def describe(mock):
+        return read_metadata(mock).cluster_id, next(varying_texts)
+
     with pytest.raises(BaselineFailedError, match="two runs had different output"):
-        every_fault(
-            lambda mock: (read_metadata(mock).cluster_id, next(varying_texts)), compare_output=True, **BROKER_OPTIONS
-        )
+        every_fault(describe, compare_output=True, **BROKER_OPTIONS)

@@ -31,7 +31,7 @@ def test_output_is_plain_text(tmp_path):
     assert "\x1b" not in page
 
 
-def test_a_cell_opens_its_case(browser: webdriver.Chrome, tmp_path: Path) -> None:
+def open_report(browser: webdriver.Chrome, tmp_path: Path) -> None:
     report = every_fault(
         unregister_without_retries, register=["9990=4.0"], faults="elect,drop=before,drop=after,error=NOT_CONTROLLER"
     )
@@ -43,21 +43,38 @@ def test_a_cell_opens_its_case(browser: webdriver.Chrome, tmp_path: Path) -> Non
     browser.set_window_size(1100, 1280)
     browser.get((tmp_path / "report.html").as_uri())
 
+
+def check_cell_opens_its_case(browser: webdriver.Chrome) -> None:
+
     wait_for_text(browser, "#points a", "false-failure").send_keys(Keys.ENTER)
     wait_for_text(browser, ".case h2", "drop=after@UnregisterController#1")
     wait_for_text(browser, ".case summary", "no response")
     wait_for_text(browser, "#legend tr", "false-success critical")
 
-    # Each severity has its own colour, and the selected cell stays marked without the focus.
+
+def check_cells_show_severity_and_selection_without_the_focus(browser: webdriver.Chrome) -> None:
     browser.execute_script("document.activeElement.blur()")
     cells = [wait_for_text(browser, "#points a", text) for text in ("false-failure", "clean-failure", "ok")]
     assert len({cell.value_of_css_property("color") for cell in cells}) == 3
     assert [cell.value_of_css_property("outline-style") for cell in cells] == ["solid", "none", "none"]
 
+
+def check_request_expands_to_its_fields(browser: webdriver.Chrome) -> None:
+
     wait_for_text(browser, ".case summary", "UnregisterController").click()
     wait_for_text(browser, ".case pre", '"controllerId": 9990')
-    browser.execute_script("scrollTo(0, 0)")
-    save_screenshot(browser, "failure-points")
 
+
+def check_page_fits_a_narrow_window(browser: webdriver.Chrome) -> None:
     browser.set_window_size(500, 800)
     assert fits_its_window(browser)
+
+
+def test_reader_can_navigate_from_a_cell_to_its_request(browser: webdriver.Chrome, tmp_path: Path) -> None:
+    open_report(browser, tmp_path)
+    check_cell_opens_its_case(browser)
+    check_cells_show_severity_and_selection_without_the_focus(browser)
+    check_request_expands_to_its_fields(browser)
+    browser.execute_script("scrollTo(0, 0)")
+    save_screenshot(browser, "failure-points")
+    check_page_fits_a_narrow_window(browser)

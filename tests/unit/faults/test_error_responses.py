@@ -18,7 +18,10 @@ CODEC = SchemaSet.bundled()
 
 
 def build_request(key, version, **values):
-    """Build a request with two items in each array. Of the nested arrays, only the first item's have two."""
+    """Build a request with two items in each array, named a0 and a1 or numbered 0 and 1.
+
+    Nested arrays have two items in the first item, and one in the second. ``values`` override fields by name.
+    """
     factories = {name: lambda *_, value=value: value for name, value in values.items()}
     body = build_large_message(CODEC, CODEC.request(key), version, size=2, factories=factories, nested=True)
     return CODEC.decode_request(CODEC.encode_request(body, version))
@@ -60,6 +63,7 @@ def locate_errors(json_value, path=""):
     ],
 )
 def test_a_proxied_error_is_where_clients_act_on_it(key, version, error, paths):
+    """``paths`` lists, separated by spaces, the response fields that must hold the error."""
     response = inject(build_request(key, version), error)
     assert locate_errors(CODEC.to_json(response, version)) == set(paths.split())
 
@@ -92,6 +96,7 @@ def test_the_other_topics_of_a_group_are_handled():
     pattern = {"groupId": "a0", "topics": [{"name": "a1"}]}
     code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     errors = ItemErrors(CODEC, build_request(ApiKey.OFFSET_FETCH, version=9), pattern, code, "text", proxied=True)
+    # A response with another error stands in for the broker's response to the remaining topics.
     handled = inject(errors.remainder, "UNSTABLE_OFFSET_COMMIT")
     group, _ = errors.merge(handled).groups
     codes = {topic.name: topic.partitions[0].error_code for topic in group.topics}
@@ -107,6 +112,8 @@ def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgeme
     assert [len(partition.acknowledgement_batches) for partition in forwarded.topics[0].partitions] == [2, 0]
     assert forwarded.max_records == 0
     assert forwarded.max_wait_ms == 0
+
+    # A response with another error stands in for the broker's. The injected error replaces it at partition 1.
     merged = errors.merge(inject(errors.remainder, "CORRUPT_MESSAGE"))
     results = [(result.error_code, result.acknowledge_error_code) for result in merged.responses[0].partitions]
     assert results == [(ErrorCode.CORRUPT_MESSAGE,) * 2, (code, code)]

@@ -46,10 +46,10 @@ async def test_fault_triggers_only_on_matching_requests() -> None:
             "DecommissionController", error=error, where=lambda request: request.json == {"controllerId": STALE}
         )
 
-        failures = await unregister(mock)
+        _, second_failure, _ = await unregister(mock)
 
         # Two faults are due at the second request, and the older one triggers.
-        assert type(failures[1]) is ConnectionLostError
+        assert type(second_failure) is ConnectionLostError
         assert second_request_fault.hits == 1
         assert pattern_fault.hits == 1
         assert predicate_fault.hits == 1
@@ -76,7 +76,7 @@ async def test_drop_after_loses_the_response_but_applies_the_change() -> None:
         assert STALE not in mock.registrations
 
 
-def test_held_request_is_released_from_another_thread() -> None:
+def test_removing_a_fault_from_another_thread_releases_its_request() -> None:
     with running(register=["9990=4.0"]) as mock, ThreadPoolExecutor() as threads:
         fault = mock.fault("UnregisterController hold")
         client = threads.submit(lambda: trio.run(unregister, mock.bootstrap))
@@ -85,18 +85,32 @@ def test_held_request_is_released_from_another_thread() -> None:
         assert STALE in mock.registrations
         fault.remove()
         assert client.result() == []
-        with pytest.raises(TimeoutError, match="1 requests triggered the fault UnregisterController hold"):
-            fault.wait(0, hits=2)
 
 
-@pytest.mark.parametrize("action", ["elect=3001", "elect", "kill", "kill=3000"])
-async def test_request_triggers_a_leader_change(action: str) -> None:
+def test_wait_for_more_hits_times_out_with_the_actual_count() -> None:
+    with running(register=["9990=4.0"]) as mock:
+        fault = mock.fault("UnregisterController drop=before")
+        trio.run(unregister, mock.bootstrap)
+        with pytest.raises(TimeoutError, match="1 requests triggered the fault UnregisterController drop=before"):
+            fault.wait(timeout=0, hits=2)
+
+
+@pytest.mark.parametrize(
+    ("action", "running_ids"),
+    [
+        ("elect=3001", [3000, 3001, 3002]),
+        ("elect", [3000, 3001, 3002]),
+        ("kill", [3001, 3002]),
+        ("kill=3000", [3001, 3002]),
+    ],
+)
+async def test_request_triggers_a_leader_change(action: str, running_ids: list[int]) -> None:
     async with arunning_cluster(nodes=NODES, register=["9990=4.0"]) as cluster:
         fault = cluster.fault(f"UnregisterController {action}")
         assert len(await unregister(cluster)) >= 1
         assert fault.hits == 1
         assert cluster.active_id == 3001
-        assert (3000 in cluster.nodes) == ("elect" in action)
+        assert list(cluster.nodes) == running_ids
 
 
 def test_fault_of_one_node_does_not_trigger_at_another() -> None:
@@ -108,7 +122,12 @@ def test_fault_of_one_node_does_not_trigger_at_another() -> None:
             trio.run(unregister, cluster.bootstrap)
         assert fault_at_leader.hits == 1
         assert fault_at_follower.hits == 0
-        with pytest.raises(OptionError, match="kill=3009: the nodes are 3000, 3001, 3002"):
+
+
+def test_fault_that_kills_an_unknown_node_is_rejected() -> None:
+    with running_cluster(nodes=NODES) as cluster:
+        reason = "kill=3009: the nodes are 3000, 3001, 3002"
+        with pytest.raises(OptionError, match=reason):
             cluster.fault("DescribeCluster", kill=3009)
 
 
@@ -164,13 +183,21 @@ def test_wait_for_returns_a_request_a_record_or_a_state() -> None:
         assert mock.wait_for("UnregisterControllerRecord").controller_id == STALE
         assert mock.wait_for(lambda: STALE not in mock.registrations)
         client.result()
+
+
+def test_wait_for_ignores_requests_and_records_from_before_a_clear() -> None:
+    with running(register=["9990=4.0"]) as mock:
+        trio.run(unregister, mock.bootstrap)
         mock.clear()
         with pytest.raises(TimeoutError, match=r"no UnregisterController arrived; received: nothing \(after 0 s\)"):
             mock.wait_for(UNREGISTER_KEY, timeout=0)
         with pytest.raises(TimeoutError, match="no UnregisterControllerRecord was committed"):
             mock.wait_for("UnregisterControllerRecord", timeout=0)
-        with pytest.raises(OptionError, match="did you mean UnregisterControllerRecord"):
-            mock.wait_for("UnregisterControlerRecord")
+
+
+def test_wait_for_rejects_an_unknown_name() -> None:
+    with running() as mock, pytest.raises(OptionError, match="did you mean UnregisterControllerRecord"):
+        mock.wait_for("UnregisterControlerRecord")
 
 
 async def test_wait_for_works_in_trio(autojump_clock: trio.testing.MockClock) -> None:
@@ -180,5 +207,9 @@ async def test_wait_for_works_in_trio(autojump_clock: trio.testing.MockClock) ->
         await cluster.wait_for(lambda: STALE not in cluster.registrations)
         nursery.start_soon(cluster.elect, 3002)
         assert await cluster.wait_for(lambda: cluster.active_id == 3002)
+
+
+async def test_wait_for_times_out_in_trio(autojump_clock: trio.testing.MockClock) -> None:
+    async with arunning_cluster(nodes=NODES) as cluster:
         with pytest.raises(TimeoutError, match="the condition did not become true"):
             await cluster.wait_for(lambda: False, timeout=5)

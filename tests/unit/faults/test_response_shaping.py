@@ -22,6 +22,7 @@ NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER.value
 
 @pytest.fixture
 async def cluster():
+    """Two nodes, and the topics a (3 partitions) and b (1). Requests go to node 3000, whose versions are narrowed."""
     nodes = "3000=4.4/api-versions=Metadata=4-8+DescribeAcls=none,3001=4.4"
     async with arunning_cluster(nodes=nodes, broker_listen="127.0.0.1:0", topic=["a:3", "b"]) as running_cluster:
         yield running_cluster
@@ -39,6 +40,7 @@ async def list_topics(cluster):
 
 async def test_a_failed_item_changes_nothing(cluster):
     cluster.fault('DeleteTopics item=a error=POLICY_VIOLATION message="not that one"')
+    # A request without that item must not use up the fault.
     await send_request(cluster, "DeleteTopics", version=5, topicNames=["other"], timeoutMs=1000)
     response = await send_request(cluster, "DeleteTopics", version=5, topicNames=["a", "b"], timeoutMs=1000)
     results = [(result.name, result.error_code, result.error_message) for result in response.responses]
@@ -115,12 +117,19 @@ async def test_a_failing_edit_is_reported(cluster, edit, reason, caplog):
         cluster.check_faults()
 
 
-async def test_a_failed_edit_is_reported_after_its_removal_unless_it_is_optional(cluster):
-    for optional in (True, False):
-        cluster.check_faults()
-        fault = cluster.fault("DescribeCluster", edit=lambda response: 1 / 0, optional=optional)
-        await send_request(cluster, "DescribeCluster", version=2, **DESCRIBE_BROKERS)
-        fault.remove()
+async def trigger_and_remove_failing_edit(cluster, *, optional):
+    fault = cluster.fault("DescribeCluster", edit=lambda response: 1 / 0, optional=optional)
+    await send_request(cluster, "DescribeCluster", version=2, **DESCRIBE_BROKERS)
+    fault.remove()
+
+
+async def test_a_failed_optional_edit_is_not_reported(cluster):
+    await trigger_and_remove_failing_edit(cluster, optional=True)
+    cluster.check_faults()
+
+
+async def test_a_failed_edit_is_reported_after_its_removal(cluster):
+    await trigger_and_remove_failing_edit(cluster, optional=False)
     with pytest.raises(FaultFailedError, match="ZeroDivisionError"):
         cluster.check_faults()
 
@@ -157,8 +166,10 @@ async def test_every_real_response_is_a_valid_edit(cluster):
         ),
         ({"where": {"topics": [{"topic": "b"}]}, "delay": 0.001}, {"a": [OK, OK], "b": [OK]}),
     ],
+    ids=["topic item", "partition item", "edit", "request pattern"],
 )
 async def test_the_name_of_a_topic_matches_its_id(cluster, fault, codes):
+    """Fetch version 13 has only topic ids. ``codes`` has the expected error of each fetched partition."""
     names = dict(cluster.cluster.state.committed.topics)
     topics = []
     for topic_id, name in names.items():
@@ -174,16 +185,22 @@ async def test_the_name_of_a_topic_matches_its_id(cluster, fault, codes):
     assert actual_codes == codes
 
 
-async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
+async def test_only_the_named_node_lags_until_it_is_released(cluster):
     cluster.fault("lag node=3001 optional")
     await send_request(cluster, "DeleteTopics", version=5, topicNames=["b"], timeoutMs=1000)
     lag = cluster.fault("lag node=3000")
     await send_request(cluster, "DeleteTopics", version=5, topicNames=["a"], timeoutMs=1000)
-    cluster.fault("Metadata", edit={"topics": {"name": "edited"}})
-    assert await list_topics(cluster) == {"edited": 3}
     assert await list_topics(cluster) == {"a": 3}
     lag.release()
     assert await list_topics(cluster) == {}
+
+
+async def test_an_edit_applies_once_to_lagging_metadata(cluster):
+    cluster.fault("lag node=3000")
+    await send_request(cluster, "DeleteTopics", version=5, topicNames=["a"], timeoutMs=1000)
+    cluster.fault("Metadata", edit={"topics": {"where": {"name": "a"}, "name": "edited"}})
+    assert await list_topics(cluster) == {"edited": 3, "b": 1}
+    assert await list_topics(cluster) == {"a": 3, "b": 1}
 
 
 async def test_narrowed_versions_are_advertised_and_enforced(cluster):
@@ -244,7 +261,7 @@ async def test_failing_the_only_topic_leaves_no_cursor_to_others(cluster):
     assert response.next_cursor is None
 
 
-async def test_an_error_at_a_mock_broker_keeps_its_released_form(cluster):
+async def test_an_injected_error_leaves_quota_and_credential_results_empty(cluster):
     cluster.fault("error=CLUSTER_AUTHORIZATION_FAILED times=2")
     quotas = await send_request(cluster, "DescribeClientQuotas", version=1, components=[], strict=False)
     credentials = await send_request(cluster, "DescribeUserScramCredentials", version=0, users=[{"name": "alice"}])

@@ -1,6 +1,7 @@
 """S4: CreateAcls, DeleteAcls and DescribeAcls. The expected errors are those of real 4.4.0 and 4.2.1 controllers."""
 
 import uuid
+from contextlib import asynccontextmanager
 
 import pytest
 import trio
@@ -33,6 +34,10 @@ from tests.unit.handlers.acl_requests import (
 
 OK = ErrorCode.NONE
 INVALID = ErrorCode.INVALID_REQUEST
+
+# Results of `create_acls`: an error code, and whether there is a message.
+CREATED = (OK, False)
+INVALID_WITH_MESSAGE = (INVALID, True)
 
 MAX_RECORDS_PER_REQUEST = 10_000
 UNDEFINED_CODE = 99
@@ -85,14 +90,13 @@ def closes_connection(peer, request):
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_each_created_acl_gets_a_record_with_its_own_id(version):
     async with running(STANDARD_AUTHORIZER) as peer:
-        assert await create_acls(peer, *SAMPLE_ACLS, version=version) == [(OK, False)] * 3
+        assert await create_acls(peer, *SAMPLE_ACLS, version=version) == [CREATED] * 3
 
         records = list_acl_records(peer)
 
     assert len({record.id for record in records}) == 3
-    assert [
-        (record.resource_type, record.pattern_type, record.operation, record.permission_type) for record in records
-    ] == [
+    codes = [(acl.resource_type, acl.pattern_type, acl.operation, acl.permission_type) for acl in records]
+    assert codes == [
         (AclResourceType.TOPIC, PatternType.PREFIXED, AclOperation.READ, AclPermission.ALLOW),
         (AclResourceType.TOPIC, PatternType.LITERAL, AclOperation.ALL, AclPermission.DENY),
         (AclResourceType.CLUSTER, PatternType.LITERAL, AclOperation.ALTER, AclPermission.ALLOW),
@@ -175,43 +179,66 @@ async def test_duplicate_of_an_uncommitted_acl_waits_for_that_commit():
         assert len(list_acl_records(peer)) == 1
 
 
-# Kafka 4.0 does not validate hosts, and lacks TWO_PHASE_COMMIT.
-@pytest.mark.parametrize(
-    ("fields", "error_in_4_4", "error_in_4_0"),
-    [
-        ({**ON_CLUSTER, "resource_name": "x"}, INVALID, INVALID),
-        ({**ON_CLUSTER, "resource_pattern_type": PatternType.PREFIXED}, OK, OK),
-        ({"resource_name": ""}, INVALID, INVALID),
-        ({"resource_type": UNDEFINED_CODE}, INVALID, INVALID),
-        ({"resource_type": -1}, INVALID, INVALID),
-        ({"resource_pattern_type": UNDEFINED_CODE}, INVALID, INVALID),
-        ({"operation": UNDEFINED_CODE}, INVALID, INVALID),
-        ({"operation": TWO_PHASE_COMMIT + 1}, INVALID, INVALID),
-        ({"operation": TWO_PHASE_COMMIT}, OK, INVALID),
-        ({"operation": AclOperation.CREATE_TOKENS}, OK, OK),
-        ({"permission_type": UNDEFINED_CODE}, INVALID, INVALID),
-        ({"principal": "alice"}, INVALID, INVALID),
-        ({"principal": ""}, INVALID, INVALID),
-        ({"principal": ":"}, OK, OK),
-        ({"principal": "Group:x"}, OK, OK),
-        ({"host": ""}, INVALID, OK),
-        ({"host": "10.0.0.0/8"}, OK, OK),
-        ({"host": "fe80::/10"}, OK, OK),
-        ({"host": "10.0.0.0/40"}, INVALID, OK),
-        ({"host": "a/b"}, INVALID, OK),
-        ({"host": "nowhere.example"}, OK, OK),
-    ],
-)
-async def test_invalid_acl_does_not_affect_the_others_in_its_request(fields, error_in_4_4, error_in_4_0):
-    acls = [build_acl(resource_name="first"), build_acl(**fields), build_acl(resource_name="last")]
-    for release, expected_error in (("4.4", error_in_4_4), ("4.0", error_in_4_0)):
-        is_rejected = expected_error != OK
-        expected_record_count = 2 if is_rejected else 3
-        async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
-            results = await create_acls(peer, *acls)
+VALID_FIELDS = [
+    {**ON_CLUSTER, "resource_pattern_type": PatternType.PREFIXED},
+    {"operation": AclOperation.CREATE_TOKENS},
+    {"principal": ":"},
+    {"principal": "Group:x"},
+    {"host": "10.0.0.0/8"},
+    {"host": "fe80::/10"},
+    {"host": "nowhere.example"},
+]
+INVALID_FIELDS = [
+    {**ON_CLUSTER, "resource_name": "x"},
+    {"resource_name": ""},
+    {"resource_type": UNDEFINED_CODE},
+    {"resource_type": -1},
+    {"resource_pattern_type": UNDEFINED_CODE},
+    {"operation": UNDEFINED_CODE},
+    {"operation": TWO_PHASE_COMMIT + 1},
+    {"permission_type": UNDEFINED_CODE},
+    {"principal": "alice"},
+    {"principal": ""},
+]
 
-            assert results == [(OK, False), (expected_error, is_rejected), (OK, False)], release
-            assert len(list_acl_records(peer)) == expected_record_count, release
+
+def build_between_valid_acls(fields):
+    return [build_acl(resource_name="first"), build_acl(**fields), build_acl(resource_name="last")]
+
+
+async def check_accepted(fields, *, release):
+    async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+        assert await create_acls(peer, *build_between_valid_acls(fields)) == [CREATED] * 3
+        assert len(list_acl_records(peer)) == 3
+
+
+async def check_rejected_alone(fields, *, release):
+    async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+        assert await create_acls(peer, *build_between_valid_acls(fields)) == [CREATED, INVALID_WITH_MESSAGE, CREATED]
+        assert len(list_acl_records(peer)) == 2
+
+
+@pytest.mark.parametrize("release", ["4.0", "4.4"])
+@pytest.mark.parametrize("fields", VALID_FIELDS, ids=str)
+async def test_unusual_acl_is_accepted(fields, release):
+    await check_accepted(fields, release=release)
+
+
+@pytest.mark.parametrize("release", ["4.0", "4.4"])
+@pytest.mark.parametrize("fields", INVALID_FIELDS, ids=str)
+async def test_invalid_acl_does_not_affect_the_others_in_its_request(fields, release):
+    await check_rejected_alone(fields, release=release)
+
+
+@pytest.mark.parametrize("host", ["", "10.0.0.0/40", "a/b"])
+async def test_host_is_validated_by_4_4_but_not_by_4_0(host):
+    await check_rejected_alone({"host": host}, release="4.4")
+    await check_accepted({"host": host}, release="4.0")
+
+
+async def test_two_phase_commit_is_known_to_4_4_but_not_to_4_0():
+    await check_accepted({"operation": TWO_PHASE_COMMIT}, release="4.4")
+    await check_rejected_alone({"operation": TWO_PHASE_COMMIT}, release="4.0")
 
 
 @pytest.mark.parametrize(
@@ -375,7 +402,7 @@ async def test_follower_rejects_every_deletion_and_still_describes():
 
 
 async def test_failed_commit_rolls_back_the_acls_and_keeps_the_error_of_an_invalid_name():
-    """U1."""
+    """Requirement U1."""
     committer = HeldCommitter(holding=False)
     errors = []
 
@@ -435,22 +462,31 @@ async def test_removal_changes_a_cloned_image_only_if_the_acl_exists():
     assert not clone.same_content(image)
 
 
-async def test_authorization_ignores_uncommitted_acls():
-    denied = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+@asynccontextmanager
+async def hold_commit(committer, write):
+    """Start the async function ``write``, and hold its commit until the block ends."""
+    committer.hold()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(write)
+        await committer.held()
+        yield
+        committer.release()
+
+
+async def describe_as_user(peer):
+    """Send DescribeAcls as ``User:a``, and return the error code."""
+    response = await peer.ask(DescribeAclsResponse, build_describe_request(), version=3, principal="User:a")
+    return response.error_code
+
+
+async def test_authorization_ignores_uncommitted_creations_and_deletions():
     grant = build_acl(**ON_CLUSTER, operation=AclOperation.DESCRIBE)
-    steps = [(create_acls, grant, denied, OK), (delete_acls, build_delete_filter(), OK, denied)]
     committer = HeldCommitter(holding=False)
-
-    async def describe_as_user(peer):
-        response = await peer.ask(DescribeAclsResponse, build_describe_request(), version=3, principal="User:a")
-        return response.error_code
-
     async with running(STANDARD_AUTHORIZER, committer=committer) as peer:
-        for write, argument, error_before_commit, error_after_commit in steps:
-            committer.hold()
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(write, peer, argument)
-                await committer.held()
-                assert await describe_as_user(peer) == error_before_commit
-                committer.release()
-            assert await describe_as_user(peer) == error_after_commit
+        async with hold_commit(committer, lambda: create_acls(peer, grant)):
+            assert await describe_as_user(peer) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        assert await describe_as_user(peer) == OK
+
+        async with hold_commit(committer, lambda: delete_acls(peer, build_delete_filter())):
+            assert await describe_as_user(peer) == OK
+        assert await describe_as_user(peer) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED

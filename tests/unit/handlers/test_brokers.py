@@ -41,7 +41,6 @@ from tests.unit.handlers.feature_requests import update_features
 
 SESSION_S = 9
 PRODUCER_ID_BLOCK = 1000
-FIRST_LEVEL_WITH_DIRECTORIES = 17
 
 # The values of the field `fenced` in a BrokerRegistrationChangeRecord.
 FENCE = 1
@@ -106,9 +105,13 @@ async def test_broker_epoch_is_the_offset_of_the_registration_record():
 
 
 @pytest.mark.parametrize(
-    ("metadata_version", "record_version"), [(7, 1), (8, 2), (16, 2), (17, 3), (29, 3), (30, 4), (33, 4)]
+    ("metadata_version", "record_version", "directory_count"),
+    [(7, 1, 0), (8, 2, 0), (16, 2, 0), (17, 3, 1), (29, 3, 1), (30, 4, 1), (33, 4, 1)],
 )
-async def test_registration_record_version_follows_the_metadata_version(metadata_version, record_version):
+async def test_registration_record_version_follows_the_metadata_version(
+    metadata_version, record_version, directory_count
+):
+    """The record holds the broker's log directory from version 3."""
     async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
         await register(peer, ranges={**RANGES_4_4, "metadata.version": (1, 33)})
 
@@ -117,7 +120,7 @@ async def test_registration_record_version_follows_the_metadata_version(metadata
     (record,) = last_batch.records
     assert record.version == record_version
     assert isinstance(record.message, RegisterBrokerRecord)
-    assert bool(record.message.log_dirs) is (metadata_version >= FIRST_LEVEL_WITH_DIRECTORIES)
+    assert len(record.message.log_dirs) == directory_count
 
 
 @pytest.mark.parametrize("version", [0, 1])
@@ -147,14 +150,17 @@ async def test_request_version_with_log_directories_is_accepted(version):
     [
         ({"cluster_id": "other"}, ErrorCode.INCONSISTENT_CLUSTER_ID),
         ({"is_migrating_zk_broker": True}, ErrorCode.BROKER_ID_NOT_REGISTERED),
+        # A broker needs directories, which are neither reserved, repeated nor another broker's.
         ({"log_dirs": []}, ErrorCode.INVALID_REGISTRATION),
         ({"log_dirs": [LAST_RESERVED_DIRECTORY]}, ErrorCode.INVALID_REGISTRATION),
         ({"log_dirs": [FIRST_VALID_DIRECTORY, FIRST_VALID_DIRECTORY]}, ErrorCode.INVALID_REGISTRATION),
         ({"log_dirs": [DIRECTORY_OF_BROKER_2]}, ErrorCode.INVALID_REGISTRATION),
+        # Kafka has no specific error for an invalid listener.
         ({"listeners": [LISTENER_WITH_UNKNOWN_PROTOCOL]}, ErrorCode.UNKNOWN_SERVER_ERROR),
         ({"listeners": [LISTENER_WITHOUT_PORT]}, ErrorCode.UNKNOWN_SERVER_ERROR),
         ({"listeners": [Listener(name="A", host="", port=1)]}, ErrorCode.UNKNOWN_SERVER_ERROR),
         ({"listeners": [VALID_LISTENER, LISTENER_WITHOUT_PORT]}, ErrorCode.UNKNOWN_SERVER_ERROR),
+        # metadata.version is required. Each range must include the finalized level, which is 0 for unknown features.
         ({"ranges": {}}, ErrorCode.INVALID_REGISTRATION),
         ({"ranges": {"group.version": (0, 1)}}, ErrorCode.INVALID_REGISTRATION),
         ({"ranges": {"group.version": (5, 6)}}, ErrorCode.UNSUPPORTED_VERSION),
@@ -434,7 +440,7 @@ async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_cl
 
 
 async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
-    """S4."""
+    """Requirement S4."""
     async with running(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
         await start_broker(peer)
 

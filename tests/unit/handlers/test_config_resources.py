@@ -55,39 +55,56 @@ OF_ALL_BROKERS = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
 
 
 @pytest.mark.parametrize(
+    ("resource_type", "key", "value"),
+    [
+        (METRICS, "interval.ms", "100"),
+        (METRICS, "metrics", "a,a"),
+        (METRICS, "match", " client_id = a.* ,client_id=b"),
+        (METRICS, "match", "client_id=x="),
+        (GROUP, "consumer.heartbeat.interval.ms", "5000"),
+        (GROUP, "share.auto.offset.reset", "by_duration:PT1H"),
+        (GROUP, "streams.assignor.name", "sticky"),
+    ],
+)
+async def test_both_alter_apis_store_a_valid_group_or_metrics_value_until_it_is_deleted(resource_type, key, value):
+    resource = Resource(resource_type, "g")
+    async with running() as peer:
+        assert await set_config(peer, resource_type, "g", key, value) == ErrorCode.NONE
+        assert await replace_configs(peer, resource_type, "g", [(key, value)]) == ErrorCode.NONE
+        assert get_configs(peer, resource) == {key: value}
+
+        assert await alter_configs(peer, resource_type, "g", (key, None, DELETE)) == ErrorCode.NONE
+        assert get_configs(peer, resource) == {}
+
+
+@pytest.mark.parametrize(
     ("resource_type", "key", "value", "expected_error"),
     [
-        (METRICS, "interval.ms", "100", ErrorCode.NONE),
         (METRICS, "interval.ms", "99", ErrorCode.INVALID_REQUEST),
         (METRICS, "interval.ms", "3600001", ErrorCode.INVALID_REQUEST),
         (METRICS, "interval.ms", "abc", ErrorCode.INVALID_CONFIG),
-        (METRICS, "metrics", "a,a", ErrorCode.NONE),
         (METRICS, "metrics", ",", ErrorCode.INVALID_CONFIG),
-        (METRICS, "match", " client_id = a.* ,client_id=b", ErrorCode.NONE),
-        (METRICS, "match", "client_id=x=", ErrorCode.NONE),
         (METRICS, "match", "client_id=a=b", ErrorCode.INVALID_CONFIG),
         (METRICS, "match", "client_id=[", ErrorCode.INVALID_CONFIG),
         (METRICS, "match", "foo=1", ErrorCode.INVALID_CONFIG),
         (METRICS, "no.such", "1", ErrorCode.INVALID_REQUEST),
-        (GROUP, "consumer.heartbeat.interval.ms", "5000", ErrorCode.NONE),
         (GROUP, "consumer.heartbeat.interval.ms", "4999", ErrorCode.INVALID_CONFIG),
         (GROUP, "consumer.heartbeat.interval.ms", "15001", ErrorCode.INVALID_CONFIG),
-        (GROUP, "share.auto.offset.reset", "by_duration:PT1H", ErrorCode.NONE),
         (GROUP, "share.auto.offset.reset", "by_duration:-PT1H", ErrorCode.INVALID_CONFIG),
-        (GROUP, "streams.assignor.name", "sticky", ErrorCode.NONE),
         (GROUP, "streams.assignor.name", "x", ErrorCode.INVALID_CONFIG),
         (GROUP, "streams.rack.aware.assignment.tags", "a,a", ErrorCode.INVALID_CONFIG),
         (GROUP, "errors.deadletterqueue.topic.name", "__x", ErrorCode.INVALID_CONFIG),
         (GROUP, "no.such", "1", ErrorCode.INVALID_CONFIG),
     ],
 )
-async def test_both_alter_apis_store_only_valid_group_and_metrics_values(resource_type, key, value, expected_error):
+async def test_invalid_group_or_metrics_value_is_rejected_but_its_key_can_be_deleted(
+    resource_type, key, value, expected_error
+):
     resource = Resource(resource_type, "g")
-    expected_configs = {key: value} if expected_error == ErrorCode.NONE else {}
     async with running() as peer:
         assert await set_config(peer, resource_type, "g", key, value) == expected_error
         assert await replace_configs(peer, resource_type, "g", [(key, value)]) == expected_error
-        assert get_configs(peer, resource) == expected_configs
+        assert get_configs(peer, resource) == {}
 
         assert await alter_configs(peer, resource_type, "g", (key, None, DELETE)) == ErrorCode.NONE
         assert get_configs(peer, resource) == {}
@@ -116,13 +133,14 @@ async def test_client_metrics_errors_are_checked_in_kafkas_order(configs, expect
         (GROUP, "no.such"),
     ],
 )
-async def test_list_operations_are_rejected_for_groups_and_client_metrics(resource_type, key, operation):
+async def test_list_operation_on_a_group_or_client_metrics_is_rejected_unless_a_later_change_replaces_it(
+    resource_type, key, operation
+):
     """A controller knows the types of topic and broker configs only."""
     change = (key, "x", operation)
     async with running() as peer:
         assert await alter_configs(peer, resource_type, "g", change) == ErrorCode.INVALID_CONFIG
 
-        # A later change of the same key replaces the invalid one.
         assert await alter_configs(peer, resource_type, "g", change, (key, None, DELETE)) == ErrorCode.NONE
 
 
@@ -151,7 +169,7 @@ async def test_topic_cannot_enable_remote_storage_that_the_node_lacks():
 
 
 async def test_stored_conflict_blocks_only_changes_of_the_conflicting_configs():
-    """C4."""
+    """Requirement C4."""
     async with running(config_validation="on", topic="t") as peer:
         for key, value in {MIN_LAG: "9", MAX_LAG: "1", "remote.storage.enable": "true"}.items():
             await store_unchecked(peer, TOPIC, "t", key, value)
@@ -287,6 +305,7 @@ async def test_principal_without_permission_can_neither_alter_nor_describe(resou
     ],
 )
 async def test_follower_returns_not_controller_only_if_a_resource_needs_the_leader(resources, expected_errors):
+    """Each request ends with a resource of an unknown type. A duplicate topic is invalid, and gets a single result."""
     requested = [build_resource(resource_type, name) for resource_type, name in resources]
     requested.append(build_resource(UNKNOWN_RESOURCE_TYPE, "x"))
     async with running(topic="t") as peer:
@@ -448,6 +467,7 @@ async def test_stored_default_that_a_node_cannot_apply_is_not_described(key, val
     ],
 )
 async def test_applicable_default_is_described_as_stored_unless_it_is_unknown(key, value, described_value, read_only):
+    """An unknown config may be a secret, so its value is hidden."""
     async with running(metadata_version="3.9") as peer:
         # Defaults that the node cannot apply must not hide the others.
         assert await set_config(peer, BROKER, "", "node.id", "8") == ErrorCode.NONE

@@ -176,6 +176,7 @@ async def test_invalid_operation_is_rejected(change, expected_error):
     ],
 )
 async def test_altered_resource_must_be_valid_and_exist(resource_type, name, key, expected_error):
+    """A topic's keys are checked before its existence. ``THREADS`` is a valid key only for brokers."""
     async with running(topic="t") as peer:
         assert await set_config(peer, resource_type, name, key, "2") == expected_error
 
@@ -363,6 +364,7 @@ async def test_stored_violation_blocks_only_another_invalid_value(
     async with running(config_constraints=segment_constraints, topic="t") as peer:
         await store_unchecked(peer, resource_type, name, key, "14")
 
+        # Other configs may change, and the stored value may be repeated or deleted.
         assert await set_config(peer, resource_type, name, other_key, "5") == ErrorCode.NONE
         assert await set_config(peer, resource_type, name, key, "14") == ErrorCode.NONE
         assert await set_config(peer, resource_type, name, key, "15") == ErrorCode.INVALID_CONFIG

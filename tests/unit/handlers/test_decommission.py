@@ -32,7 +32,7 @@ def build_voters_batch(*voter_ids):
 
 @pytest.mark.parametrize("release", RELEASES_BEFORE_4_4)
 async def test_d1_decommissioning_appends_the_marker_and_keeps_the_controller_listed(release):
-    """Also D12 and D13."""
+    """The marker's position is requirement D12, and the listing is D13."""
     async with running(release=release, metadata_version=MV_3_7, register=[STALE_4_0]) as peer:
         record_count = len(peer.records)
 
@@ -65,20 +65,21 @@ async def test_d3_marked_controller_counts_again_once_it_registers():
         assert peer.feature_names(STALE) == ["metadata.version"]
 
 
-@pytest.mark.parametrize(
-    ("is_connected", "expects_warning"),
-    [
-        pytest.param(lambda controller_id: controller_id == STALE, True, id="connected"),
-        pytest.param(lambda controller_id: controller_id != STALE, False, id="not connected"),
-        pytest.param(None, False, id="unknown"),
-    ],
-)
-async def test_d3_marking_a_connected_controller_logs_a_warning(is_connected, expects_warning, caplog):
-    async with running(register=[STALE_4_0], is_connected=is_connected) as peer:
-        with caplog.at_level(logging.WARNING):
-            assert await peer.retire_code(STALE) == ErrorCode.NONE
+async def test_d3_marking_a_connected_controller_logs_a_warning(caplog):
+    caplog.set_level(logging.WARNING)
+    async with running(register=[STALE_4_0], is_connected=lambda node_id: node_id == STALE) as peer:
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
 
-    assert ("stop the process first" in caplog.text) is expects_warning
+    assert "stop the process first" in caplog.text
+
+
+@pytest.mark.parametrize("is_connected", [lambda node_id: node_id != STALE, None], ids=["not connected", "unknown"])
+async def test_d3_marking_a_controller_without_a_known_connection_logs_no_warning(is_connected, caplog):
+    caplog.set_level(logging.WARNING)
+    async with running(register=[STALE_4_0], is_connected=is_connected) as peer:
+        assert await peer.retire_code(STALE) == ErrorCode.NONE
+
+    assert "stop the process first" not in caplog.text
 
 
 async def test_d4_active_controller_rejects_its_own_id():

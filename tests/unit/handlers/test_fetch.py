@@ -107,17 +107,18 @@ async def test_diverging_node_learns_the_last_common_epoch_and_its_end():
         end_of_epoch_1 = await lead_again_in_epoch_3(peer)
         log_end = peer.controller.log.end_offset
 
-        async def fetch_diverging_epoch(*, offset, last_epoch):
+        async def check_divergence(*, offset, last_epoch, common_epoch, common_end):
             partition = await fetch(peer, epoch=3, offset=offset, last_epoch=last_epoch, max_wait_ms=MAX_WAIT_MS)
             assert partition.error_code == ErrorCode.NONE
             assert partition.high_watermark == log_end
             assert partition.records == b""
-            return partition.diverging_epoch.epoch, partition.diverging_epoch.end_offset
+            assert partition.diverging_epoch.epoch == common_epoch
+            assert partition.diverging_epoch.end_offset == common_end
 
-        assert await fetch_diverging_epoch(offset=end_of_epoch_1 + 1, last_epoch=1) == (1, end_of_epoch_1)
-        assert await fetch_diverging_epoch(offset=end_of_epoch_1 + 1, last_epoch=2) == (1, end_of_epoch_1)
-        assert await fetch_diverging_epoch(offset=log_end + 100, last_epoch=3) == (3, log_end)
-        assert await fetch_diverging_epoch(offset=5, last_epoch=0) == (0, 0)
+        await check_divergence(offset=end_of_epoch_1 + 1, last_epoch=1, common_epoch=1, common_end=end_of_epoch_1)
+        await check_divergence(offset=end_of_epoch_1 + 1, last_epoch=2, common_epoch=1, common_end=end_of_epoch_1)
+        await check_divergence(offset=log_end + 100, last_epoch=3, common_epoch=3, common_end=log_end)
+        await check_divergence(offset=5, last_epoch=0, common_epoch=0, common_end=0)
 
 
 async def test_node_at_the_end_of_an_earlier_epoch_gets_the_following_records():
@@ -143,7 +144,11 @@ async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
         assert partition.snapshot_id.epoch == 100
         assert partition.records == b""
 
-        # A later fetch gets a later snapshot, and the log continues after the first one.
+
+async def test_log_continues_after_a_snapshot_although_a_later_fetch_got_a_newer_one():
+    async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
+        log_end = peer.controller.log.end_offset
+        await fetch(peer, **LOST_LOG_FETCH)
         await write_one_record(peer)
         partition = await fetch(peer, **LOST_LOG_FETCH)
         assert partition.snapshot_id.end_offset == log_end + 1
@@ -152,7 +157,7 @@ async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
 
 
 async def test_running_node_with_a_lost_log_gets_a_diverging_epoch():
-    """It has a high watermark, below which it cannot go back to a snapshot."""
+    """A running node has a high watermark, below which it cannot go back to a snapshot."""
     async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
         partition = await fetch(peer, **LOST_LOG_FETCH, high_watermark=400)
 

@@ -4,6 +4,7 @@
 with a real controller.
 """
 
+import uuid
 from contextlib import asynccontextmanager
 
 import pytest
@@ -38,6 +39,8 @@ RECOVERED = 0
 RECOVERING = 1
 PREFERRED_ELECTION = 0
 UNCLEAN_ELECTION = 1
+HEALTHY_DIRECTORY = uuid.UUID(int=1001)
+FAILING_DIRECTORY = uuid.UUID(int=1002)
 
 FENCE_RECORD = ("BrokerRegistrationChange", {"fenced": 1})
 UNFENCE_RECORD = ("BrokerRegistrationChange", {"fenced": -1})
@@ -200,28 +203,42 @@ async def test_unregistering_a_broker_moves_its_leaderships():
         assert cluster.take_records() == [build_change(isr=[2], leader=2), ("UnregisterBroker", {})]
 
 
-async def test_offline_directory_moves_only_the_partitions_assigned_to_it():
-    healthy_directory = draw_uuid()
-    failing_directory = draw_uuid()
+@pytest.fixture
+async def jbod_cluster():
+    """Two partitions on brokers 1 and 2. Their leader, broker 1, has two log directories."""
     async with running(CLUSTER_OPTIONS) as peer:
         cluster = Cluster(peer)
-        await cluster.start(1, log_dirs=[healthy_directory, failing_directory])
+        await cluster.start(1, log_dirs=[HEALTHY_DIRECTORY, FAILING_DIRECTORY])
         await cluster.start(2)
         await cluster.create([1, 2], [1, 2])
         cluster.take_records()
+        yield cluster
 
-        assert await assign_directory(cluster, healthy_directory, index=0) == ErrorCode.NONE
-        assert await assign_directory(cluster, failing_directory, index=1) == ErrorCode.NONE
-        # Neither a repeated assignment nor an invalid one writes a record.
-        assert await assign_directory(cluster, failing_directory, index=1) == ErrorCode.NONE
-        assert await assign_directory(cluster, healthy_directory, index=9) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        assert [list(fields) for _, fields in cluster.take_records()] == [["partition_id", "directories"]] * 2
 
-        assert await cluster.send_heartbeat(1, offline_log_dirs=[failing_directory]) == UNFENCED
-        assert cluster.take_records() == [
-            build_change(partition_id=1, isr=[2], leader=2),
-            ("BrokerRegistrationChange", {"log_dirs": [healthy_directory]}),
-        ]
+async def test_only_a_new_directory_assignment_writes_a_record(jbod_cluster):
+    assert await assign_directory(jbod_cluster, HEALTHY_DIRECTORY, index=0) == ErrorCode.NONE
+    assert await assign_directory(jbod_cluster, FAILING_DIRECTORY, index=1) == ErrorCode.NONE
+    assert [list(fields) for _, fields in jbod_cluster.take_records()] == [["partition_id", "directories"]] * 2
+
+    assert await assign_directory(jbod_cluster, FAILING_DIRECTORY, index=1) == ErrorCode.NONE
+    assert jbod_cluster.take_records() == []
+
+
+async def test_directory_assignment_of_an_unknown_partition_is_rejected(jbod_cluster):
+    assert await assign_directory(jbod_cluster, HEALTHY_DIRECTORY, index=9) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    assert jbod_cluster.take_records() == []
+
+
+async def test_offline_directory_moves_only_the_partitions_assigned_to_it(jbod_cluster):
+    await assign_directory(jbod_cluster, HEALTHY_DIRECTORY, index=0)
+    await assign_directory(jbod_cluster, FAILING_DIRECTORY, index=1)
+    jbod_cluster.take_records()
+
+    assert await jbod_cluster.send_heartbeat(1, offline_log_dirs=[FAILING_DIRECTORY]) == UNFENCED
+    assert jbod_cluster.take_records() == [
+        build_change(partition_id=1, isr=[2], leader=2),
+        ("BrokerRegistrationChange", {"log_dirs": [HEALTHY_DIRECTORY]}),
+    ]
 
 
 @pytest.mark.parametrize(("release", "eligible_replicas"), [("4.2", []), ("4.3", [2])])

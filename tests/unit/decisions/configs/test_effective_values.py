@@ -22,6 +22,8 @@ BROKER = Resource(ConfigResourceType.BROKER, "1")
 TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
 SMALL_SEGMENT = "2000000"
 LARGE_SEGMENT = "20000000"
+SMALL_LOG_SEGMENTS = {"log.segment.bytes": SMALL_SEGMENT}
+LARGE_LOG_SEGMENTS = {"log.segment.bytes": LARGE_SEGMENT}
 DAY_MS = 86_400_000
 STATIC = True
 DYNAMIC = False
@@ -31,7 +33,7 @@ TOPIC_SEGMENTS = Constraint("segment.bytes", CONSTRAINED_LEVEL, validators.at_le
 BROKER_SEGMENTS = Constraint("log.segment.bytes", CONSTRAINED_LEVEL, validators.at_least(16 << 20))
 
 
-def list_findings(constraints, dynamic=(), static=None):
+def audit_cluster(constraints, *, level, dynamic=(), static=None):
     """Audit a cluster with one broker and one topic. Return each finding as (resource, is static, config name)."""
     image = Image()
     image.configs = Configs(dict(dynamic))
@@ -40,45 +42,62 @@ def list_findings(constraints, dynamic=(), static=None):
         {1: BrokerRegistration(broker_id=1, epoch=1, incarnation_id=uuid.UUID(int=1), static_configs=reported)}
     )
     rules = rules_of(ConfigSettings(constraints=Constraints(tuple(constraints))))
-    assert audit(image, rules, CONSTRAINED_LEVEL - 1, ["orders"]).findings == ()
-    findings = audit(image, rules, CONSTRAINED_LEVEL, ["orders"]).findings
+    findings = audit(image, rules, level, ["orders"]).findings
     return [(finding.resource, finding.static, finding.violation.config) for finding in findings]
+
+
+def check_audit(constraints, *, expected, **configs):
+    """Check that the expected findings appear at the constraints' level, and none below it."""
+    assert audit_cluster(constraints, level=CONSTRAINED_LEVEL - 1, **configs) == []
+    assert audit_cluster(constraints, level=CONSTRAINED_LEVEL, **configs) == expected
 
 
 @pytest.mark.parametrize(
     ("dynamic", "static", "source"),
     [
-        # The topic inherits a small value from the cluster default, a broker's dynamic config, or its static one.
-        ({ALL_BROKERS: {"log.segment.bytes": SMALL_SEGMENT}}, None, (ALL_BROKERS, DYNAMIC)),
-        (
-            {ALL_BROKERS: {"log.segment.bytes": LARGE_SEGMENT}, BROKER: {"log.segment.bytes": SMALL_SEGMENT}},
-            None,
-            (BROKER, DYNAMIC),
+        pytest.param({ALL_BROKERS: SMALL_LOG_SEGMENTS}, None, (ALL_BROKERS, DYNAMIC), id="cluster default"),
+        pytest.param(
+            {ALL_BROKERS: LARGE_LOG_SEGMENTS, BROKER: SMALL_LOG_SEGMENTS}, None, (BROKER, DYNAMIC), id="broker"
         ),
-        ({}, {"log.segment.bytes": SMALL_SEGMENT}, (BROKER, STATIC)),
-        # A large value takes precedence over the small one.
-        ({ALL_BROKERS: {"log.segment.bytes": LARGE_SEGMENT}}, {"log.segment.bytes": SMALL_SEGMENT}, None),
-        ({ALL_BROKERS: {"log.segment.bytes": SMALL_SEGMENT}, TOPIC: {"segment.bytes": LARGE_SEGMENT}}, None, None),
+        pytest.param({}, SMALL_LOG_SEGMENTS, (BROKER, STATIC), id="static config"),
     ],
 )
 def test_topic_constraint_reaches_the_value_that_a_topic_inherits(dynamic, static, source):
-    expected = [] if source is None else [(*source, "log.segment.bytes")]
-    assert list_findings([TOPIC_SEGMENTS], dynamic, static) == expected
+    check_audit([TOPIC_SEGMENTS], dynamic=dynamic, static=static, expected=[(*source, "log.segment.bytes")])
 
 
-def test_topic_constraint_reaches_kafkas_defaults():
+def test_valid_cluster_default_overrides_an_invalid_static_value():
+    check_audit([TOPIC_SEGMENTS], dynamic={ALL_BROKERS: LARGE_LOG_SEGMENTS}, static=SMALL_LOG_SEGMENTS, expected=[])
+
+
+def test_valid_topic_value_overrides_an_invalid_cluster_default():
+    dynamic = {ALL_BROKERS: SMALL_LOG_SEGMENTS, TOPIC: {"segment.bytes": LARGE_SEGMENT}}
+    check_audit([TOPIC_SEGMENTS], dynamic=dynamic, expected=[])
+
+
+def test_topic_constraint_reaches_kafkas_broker_default_unless_it_is_overridden():
     retention = Constraint("retention.ms", CONSTRAINED_LEVEL, validators.at_most(DAY_MS), "topic")
-    assert list_findings([retention]) == [(ALL_BROKERS, DYNAMIC, "log.retention.ms")]
-    assert list_findings([retention], static={"log.retention.hours": "24"}) == []
+    check_audit([retention], expected=[(ALL_BROKERS, DYNAMIC, "log.retention.ms")])
+    check_audit([retention], static={"log.retention.hours": "24"}, expected=[])
+
+
+def test_invalid_default_without_a_broker_synonym_is_reported_at_the_topic():
     tiered = Constraint("remote.storage.enable", CONSTRAINED_LEVEL, validators.equal_to(True), "topic")
-    assert list_findings([tiered]) == [(TOPIC, DYNAMIC, "remote.storage.enable")]
+    check_audit([tiered], expected=[(TOPIC, DYNAMIC, "remote.storage.enable")])
 
 
-def test_broker_constraint_reaches_a_topics_value_unless_that_has_its_own():
+def test_broker_constraint_applies_to_a_topic_config_without_its_own_constraint():
     dynamic = {TOPIC: {"segment.bytes": SMALL_SEGMENT}}
-    assert list_findings([BROKER_SEGMENTS], dynamic) == [(TOPIC, DYNAMIC, "segment.bytes")]
+    check_audit([BROKER_SEGMENTS], dynamic=dynamic, expected=[(TOPIC, DYNAMIC, "segment.bytes")])
     topic_constraint = Constraint("segment.bytes", CONSTRAINED_LEVEL, validators.anything(), "topic")
-    assert list_findings([BROKER_SEGMENTS, topic_constraint], dynamic) == []
+    check_audit([BROKER_SEGMENTS, topic_constraint], dynamic=dynamic, expected=[])
+
+
+def parse_rejected_configs(stderr):
+    """Return the config names from format's ``prefix: name=value: reason`` lines, which precede its summary."""
+    violations = stderr.splitlines()[:-1]
+    assignments = [line.split(": ")[1] for line in violations]
+    return [assignment.partition("=")[0] for assignment in assignments]
 
 
 @pytest.mark.parametrize(
@@ -92,17 +111,18 @@ def test_broker_constraint_reaches_a_topics_value_unless_that_has_its_own():
         ("log.retention.minutes", {}, []),
     ],
 )
-def test_format_and_audit_agree(tmp_path, name, static, rejected):
-    audited = list_findings([Constraint(name, CONSTRAINED_LEVEL, validators.at_least(DAY_MS))], static=static)
+def test_format_and_audit_reject_the_same_synonym(tmp_path, name, static, rejected):
+    """The config ``name`` must be at least a day. Only the synonym in effect counts: ms, then minutes, then hours."""
+    constraint = Constraint(name, CONSTRAINED_LEVEL, validators.at_least(DAY_MS))
     node = Node(tmp_path)
     file = tmp_path / "constraints.toml"
     node.write(**static)
-    file.write_text(f'[[constraint]]\nconfig = "{name}"\nfrom = 30\nat_least = {DAY_MS}\n')
-    _, _, err = run(*node.format("-s", "--dry-run", "--config-constraints", file))
-    *violations, _summary = err.splitlines() or [""]
-    assignments = [line.split(": ")[1] for line in violations]
-    assert [assignment.partition("=")[0] for assignment in assignments] == rejected
-    assert [config for *_, config in audited] == rejected
+    file.write_text(f'[[constraint]]\nconfig = "{name}"\nfrom = {CONSTRAINED_LEVEL}\nat_least = {DAY_MS}\n')
+
+    _, _, stderr = run(*node.format("-s", "--dry-run", "--config-constraints", file))
+
+    assert parse_rejected_configs(stderr) == rejected
+    check_audit([constraint], static=static, expected=[(BROKER, STATIC, config) for config in rejected])
 
 
 @pytest.mark.parametrize(("version", "code"), [("3.9", 0), ("4.0", 1)])
@@ -110,6 +130,7 @@ def test_builtin_constraints_apply_to_format_by_level(tmp_path, version, code):
     node = Node(tmp_path)
     node.write(log_segment_bytes="1000")
     assert run(*node.format("-s", "--dry-run", "-r", version, "--config-constraints", "builtin")).code == code
+    # Without the constraints, the latest release's minimum applies at every level.
     assert run(*node.format("-s", "--dry-run", "-r", version)).code == 1
 
 

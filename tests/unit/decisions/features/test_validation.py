@@ -48,10 +48,12 @@ from tests.unit.decisions.features.contexts import (
 )
 
 RANGES_4_2: Ranges = release_facts("4.2").feature_ranges()
+FEATURE_NAMES = [*RANGES_4_4, "nope.version", DECOMMISSION_MARKER]
 UPGRADE = UpgradeType.UPGRADE
 SAFE_DOWNGRADE = UpgradeType.SAFE_DOWNGRADE
 UNSAFE_DOWNGRADE = UpgradeType.UNSAFE_DOWNGRADE
-ENCODINGS = ("A", "A+G")
+UPGRADE_STEPS = {level: min(level + 1, 33) for level in range(21, 34)}
+"""The next metadata.version after each level from 21. The highest level is updated to itself."""
 
 
 def list_causes(
@@ -70,9 +72,27 @@ def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[s
 
 
 @pytest.mark.parametrize(
+    ("feature", "level", "upgrade_type"),
+    [
+        pytest.param("group.version", 1, UPGRADE, id="upgrade"),
+        pytest.param("share.version", 0, SAFE_DOWNGRADE, id="downgrade"),
+        pytest.param("share.version", 1, UNSAFE_DOWNGRADE, id="same level"),
+        pytest.param(METADATA_VERSION, 21, UPGRADE, id="upgrade to the same metadata.version"),
+        pytest.param(METADATA_VERSION, 21, UNSAFE_DOWNGRADE, id="downgrade to the same metadata.version"),
+        pytest.param(METADATA_VERSION, 33, UPGRADE, id="highest metadata.version"),
+        pytest.param(METADATA_VERSION, 20, SAFE_DOWNGRADE, id="previous metadata.version"),
+        pytest.param(METADATA_VERSION, 17, SAFE_DOWNGRADE, id="lowest metadata.version of the same format"),
+        pytest.param(KRAFT_VERSION, 1, UPGRADE, id="higher kraft.version"),
+        pytest.param(KRAFT_VERSION, 0, SAFE_DOWNGRADE, id="same kraft.version"),
+    ],
+)
+def test_f1_valid_update_is_accepted_at_metadata_version_21(feature: str, level: int, upgrade_type: int) -> None:
+    assert list_rejections(build_context(build_image(share=1)), (feature, level, upgrade_type)) == []
+
+
+@pytest.mark.parametrize(
     ("feature", "level", "upgrade_type", "cause"),
     [
-        ("group.version", 1, UPGRADE, None),
         # An unknown upgrade type is reported before anything else.
         ("group.version", 1, 0, Cause.UPGRADE_TYPE),
         ("group.version", -1, 0, Cause.UPGRADE_TYPE),
@@ -89,36 +109,26 @@ def list_rejections(context: FeatureContext, *updates: tuple[str, int] | tuple[s
         ("group.version", 1, SAFE_DOWNGRADE, Cause.DIRECTION),
         ("group.version", 1, UNSAFE_DOWNGRADE, Cause.DIRECTION),
         ("share.version", 0, UPGRADE, Cause.DIRECTION),
-        ("share.version", 0, SAFE_DOWNGRADE, None),
-        ("share.version", 1, UNSAFE_DOWNGRADE, None),
         # This controller supports metadata.version 7 to 33.
-        (METADATA_VERSION, 21, UPGRADE, None),
-        (METADATA_VERSION, 21, UNSAFE_DOWNGRADE, None),
-        (METADATA_VERSION, 33, UPGRADE, None),
         (METADATA_VERSION, 34, UPGRADE, Cause.LOCAL),
         (METADATA_VERSION, 6, SAFE_DOWNGRADE, Cause.LOCAL),
         (METADATA_VERSION, 0, SAFE_DOWNGRADE, Cause.LOCAL),
         (METADATA_VERSION, 20, UPGRADE, Cause.DIRECTION),
         (METADATA_VERSION, 22, SAFE_DOWNGRADE, Cause.DIRECTION),
         # A downgrade cannot undo level 17, which changed the metadata format.
-        (METADATA_VERSION, 20, SAFE_DOWNGRADE, None),
-        (METADATA_VERSION, 17, SAFE_DOWNGRADE, None),
         (METADATA_VERSION, 16, SAFE_DOWNGRADE, Cause.WAY_BACK),
         (METADATA_VERSION, 16, UNSAFE_DOWNGRADE, Cause.WAY_BACK),
-        # kraft.version starts at 0.
-        (KRAFT_VERSION, 1, UPGRADE, None),
+        # This controller supports kraft.version 0 and 1.
         (KRAFT_VERSION, 2, UPGRADE, Cause.LOCAL),
-        (KRAFT_VERSION, 0, SAFE_DOWNGRADE, None),
         # ELR requires metadata.version 23.
         (ELR, 1, UPGRADE, Cause.DEPENDENCY),
     ],
 )
-def test_f1_single_update_is_validated_at_metadata_version_21(
-    feature: str, level: int, upgrade_type: int, cause: Cause | None
+def test_f1_invalid_update_is_rejected_at_metadata_version_21(
+    feature: str, level: int, upgrade_type: int, cause: Cause
 ) -> None:
-    expected = [] if cause is None else [cause]
     rejections = list_rejections(build_context(build_image(share=1)), (feature, level, upgrade_type))
-    assert [rejection.cause for rejection in rejections] == expected
+    assert [rejection.cause for rejection in rejections] == [cause]
 
 
 @pytest.mark.parametrize("upgrade_type", [SAFE_DOWNGRADE, UNSAFE_DOWNGRADE])
@@ -130,11 +140,10 @@ def test_kraft_version_cannot_be_downgraded(upgrade_type: int) -> None:
     assert list_causes(build_context(image), (KRAFT_VERSION, 0, UPGRADE)) == [(KRAFT_VERSION, Cause.DIRECTION, None)]
 
 
-@pytest.mark.parametrize(("metadata_version", "passes"), [(22, False), (23, True)])
-def test_dependency_may_be_among_the_updates(metadata_version: int, passes: bool) -> None:
-    context = build_context(build_image())
-    updates = ((ELR, 1), (METADATA_VERSION, metadata_version))
-    assert (list_causes(context, *updates) == []) is passes
+@pytest.mark.parametrize(("metadata_version", "causes"), [(22, [Cause.DEPENDENCY]), (23, [])])
+def test_dependency_may_be_among_the_updates(metadata_version: int, causes: list[Cause]) -> None:
+    rejections = list_rejections(build_context(build_image()), (ELR, 1), (METADATA_VERSION, metadata_version))
+    assert [rejection.cause for rejection in rejections] == causes
 
 
 @pytest.mark.parametrize("level", [6, 0, -1])
@@ -176,7 +185,7 @@ def test_updates_are_checked_in_the_order_of_kafkas_hash_map() -> None:
     assert first.update.feature == "group.version"
 
 
-def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -> None:
+def test_f1_rejections_are_ordered_by_local_node_brokers_controllers_and_static_voters() -> None:
     """All rejections are found, and the response reports the first."""
     image = build_image(
         build_controller(9990, RANGES_4_0),
@@ -193,16 +202,20 @@ def test_f1_brokers_come_before_controllers_and_these_before_the_static_list() -
         (METADATA_VERSION, Cause.NOT_REGISTERED, 3001),
         (METADATA_VERSION, Cause.NOT_REGISTERED, 3002),
     ]
-    assert list_rejections(context, (METADATA_VERSION, 29))[0].supported == (7, 25)
-    assert list_causes(context, (METADATA_VERSION, 34))[0] == (METADATA_VERSION, Cause.LOCAL, ACTIVE)
+    broker_rejection, *_ = list_rejections(context, (METADATA_VERSION, 29))
+    assert broker_rejection.supported == RANGES_4_0[METADATA_VERSION] == (7, 25)
+
+    # Not even the local node supports level 34.
+    first_cause, *_ = list_causes(context, (METADATA_VERSION, 34))
+    assert first_cause == (METADATA_VERSION, Cause.LOCAL, ACTIVE)
 
 
-def test_controllers_are_checked_from_metadata_version_15() -> None:
-    """So is the static voter list, or no static quorum could reach that level."""
-    for metadata_version, expected in ((14, []), (15, [Cause.CONTROLLER, Cause.NOT_REGISTERED])):
-        image = build_image(build_controller(9990, RANGES_4_0), metadata_version=metadata_version)
-        context = build_context(image, static_voters=(3000, 1))
-        assert [rejection.cause for rejection in list_rejections(context, (METADATA_VERSION, 29))] == expected
+@pytest.mark.parametrize(("level", "causes"), [(14, []), (15, [Cause.CONTROLLER, Cause.NOT_REGISTERED])])
+def test_controllers_and_static_voters_are_checked_from_metadata_version_15(level: int, causes: list[Cause]) -> None:
+    """Controllers cannot register below that level, so an earlier check would block every static quorum."""
+    image = build_image(build_controller(9990, RANGES_4_0), metadata_version=level)
+    context = build_context(image, static_voters=(ACTIVE, 1))
+    assert [rejection.cause for rejection in list_rejections(context, (METADATA_VERSION, 29))] == causes
 
 
 def test_unlisted_feature_is_supported_only_at_level_0() -> None:
@@ -241,6 +254,7 @@ def _build_decommissioned(encoding: str, ranges: Ranges, release: str) -> Regist
 def test_d16_passing_features_depend_on_encoding_and_patch(
     encoding: str, release: str, patched: bool, passing: set[str]
 ) -> None:
+    """A patched node skips a marked 4.0 controller. An unpatched node checks its ranges, which only A+G widens."""
     context = build_context(build_image(_build_decommissioned(encoding, RANGES_4_0, "4.2")), release, patched=patched)
     levels = {METADATA_VERSION: 29, "group.version": 1, "share.version": 1, "streams.version": 1}
     assert {name for name, level in levels.items() if not list_rejections(context, (name, level))} == passing
@@ -252,7 +266,7 @@ def test_d16_record_written_by_4_0_still_blocks_what_4_0_does_not_know() -> None
     assert list_causes(context, ("share.version", 1)) == [("share.version", Cause.CONTROLLER, 9990)]
 
 
-def test_d17_marked_and_in_the_static_list() -> None:
+def test_d17_decommissioned_static_voter_blocks_only_a_patched_node() -> None:
     """A patched node waits for it to register; an unpatched one finds the registration."""
     image = build_image(_build_decommissioned("A+G", RANGES_4_0, "4.2"))
     patched = build_context(image, static_voters=(ACTIVE, 9990))
@@ -271,40 +285,59 @@ def test_d2_only_a_patched_node_skips_decommissioned_controllers() -> None:
     assert build_context(image, patched=False).skipped() == ()
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS)
+@pytest.mark.parametrize("encoding", ["A", "A+G"])
 def test_d16_marker_of_4_2_is_honoured_by_patched_4_4_at_every_level(encoding: str) -> None:
-    """An unpatched 4.4 is blocked above level 25 by encoding A, which keeps the old ranges."""
     record = _build_decommissioned(encoding, RANGES_4_0, "4.2")
-    steps = [version.level for version in release_facts("4.4").metadata_versions if 21 <= version.level <= 33]
-    for level, next_level in zip(steps, [*steps[1:], 33], strict=True):
-        image = build_image(record, metadata_version=level)
-        assert list_rejections(build_context(image), (METADATA_VERSION, next_level), ("share.version", 1)) == []
-        assert build_context(image).skipped() == (9990,)
-        blocked = list_rejections(build_context(image, patched=False), (METADATA_VERSION, next_level))
-        assert bool(blocked) is (encoding == "A" and next_level > 25)
+    for level, target in UPGRADE_STEPS.items():
+        context = build_context(build_image(record, metadata_version=level))
+        assert list_rejections(context, (METADATA_VERSION, target), ("share.version", 1)) == []
+        assert context.skipped() == (9990,)
+
+
+@pytest.mark.parametrize(("encoding", "expected_levels"), [("A", list(range(25, 34))), ("A+G", [])])
+def test_d16_only_encoding_a_blocks_unpatched_4_4_from_level_25(encoding: str, expected_levels: list[int]) -> None:
+    """Encoding A keeps the ranges of Kafka 4.0, which end at level 25."""
+    record = _build_decommissioned(encoding, RANGES_4_0, "4.2")
+    blocked_levels = []
+    for level, target in UPGRADE_STEPS.items():
+        context = build_context(build_image(record, metadata_version=level), patched=False)
+        if list_rejections(context, (METADATA_VERSION, target)):
+            blocked_levels.append(level)
+    assert blocked_levels == expected_levels
+
+
+def draw_ranges(rng: random.Random) -> Ranges:
+    """Draw feature ranges, which may be inverted. They omit the marker, which the callers add themselves."""
+    names = [name for name in rng.sample(FEATURE_NAMES, 5) if name != DECOMMISSION_MARKER]
+    return {name: (rng.randrange(9), rng.randrange(35)) for name in names}
+
+
+def draw_registrations(rng: random.Random, extra_ranges: Ranges) -> list[Message]:
+    """Draw three controllers and up to two brokers, all with ids below 10."""
+    controllers = []
+    for node_id in rng.sample(range(10), 3):
+        ranges = rng.choice([RANGES_4_0, RANGES_4_2, RANGES_4_4, extra_ranges])
+        controllers.append(build_controller(node_id, ranges, marker=rng.random() < 0.2))
+    brokers = [build_broker(node_id, rng.choice([RANGES_4_2, RANGES_4_4])) for node_id in range(rng.randrange(3))]
+    return [*controllers, *brokers]
+
+
+def draw_updates(rng: random.Random) -> list[Update]:
+    upgrade_types = [UPGRADE, UPGRADE, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE]
+    return [Update(name, rng.randrange(-1, 35), rng.choice(upgrade_types)) for name in rng.sample(FEATURE_NAMES, 3)]
 
 
 def test_d19_decommissioned_controller_is_equivalent_to_an_unregistered_one(seed: int) -> None:
-    """Uses random registrations and updates. The controller is never in the static voter list."""
+    """Uses random registrations and updates. The controller, 77, is never in the static voter list."""
     rng = random.Random(seed)
-    names = [*RANGES_4_4, "nope.version", DECOMMISSION_MARKER]
     for _ in range(300):
-        random_ranges: Ranges = {}
-        for name in rng.sample(names, 5):
-            if name != DECOMMISSION_MARKER:
-                random_ranges[name] = (rng.randrange(9), rng.randrange(35))
-        others = []
-        for node_id in rng.sample(range(10), 3):
-            ranges = rng.choice([RANGES_4_0, RANGES_4_2, RANGES_4_4, random_ranges])
-            others.append(build_controller(node_id, ranges, marker=rng.random() < 0.2))
-        brokers = [build_broker(node_id, rng.choice([RANGES_4_2, RANGES_4_4])) for node_id in range(rng.randrange(3))]
-        base = [*others, *brokers, build_controller(77, random_ranges)]
+        ranges = draw_ranges(rng)
+        base = [*draw_registrations(rng, ranges), build_controller(77, ranges)]
         level = rng.choice([14, 15, 21, 25, 33])
-        with_marked = build_image(*base, build_controller(77, random_ranges, marker=True), metadata_version=level)
+        with_marked = build_image(*base, build_controller(77, ranges, marker=True), metadata_version=level)
         with_deleted = build_image(*base, UnregisterControllerRecord(controller_id=77), metadata_version=level)
         static = tuple(rng.sample(range(10), 2)) if rng.random() < 0.5 else ()
-        upgrade_types = [UPGRADE, UPGRADE, UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE]
-        updates = [Update(name, rng.randrange(-1, 35), rng.choice(upgrade_types)) for name in rng.sample(names, 3)]
+        updates = draw_updates(rng)
 
         if_marked = find_rejections(build_context(with_marked, static_voters=static), updates)
         if_deleted = find_rejections(build_context(with_deleted, static_voters=static), updates)
@@ -333,8 +366,14 @@ def test_each_update_writes_a_record_in_kafkas_order() -> None:
     assert list_batches(image, (METADATA_VERSION, 22), ("group.version", 1)) == [
         [_build_level("group.version", level=1), _build_level(METADATA_VERSION, level=22)]
     ]
-    assert list_batches(image, (METADATA_VERSION, 21)) == [[_build_level(METADATA_VERSION, level=21)]]
-    assert list_batches(image) == []
+
+
+def test_update_to_the_current_level_still_writes_a_record() -> None:
+    assert list_batches(build_image(), (METADATA_VERSION, 21)) == [[_build_level(METADATA_VERSION, level=21)]]
+
+
+def test_request_without_updates_writes_nothing() -> None:
+    assert list_batches(build_image()) == []
 
 
 def test_equal_kraft_version_is_a_no_op_for_upgrades_only() -> None:
@@ -356,12 +395,13 @@ def test_raised_kraft_version_records_the_voters_before_the_rest() -> None:
     assert [record.message for record in data.records] == [_build_level("group.version", level=1), NoOpRecord()]
 
 
-def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
-    """KIP-966: a missing cluster default is set and per-broker values are deleted. A downgrade changes no config."""
-    enable_elr = (ELR, 1)
+def test_enabling_elr_sets_a_missing_cluster_default_for_min_insync_replicas() -> None:
     unconfigured = build_image(metadata_version=23)
-    assert list_batches(unconfigured, enable_elr) == [[_build_min_isr("", "1"), _build_level(ELR, level=1)]]
+    assert list_batches(unconfigured, (ELR, 1)) == [[_build_min_isr("", "1"), _build_level(ELR, level=1)]]
 
+
+def test_enabling_elr_deletes_only_per_broker_min_insync_replicas() -> None:
+    """KIP-966 requires the same value at every broker."""
     configured = build_image(
         _build_min_isr("", "2"),
         _build_min_isr("1", "3"),
@@ -369,5 +409,8 @@ def test_enabling_elr_moves_min_insync_replicas_to_the_cluster_level() -> None:
         ConfigRecord(resource_type=ConfigResourceType.TOPIC, resource_name="t", name="min.insync.replicas", value="2"),
         metadata_version=23,
     )
-    assert list_batches(configured, enable_elr) == [[_build_min_isr("1", None), _build_level(ELR, level=1)]]
+    assert list_batches(configured, (ELR, 1)) == [[_build_min_isr("1", None), _build_level(ELR, level=1)]]
+
+
+def test_disabling_elr_changes_no_config() -> None:
     assert list_batches(build_image(metadata_version=23), (ELR, 0, SAFE_DOWNGRADE)) == [[_build_level(ELR, level=0)]]

@@ -28,34 +28,50 @@ def collect_leaders_and_isrs(peer):
     return {(entry.partition.leader, *entry.partition.isr) for entry in iter_partitions(peer.controller.state)}
 
 
-async def test_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock):
+async def test_copied_brokers_are_fenced_in_batches_only_after_a_broker_registers(mock, autojump_clock):
     peer = Peer(mock._node.controller)
     record_count = len(peer.records)
     await trio.sleep(3600)
     assert len(peer.records) == record_count
 
+    # Broker 1 registers, and takes over every partition.
     _, epoch = await register_broker(peer, build_registration(1))
     await send_heartbeat(peer, broker_id=1, epoch=epoch)
     assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
     assert collect_leaders_and_isrs(peer) == {(1, 1)}
 
+    # Its session expires, which changes every partition again.
     await trio.sleep(10)
     assert collect_leaders_and_isrs(peer) == {(NO_LEADER, 1)}
     assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
 
 
-@pytest.mark.parametrize("interrupted", [False, True])
-async def test_event_split_into_batches_writes_each_change_once(mock, interrupted):
+def list_partition_changes(peer):
+    return [record for record in peer.records if record.NAME == "PartitionChangeRecord"]
+
+
+async def test_event_split_into_batches_writes_each_change_once(mock):
+    peer = Peer(mock._node.controller)
+    expected = handle_broker_fenced(peer.controller.state, broker_id=2)
+
+    reply = await peer.reply(messages.UnregisterBrokerRequest(broker_id=2))
+
+    assert reply.outcome == "NONE"
+    assert len(expected) == PARTITION_COUNT
+    assert list_partition_changes(peer) == expected
+
+
+async def test_event_retried_after_a_failed_commit_writes_each_change_once(mock):
     peer = Peer(mock._node.controller)
     request = messages.UnregisterBrokerRequest(broker_id=2)
     expected = handle_broker_fenced(peer.controller.state, broker_id=2)
-    if interrupted:
-        mock.fail_commits()
-        assert (await peer.reply(request)).outcome == "NOT_CONTROLLER"
-        await peer.controller.lead()
+    mock.fail_commits()
+    assert (await peer.reply(request)).outcome == "NOT_CONTROLLER"
+    await peer.controller.lead()
+
     assert (await peer.reply(request)).outcome == "NONE"
-    assert len(expected) == PARTITION_COUNT
-    assert [record for record in peer.records if record.NAME == "PartitionChangeRecord"] == expected
+
+    assert list_partition_changes(peer) == expected
 
 
 async def test_large_election_has_a_result_for_each_partition(mock):

@@ -190,18 +190,27 @@ def test_n2_change_record_holds_only_the_changed_fields(
     assert compute_changes(partition, change, context) == expected
 
 
+FIRST_DIR = uuid.UUID(int=100)
+SECOND_DIR = uuid.UUID(int=101)
+WITH_DIRECTORIES = build_partition(isr=[1, 2], leader=1, replicas=[1, 2], directories=[FIRST_DIR, SECOND_DIR])
+LATEST_CONTEXT = build_context([1, 2, 3], level=LATEST_LEVEL)
+
+
+def test_n2_assigning_the_current_directory_changes_nothing() -> None:
+    assert compute_changes(WITH_DIRECTORIES, PartitionChange(directories={2: SECOND_DIR}), LATEST_CONTEXT) == {}
+
+
 def test_n2_directory_change_writes_the_whole_list() -> None:
-    """A new replica gets the directory of its broker."""
-    first_dir, second_dir, third_dir = (uuid.UUID(int=100 + number) for number in range(3))
-    partition = build_partition(isr=[1, 2], leader=1, replicas=[1, 2], directories=[first_dir, second_dir])
-    context = build_context([1, 2, 3], level=LATEST_LEVEL)
-    assert compute_changes(partition, PartitionChange(directories={2: second_dir}), context) == {}
-    move = PartitionChange(directories={2: third_dir})
-    assert compute_changes(partition, move, context) == {"directories": [first_dir, third_dir]}
-    assert compute_changes(partition, reassign(partition, [3, 2]), context)["directories"] == [
-        uuid.UUID(int=3),
-        second_dir,
-        first_dir,
-    ]
-    before_directories = build_partition(isr=[1, 2], leader=1, replicas=[1, 2])
-    assert compute_changes(before_directories, PartitionChange(isr=[1]), context) == {"isr": [1]}
+    new_dir = uuid.UUID(int=102)
+    move = PartitionChange(directories={2: new_dir})
+    assert compute_changes(WITH_DIRECTORIES, move, LATEST_CONTEXT) == {"directories": [FIRST_DIR, new_dir]}
+
+
+def test_n2_new_replica_gets_the_directory_of_its_broker() -> None:
+    changes = compute_changes(WITH_DIRECTORIES, reassign(WITH_DIRECTORIES, [3, 2]), LATEST_CONTEXT)
+    assert changes["directories"] == [uuid.UUID(int=3), SECOND_DIR, FIRST_DIR]
+
+
+def test_n2_isr_change_adds_no_directories_to_a_partition_without_them() -> None:
+    partition = build_partition(isr=[1, 2], leader=1, replicas=[1, 2])
+    assert compute_changes(partition, PartitionChange(isr=[1]), LATEST_CONTEXT) == {"isr": [1]}

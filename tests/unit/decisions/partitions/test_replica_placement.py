@@ -57,6 +57,11 @@ async def test_fenced_brokers_come_last_without_racks() -> None:
     async with running(CLUSTER_OPTIONS) as peer:
         placer = await build_placer(peer, {1: None, 2: None, 3: None}, fenced=frozenset({2}))
         assert placer.place(first=0, partitions=2, replicas=3) == [[1, 3, 2], [3, 1, 2]]
+
+
+async def test_placement_fails_with_more_replicas_than_brokers() -> None:
+    async with running(CLUSTER_OPTIONS) as peer:
+        placer = await build_placer(peer, {1: None, 2: None, 3: None}, fenced=frozenset({2}))
         with pytest.raises(ApiError):
             placer.place(first=0, partitions=1, replicas=4)
 
