@@ -63,19 +63,29 @@ def test_bundled_set_is_that_of_4_4_0() -> None:
     assert sum(len(schema.valid_versions & schema.flexible_versions) for schema in schemas) == 445
 
 
-def test_every_bundled_message_is_found() -> None:
+def test_every_bundled_message_is_found_by_name() -> None:
     for name in BUNDLED.names:
         schema = BUNDLED.schema(name)
         message = BUNDLED.message(name)
         assert message.NAME == message.__name__ == name
         assert message.schema() is schema
-        by_key = {
-            MessageKind.REQUEST: BUNDLED.request,
-            MessageKind.RESPONSE: BUNDLED.response,
-            MessageKind.METADATA: BUNDLED.record,
-        }.get(schema.kind)
-        if by_key is not None and schema.api_key is not None and not name.startswith("Remote"):
-            assert by_key(schema.api_key) is message
+
+
+@pytest.mark.parametrize(
+    ("kind", "find_by_key"),
+    [
+        (MessageKind.REQUEST, BUNDLED.request),
+        (MessageKind.RESPONSE, BUNDLED.response),
+        (MessageKind.METADATA, BUNDLED.record),
+    ],
+)
+def test_requests_responses_and_records_are_found_by_key(kind, find_by_key) -> None:
+    # The records of tiered storage reuse the keys of metadata records.
+    schemas = [BUNDLED.schema(name) for name in BUNDLED.names if not name.startswith("Remote")]
+    keyed_schemas = [schema for schema in schemas if schema.kind is kind and schema.api_key is not None]
+    assert keyed_schemas
+    for schema in keyed_schemas:
+        assert find_by_key(schema.api_key) is BUNDLED.message(schema.name)
 
 
 def test_module_functions_use_the_cached_bundled_set() -> None:
@@ -212,7 +222,14 @@ def test_duplicate_api_key_reports_both_files(tmp_path: Path) -> None:
         SchemaSet.from_path(directory)
     assert caught.value.file == "set/B.json"
     assert "set/A.json" in caught.value.rule
-    (directory / "B.json").unlink()
+
+
+def test_request_and_response_may_share_an_api_key(tmp_path: Path) -> None:
+    directory = write_definitions(
+        tmp_path / "set",
+        A=dump_definition(build_definition(name="ARequest", type="request", apiKey=900)),
+        C=dump_definition(build_definition(name="CResponse", type="response", apiKey=900)),
+    )
     assert SchemaSet.from_path(directory).response(900).NAME == "CResponse"
 
 
@@ -238,6 +255,8 @@ def test_set_from_a_flat_directory_has_its_own_working_classes(tmp_path: Path) -
     assert schemas.encode(message, version=0).hex() == "0000270600"
     assert type(message) is schemas.request(ApiKey.UNREGISTER_CONTROLLER)
     assert type(message) is not BUNDLED.request(ApiKey.UNREGISTER_CONTROLLER)
+
+    # An overlay's classes are the exception: all sets share them.
     patched = SchemaSet.from_path(tmp_path, overlays=["decommission"])
     overlay_class = SchemaSet.bundled("decommission").request(ApiKey.UNREGISTER_CONTROLLER)
     assert patched.request(ApiKey.UNREGISTER_CONTROLLER) is overlay_class
@@ -288,6 +307,9 @@ def test_set_loads_from_individual_jars(jars: Path) -> None:
     assert len(SchemaSet.from_path(jars / "kafka-storage-4.4.0.jar").names) == 5
     combined = SchemaSet.from_path(jars / "kafka-clients-4.4.0.jar", str(jars / "kafka-metadata-4.4.0.jar"))
     assert len(combined.names) == 230
+
+
+def test_overlay_applies_to_a_jar(jars: Path) -> None:
     overlaid = SchemaSet.from_path(jars / "kafka-clients-4.4.0.jar", overlays=["decommission"])
     assert overlaid.request(ApiKey.UNREGISTER_CONTROLLER).NAME == "DecommissionControllerRequest"
 

@@ -51,7 +51,7 @@ def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
 
 
 def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """It also lists what could not be audited, shows no secret, and changes no file."""
+    """The report also lists what could not be audited. Auditing shows no secret and changes no file."""
     before = fingerprint_files(directory)
     assert explain(directory, *rules, version="4.4-IV0") == BLOCKED
     out, err = capsys.readouterr()
@@ -92,10 +92,9 @@ def test_json_report_lists_violations_and_unaudited_brokers(
         ("the default of all brokers", False, "num.io.threads", "4"),
         ("topic t", False, "retention.ms", "7"),
     }
-    assert {(omission["nodeId"], str(omission["names"])) for omission in report["notAudited"]} == {
-        (1, "['ssl.key.password']"),
-        (2, "None"),
-    }
+    unaudited_names = {omission["nodeId"]: omission["names"] for omission in report["notAudited"]}
+    # None means that the broker reported no configs at all.
+    assert unaudited_names == {1: ["ssl.key.password"], 2: None}
     assert CANARY not in out
 
 

@@ -108,7 +108,8 @@ def test_static_list_is_the_voter_set_of_a_static_quorum(tmp_path: Path, capsys:
     report = read_json_report(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "registration without a voter"
 
-    # In a dynamic quorum the log says who the voters are.
+
+def test_static_list_does_not_change_the_voters_of_a_dynamic_quorum(tmp_path: Path, capsys: Capture) -> None:
     root = write_log(tmp_path / "dynamic", build_controller(3001, RANGES_4_0))
     report = read_json_report(capsys, root, "--static-voters", "3000")
     assert report["obstacles"][0]["role"] == "voter"
@@ -155,19 +156,32 @@ def test_log_without_metadata_version_gets_no_verdict(tmp_path, capsys):
     assert "has a metadata.version" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(
-    ("killed", "code"), [("at the start", BLOCKED), ("before an election", BLOCKED), ("after reporting", NOT_BLOCKED)]
-)
-def test_dead_static_voter_blocks_kraft_version_until_it_has_reported(killed, code):
-    options = {"killed": [3002]} if killed == "at the start" else {}
-    with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", quorum="static", **options) as cluster:
-        if not options:
-            cluster.kill(3002)
-        if killed == "before an election":
-            cluster.elect(3001)
-        assert explain(cluster.bootstrap, version="4.4") == code
-        upgrade = ["--bootstrap-controller", cluster.bootstrap, "upgrade", "--release-version", "4.4"]
-        assert kafka_features.main(upgrade) == code
+STATIC_QUORUM = {"nodes": "3000=4.4,3001=4.4,3002=4.4", "quorum": "static"}
+
+
+def check_explanation_and_upgrade(cluster, expected_code):
+    """Check the exit code of explain-upgrade, and that the upgrade itself ends with the same one."""
+    assert explain(cluster.bootstrap, version="4.4") == expected_code
+    upgrade = ["--bootstrap-controller", cluster.bootstrap, "upgrade", "--release-version", "4.4"]
+    assert kafka_features.main(upgrade) == expected_code
+
+
+def test_static_voter_that_never_ran_blocks_kraft_version():
+    with running_cluster(**STATIC_QUORUM, killed=[3002]) as cluster:
+        check_explanation_and_upgrade(cluster, BLOCKED)
+
+
+def test_static_voter_that_died_before_the_election_blocks_kraft_version():
+    with running_cluster(**STATIC_QUORUM) as cluster:
+        cluster.kill(3002)
+        cluster.elect(3001)
+        check_explanation_and_upgrade(cluster, BLOCKED)
+
+
+def test_static_voter_that_died_after_reporting_to_the_leader_does_not_block_kraft_version():
+    with running_cluster(**STATIC_QUORUM) as cluster:
+        cluster.kill(3002)
+        check_explanation_and_upgrade(cluster, NOT_BLOCKED)
 
 
 def test_n6_live_cluster_has_the_obstacles_of_its_directory(tmp_path: Path, capsys: Capture) -> None:
@@ -221,8 +235,11 @@ def test_n6_interrupt_during_retries_exits_silently() -> None:
             assert tool.stderr.read() == ""
 
 
-@pytest.mark.parametrize(("options", "code"), [({}, 0), ({"guards": "live"}, 1)])
-def test_stock_kafka_after_4_4_does_not_unregister_a_voter(options, code):
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [pytest.param({}, 0, id="Kafka 4.4"), pytest.param({"guards": "live"}, 1, id="Kafka after 4.4")],
+)
+def test_vanilla_node_rejects_unregistering_a_voter_only_with_the_live_guard(options, code):
     with running(behaviour="vanilla", voters="3000,3001", register="3001=4.4", **options) as mock:
         assert kafka_cluster.main(["unregister-controller", "-C", mock.bootstrap, "--id", "3001"]) == code
 
@@ -240,6 +257,19 @@ def test_markdown_report_escapes_config_names_and_values(tmp_path, capsys):
     assert shlex.split(command)[-2:] == ["--delete-config", name]
 
 
+CLUSTER_WITH_STALE_CONTROLLERS = {
+    "nodes": "3000=4.4/vanilla",
+    "voters": "3000,9991",
+    "register": ["9990=4.0", "9991=4.1"],
+    "metadata_version": "3.9",
+}
+
+
+def test_running_node_cannot_be_declared_gone():
+    with running_cluster(**CLUSTER_WITH_STALE_CONTROLLERS) as cluster:
+        assert explain(cluster.bootstrap, "--gone", "3000") == NO_VERDICT
+
+
 def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
     monkeypatch.setattr(decommission, "SILENCE_S", 0.01)
     monkeypatch.setattr(decommission, "READ_BACK_S", 0)
@@ -248,11 +278,9 @@ def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
         "kafka-features": kafka_features.main,
         "kafka-metadata-quorum": kafka_metadata_quorum.main,
     }
-    with running_cluster(
-        nodes="3000=4.4/vanilla", voters="3000,9991", register=["9990=4.0", "9991=4.1"], metadata_version="3.9"
-    ) as cluster:
-        assert explain(cluster.bootstrap, "--gone", "3000") == NO_VERDICT
+    with running_cluster(**CLUSTER_WITH_STALE_CONTROLLERS) as cluster:
         report = read_json_report(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
+        # "steps" has the same commands as "plan", apart from the option --fallback.
         steps = json.dumps(report["steps"]).replace("--fallback ", "")
         assert json.loads(steps) == report["plan"]
         for step in report["plan"]:

@@ -133,7 +133,7 @@ def test_gate_of_a_planned_restart_runs_as_printed(cluster):
     assert code == PASSED
     assert "stop one node at a time" in out
     assert "topic single" in out
-    # Waiting cannot help, so this returns at once.
+    # Waiting cannot help a topic with one replica, so the stricter command fails at once.
     assert run_line(gate.removesuffix(" --accept-unavoidable")).code == BLOCKED
 
 
@@ -201,32 +201,55 @@ def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
     assert err.count("waiting: The quorum loses its majority") == 1
 
 
+def bootstrap_with_unreachable_controller(mock, closed_address):
+    return f"-b {mock.bootstrap_server} --connect-to {mock.bootstrap}={closed_address}"
+
+
+def bootstrap_at_denying_broker(mock, _closed_address):
+    deny_log(mock)
+    return f"-b {mock.bootstrap_server}"
+
+
+def bootstrap_at_denying_controller(mock, _closed_address):
+    deny_log(mock)
+    return f"-C {mock.bootstrap}"
+
+
+def check_only_dry_runs_were_sent(mock):
+    requests = list_updates(mock)
+    assert requests
+    for request in requests:
+        assert request.body.validate_only
+        assert [update.feature for update in request.body.feature_updates] == ["metadata.version"]
+
+
 @pytest.mark.parametrize(
-    ("stale", "expected_plan_code", "expected_explain_code"),
-    [([], INCOMPLETE, ERROR), (["9990=4.1"], BLOCKED, BLOCKED)],
+    ("stale_ids", "expected_plan_code", "expected_explain_code"),
+    [
+        pytest.param([], INCOMPLETE, ERROR, id="accepted dry run is no proof"),
+        pytest.param([9990], BLOCKED, BLOCKED, id="rejected dry run blocks"),
+    ],
 )
-@pytest.mark.parametrize("obstacle", ["unpublished", "denied at the broker", "denied at the controller"])
-def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, expected_plan_code, expected_explain_code, obstacle):
+@pytest.mark.parametrize(
+    "bootstrap", [bootstrap_with_unreachable_controller, bootstrap_at_denying_broker, bootstrap_at_denying_controller]
+)
+def test_without_the_log_kafka_is_asked_in_a_dry_run(stale_ids, expected_plan_code, expected_explain_code, bootstrap):
+    """``bootstrap`` makes the log inaccessible, and returns the tool's connection options."""
     options = {"release": "4.2", "metadata_version": "4.1", "behaviour": "vanilla", "broker_listen": "127.0.0.1:0"}
+    stale = [f"{node_id}=4.1" for node_id in stale_ids]
     with running(**options, **ALLOW_BY_DEFAULT, register=stale) as mock, reserve_address() as closed_address:
-        source = f"-b {mock.bootstrap_server} --connect-to {mock.bootstrap}={closed_address}"
-        if obstacle != "unpublished":
-            deny_log(mock)
-            source = f"-b {mock.bootstrap_server}" if obstacle.endswith("broker") else f"-C {mock.bootstrap}"
+        source = bootstrap(mock, closed_address)
         record_count = len(mock.records)
         code, report = run_json(f"plan {source} --release-version 4.2")
-        explain_code, *_ = run_line(f"explain-upgrade {source} --release-version 4.2")
+        explanation = run_line(f"explain-upgrade {source} --release-version 4.2")
 
         assert code == expected_plan_code
-        assert explain_code == expected_explain_code
+        assert explanation.code == expected_explain_code
         assert report["complete"] is False
         assert len(mock.records) == record_count
-        assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == [9990 for _ in stale]
-        assert True not in [step["safe"] for step in report["plan"]]
-        for request in list_updates(mock):
-            assert request.body.validate_only
-            assert [update.feature for update in request.body.feature_updates] == ["metadata.version"]
-        assert list_updates(mock)
+        assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == stale_ids
+        assert not any(step["safe"] for step in report["plan"])
+        check_only_dry_runs_were_sent(mock)
 
 
 def test_server_with_only_version_0_gets_no_dry_run():
@@ -238,8 +261,9 @@ def test_server_with_only_version_0_gets_no_dry_run():
         assert list_updates(mock) == []
 
 
-@pytest.mark.parametrize("first_role", ["broker", "controller"])
-def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, first_role):
+@pytest.fixture
+def mock_with_separate_users(tmp_path):
+    """A node with one user per listener. Their client properties are ``broker`` and ``controller`` in ``tmp_path``."""
     jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required"
     lines = [
         "listeners=CONTROLLER://127.0.0.1:0,CLIENT://127.0.0.1:0",
@@ -254,21 +278,28 @@ def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, first_r
         (tmp_path / role).write_text(client)
     (tmp_path / "server.properties").write_text("\n".join(lines))
 
-    other_role = "controller" if first_role == "broker" else "broker"
     with running(config=tmp_path / "server.properties", release="4.2") as mock:
-        bootstrap = f"-b {mock.bootstrap_server}" if first_role == "broker" else f"-C {mock.bootstrap}"
-        source = f"{bootstrap} --command-config {tmp_path / first_role}"
-        code, report = run_json(f"check {source}")
-        assert code == INCOMPLETE
-        assert any(
-            f"a {other_role} rejected" in line and f"--{other_role}-command-config" in line
-            for line in report["notChecked"]
-        )
+        yield mock
 
-        source += f" --{other_role}-command-config {tmp_path / other_role}"
-        assert run_json(f"check {source}").code == PASSED
-        _, report = run_json(f"plan {source} --release-version 4.4")
-        assert run_line(get_first_gate(report)).code == PASSED
+
+@pytest.mark.parametrize(
+    ("bootstrap", "first_role", "other_role"),
+    [("-b {mock.bootstrap_server}", "broker", "controller"), ("-C {mock.bootstrap}", "controller", "broker")],
+)
+def test_check_is_incomplete_until_both_roles_have_credentials(
+    mock_with_separate_users, tmp_path, bootstrap, first_role, other_role
+):
+    source = f"{bootstrap.format(mock=mock_with_separate_users)} --command-config {tmp_path / first_role}"
+    missing_option = f"--{other_role}-command-config"
+    code, report = run_json(f"check {source}")
+    assert code == INCOMPLETE
+    assert any(f"a {other_role} rejected" in line and missing_option in line for line in report["notChecked"])
+
+    source += f" {missing_option} {tmp_path / other_role}"
+    assert run_json(f"check {source}").code == PASSED
+    # The commands of a plan inherit both files.
+    _, report = run_json(f"plan {source} --release-version 4.4")
+    assert run_line(get_first_gate(report)).code == PASSED
 
 
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])

@@ -159,17 +159,23 @@ def test_unknown_host_prints_one_line_and_exits_with_1() -> None:
     assert result.stderr.startswith("mock-controller: can't listen on no-such-host.invalid:0: ")
 
 
-def test_help_names_every_option_with_its_default_and_the_lifecycle() -> None:
-    """D18: help states the precondition and the lifecycle."""
+def test_help_of_an_option_with_a_value_states_its_default() -> None:
+    options_without_default = ("escalate", "seed", "register")
+    actions = [
+        action for action in build_parser()._actions if action.nargs != 0 and action.dest not in options_without_default
+    ]
+    for action in actions:
+        assert "default: " in (action.help or ""), action.option_strings
+
+
+def test_help_names_every_option_and_the_lifecycle() -> None:
+    """D18: help states the precondition and the lifecycle of decommissioning."""
     result = run("--help", env={"COLUMNS": "200"})
     assert result.returncode == 0
     assert result.stderr == ""
     for action in build_parser()._actions:
         for option in action.option_strings:
             assert option in result.stdout
-        takes_a_value = action.nargs != 0 and action.dest not in ("help", "version", "escalate", "seed", "register")
-        if takes_a_value:
-            assert "default: " in (action.help or ""), action.option_strings
     text = " ".join(result.stdout.split())
     assert "active, decommissioned, unregistered" in text
     assert "stop the process first" in text
@@ -187,10 +193,12 @@ def test_each_request_is_one_line_of_text() -> None:
         describe_cluster(mock.port)
         send_request(mock.port, UnregisterControllerRequest(controller_id=9990), version=0, client_id="evil\nline")
         send_request(mock.port, UnregisterControllerRequest(controller_id=1), version=0, client_id=None)
-        lines = [line for line in mock.end().stderr.splitlines() if " 127.0.0.1:" in line and "INFO" not in line]
-    # Time and peer differ from run to run.
-    assert all(re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z 127\.0\.0\.1:\d+ ", line) for line in lines)
-    first, second, third = (line.split(" ", 2)[2] for line in lines)
+        log = mock.end().stderr
+    # A request's line has a peer but no log level.
+    lines = [line for line in log.splitlines() if " 127.0.0.1:" in line and "INFO" not in line]
+    time_and_peer = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z 127\.0\.0\.1:\d+ ")
+    assert all(time_and_peer.match(line) for line in lines)
+    first, second, third = (time_and_peer.sub("", line) for line in lines)
     assert first == "test DescribeCluster v2 NONE"
     assert second.startswith(
         r'"evil\nline" DecommissionController v0 NONE RegisterControllerRecord(controller_id=9990,'

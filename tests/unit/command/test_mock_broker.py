@@ -14,6 +14,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
+from mockcontroller.state.raft import NO_LEADER
 from tests.compatibility.commands import reserve_address
 from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
@@ -181,8 +182,16 @@ def test_c1_version_4_broker_registers_without_static_configs() -> None:
         assert process.end().code == 0
 
 
-@pytest.mark.parametrize("dies", [False, True])
-def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> None:
+def kill_leader(cluster) -> None:
+    cluster.kill(cluster.active_id)
+
+
+def resign_leadership(cluster) -> None:
+    cluster.resign()
+
+
+@pytest.mark.parametrize("depose_leader", [resign_leadership, kill_leader])
+def test_broker_follows_a_new_leader_without_registering_again(depose_leader) -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
         options = ("--id", "5", "--override", "broker.heartbeat.interval.ms=50")
         with running_broker_process("-C", cluster.bootstrap, *options) as process:
@@ -191,12 +200,9 @@ def test_broker_follows_a_new_leader_without_registering_again(dies: bool) -> No
                 node.received.with_polling = True
 
             old_leader = cluster.active_id
-            if dies:
-                cluster.kill(old_leader)
-            else:
-                cluster.resign()
-            # Without a leader the id is -1, which must count as false.
-            new_leader = cluster.wait_for(lambda: max(cluster.active_id, 0))
+            depose_leader(cluster)
+            cluster.wait_for(lambda: cluster.active_id != NO_LEADER)
+            new_leader = cluster.active_id
             assert new_leader != old_leader
             leader = cluster.nodes[new_leader]
             poll_until(lambda: any(request.api_key == ApiKey.BROKER_HEARTBEAT for request in leader.received))
@@ -220,14 +226,18 @@ def test_help_explains_exit_codes_examples_and_static_configs(capsys: pytest.Cap
         assert phrase in text
 
 
-def test_broker_authenticates_with_client_properties(tmp_path: Path) -> None:
-    """L3: failed authentication is reported at once, without the password."""
+def test_broker_authenticates_with_client_properties() -> None:
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
         options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
         with running_broker_process(*options, mock.client_properties) as process:
             assert process.ready()["state"] == "unfenced"
             assert process.end().code == 0
 
+
+def test_invalid_client_properties_are_reported_without_the_password(tmp_path: Path) -> None:
+    """L3: an unknown setting is a warning, and failed authentication ends the broker at once."""
+    with running(tls="auto", sasl_user="alice=wonderland") as mock:
+        options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
         invalid_file = tmp_path / "wrong.properties"
         properties = Path(mock.client_properties).read_text().replace("wonderland", "looking-glass")
         invalid_file.write_text(f"{properties}\nacme.colour=blue\n")

@@ -25,7 +25,7 @@ def _parse_port(address: str) -> int:
     return int(address.rpartition(":")[2])
 
 
-def test_ready_line_lists_all_addresses() -> None:
+def test_ready_line_and_every_node_list_all_addresses() -> None:
     with MockProcess("--nodes", NODES, "--cluster-id", "three", "--register", "9990=4.0") as mock:
         assert list(mock.ready) == ["event", "bootstrap_controller", "cluster_id", "node_id", "nodes"]
         nodes = mock.ready["nodes"]
@@ -67,6 +67,10 @@ def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() ->
         assert ports == sorted(ports)
         assert taken_port not in ports
 
+
+def test_first_port_in_use_exits_with_1() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        _, taken_port = taken.getsockname()
         result = run("--nodes", NODES, "--listen", f"127.0.0.1:{taken_port}")
         assert result.returncode == 1
         assert result.stdout == ""

@@ -62,6 +62,9 @@ def test_command_prints_the_compiled_source() -> None:
     assert process.returncode == 0
     assert process.stdout == EXPECTED_SOURCE
     assert process.stderr == ""
+
+
+def test_command_compiles_a_message_of_an_overlay() -> None:
     overlay = run_compiler("DecommissionControllerRequest", "0", "--overlay", "decommission")
     assert "new(DecommissionControllerRequest)" in overlay.stdout
 
@@ -138,22 +141,22 @@ def test_oversized_string_is_rejected_in_both_directions() -> None:
 @pytest.mark.parametrize(
     ("message_class", "version", "hex_data"),
     [
-        (MetadataRequest, 12, "ffffffff07"),  # topics
-        (MetadataRequest, 12, "ffffffff0f"),  # negative: null
-        (MetadataRequest, 0, "7fffffff"),
-        (MetadataRequest, 12, "02" + "00" * 16 + "ffffffff07"),  # a string
-        # The partitions of a topic, and the topics of a fetch.
-        (MetadataResponse, 12, "00000000" + "01" + "01" + "00000000" + "02" + "0000" + "01" + "00" * 17 + "ffffff7f"),
-        (FetchResponse, 12, "00" * 10 + "ffffffff07"),
-        (WriteTxnMarkersRequest, 1, "c0843d"),  # a million and more
-        (UnregisterControllerRequest, 0, "00000000ffffffff0f"),  # tagged fields
-        (UnregisterControllerRequest, 0, "000000000101ffffffff07"),  # the size of one
-        # The assignments of a topic.
-        (CreateTopicsRequest, 2, "00000001" + "0001" + "61" + "00000000" + "0001" + "000f4241"),
+        pytest.param(MetadataRequest, 12, "ffffffff07", id="compact topic count"),
+        pytest.param(MetadataRequest, 12, "ffffffff0f", id="negative topic count"),
+        pytest.param(MetadataRequest, 0, "7fffffff", id="int32 topic count"),
+        pytest.param(MetadataRequest, 12, "02" + "00" * 16 + "ffffffff07", id="string length"),
+        pytest.param(
+            MetadataResponse, 12, "00000000 01 01 00000000 02 0000 01" + "00" * 17 + "ffffff7f", id="partition count"
+        ),
+        pytest.param(FetchResponse, 12, "00" * 10 + "ffffffff07", id="topic count of a fetch"),
+        pytest.param(WriteTxnMarkersRequest, 1, "c0843d", id="a million markers"),
+        pytest.param(UnregisterControllerRequest, 0, "00000000 ffffffff0f", id="tagged field count"),
+        pytest.param(UnregisterControllerRequest, 0, "00000000 01 01 ffffffff07", id="tagged field size"),
+        pytest.param(CreateTopicsRequest, 2, "00000001 0001 61 00000000 0001 000f4241", id="assignment count"),
     ],
 )
 def test_declared_length_is_not_allocated(message_class: type[kafkaproto.Message], version: int, hex_data: str) -> None:
-    """K5: an array of 2³¹ items or a string of 2 GB in a few bytes."""
+    """K5: each input is the start of a message, and ends with a huge count or length."""
     data = bytes.fromhex(hex_data) + bytes(20)
     decode_with_all(message_class.NAME, version, data)
     codec = get_codec(message_class.NAME, version)
@@ -198,23 +201,37 @@ def load_definition(directory: Path, sample: dict[str, Any]) -> SchemaSet:
     return SchemaSet.from_path(directory)
 
 
-def test_layout_too_deep_for_one_function_is_left_to_the_reference_path(tmp_path: Path) -> None:
+NESTING_DEPTH = 25
+"""Python compiles at most about 20 nested loops in one function."""
+
+
+def build_deep_definition() -> dict[str, Any]:
     fields: list[dict[str, Any]] = [{"name": "Id", "type": "int32", "versions": "0+"}]
-    for depth in range(25):
+    for depth in range(NESTING_DEPTH):
         fields = [
             {"name": f"Items{depth}", "type": f"[]Level{depth}", "versions": "0+", "fields": fields},
             {"name": "Note", "type": "string", "versions": "0+"},
         ]
-    schemas = load_definition(tmp_path, build_definition(fields))
+    return build_definition(fields)
+
+
+def build_deep_message(message_class):
+    """Build a message of the deep definition, with one item at each level."""
+    message = message_class()
+    parent = message
+    for depth in reversed(range(NESTING_DEPTH)):
+        parent.note = f"level {depth}"
+        child = message_class.STRUCTS[f"Level{depth}"]()
+        setattr(parent, f"items{depth}", [child])
+        parent = child
+    parent.id = 7
+    return message
+
+
+def test_layout_too_deep_to_compile_still_round_trips_and_locates_errors(tmp_path: Path) -> None:
+    schemas = load_definition(tmp_path, build_deep_definition())
+    message = build_deep_message(schemas.message("SampleRequest"))
     for version in (0, 1):
-        message = schemas.message("SampleRequest")()
-        inner: Any = message
-        for depth in reversed(range(25)):
-            inner.note = f"level {depth}"
-            child = type(message).STRUCTS[f"Level{depth}"]()
-            setattr(inner, f"items{depth}", [child])
-            inner = child
-        inner.id = 7
         data = schemas.encode(message, version)
         assert schemas.decode("SampleRequest", version, data) == message
         frame = schemas.encode_request(message, version, correlation_id=5, client_id="me")
@@ -226,8 +243,21 @@ def test_layout_too_deep_for_one_function_is_left_to_the_reference_path(tmp_path
             schemas.decode("SampleRequest", version, data[:-3])
 
 
-@pytest.mark.parametrize("kinds", [["[]int32"], ["string"], ["[]int64", "int32"], ["bool", "uuid"], [], ["bytes"]])
-def test_single_segment_frame_equals_the_frame_encoded_in_parts(tmp_path: Path, kinds: list[str]) -> None:
+@pytest.mark.parametrize(
+    ("kinds", "values"),
+    [
+        (["[]int32"], {"field0": [1, 2, 3]}),
+        (["string"], {}),
+        (["[]int64", "int32"], {}),
+        (["bool", "uuid"], {}),
+        ([], {}),
+        (["bytes"], {}),
+    ],
+    ids=str,
+)
+def test_single_segment_frame_equals_the_frame_encoded_in_parts(
+    tmp_path: Path, kinds: list[str], values: dict[str, object]
+) -> None:
     """The length of such a frame is worked out before its bytes are made."""
     fields: list[dict[str, Any]] = [
         {"name": f"Field{index}", "type": kind, "versions": "0+"} for index, kind in enumerate(kinds)
@@ -237,10 +267,8 @@ def test_single_segment_frame_equals_the_frame_encoded_in_parts(tmp_path: Path, 
     )
     schemas = load_definition(tmp_path, build_definition(fields))
     for version in (0, 1):
-        request = schemas.message("SampleRequest")()
-        response = schemas.message("SampleResponse")()
-        if "[]int32" in kinds:
-            request.field0 = response.field0 = [1, 2, 3]  # type: ignore[attr-defined]
+        request = schemas.message("SampleRequest")(**values)
+        response = schemas.message("SampleResponse")(**values)
         request_frame = schemas.encode_request(request, version, correlation_id=5, client_id="é")
         assert request_frame == schemas._encode_request_in_parts(request, version, correlation_id=5, client_id="é")
         assert schemas._frame_writers[type(request), version](request, 5, "é") == request_frame
@@ -260,7 +288,8 @@ CLASHING_NAMES = (
 )  # fmt: skip
 
 
-def test_names_of_fields_do_not_clash_with_the_names_in_the_source(tmp_path: Path) -> None:
+def build_clashing_definition() -> dict[str, Any]:
+    """Use the clashing names for plain fields, for arrays of structs with three fields, and for tagged fields."""
     kinds = ("int32", "string", "[]int32", "[]string", "uuid", "bool", "bytes")
     fields: list[dict[str, Any]] = [
         {"name": name, "type": kinds[index % len(kinds)], "versions": "0+"} for index, name in enumerate(CLASHING_NAMES)
@@ -279,7 +308,11 @@ def test_names_of_fields_do_not_clash_with_the_names_in_the_source(tmp_path: Pat
         }
         for index, name in enumerate(CLASHING_NAMES)
     ]
-    schemas = load_definition(tmp_path, build_definition(fields))
+    return build_definition(fields)
+
+
+def test_names_of_fields_do_not_clash_with_the_names_in_the_source(tmp_path: Path) -> None:
+    schemas = load_definition(tmp_path, build_clashing_definition())
     message_class = schemas.message("SampleRequest")
     message = message_class()
     attributes = {spec.name: spec.attribute for spec in message_class.schema().root.fields}
@@ -303,9 +336,8 @@ def test_bytearray_and_memoryview_are_decoded() -> None:
     kinds: tuple[Any, ...] = (bytearray, memoryview)
     for kind in kinds:
         assert kafkaproto.decode(UnregisterControllerRequest, version=0, data=kind(b"\0\0\0\5\0")) == message
-        assert kafkaproto.decode_prefix(
-            UnregisterControllerRequest, version=0, data=kind(b"\1\0\0\0\5\0"), offset=1
-        ) == (message, 5)
+        prefixed = kind(b"\1\0\0\0\5\0")
+        assert kafkaproto.decode_prefix(UnregisterControllerRequest, version=0, data=prefixed, offset=1) == (message, 5)
 
 
 def test_offset_that_leaves_no_complete_message_is_rejected() -> None:

@@ -46,15 +46,14 @@ def build_metadata(
     return MetadataResponse(topics=topics)
 
 
-def check_round_trip(message: Message, version: int) -> bytes:
-    """Check that every codec decodes the message from the middle of a buffer, and return its bytes."""
+def check_round_trip(message: Message, version: int) -> None:
+    """Check that every codec decodes the message from the middle of a buffer."""
     data = kafkaproto.encode(message, version)
     buffer = b"\x01" + data + b"\x00\x00"
     start = 1
     result = decode_with_all(type(message).NAME, version, buffer, offset=start)
     assert result is not None
     assert result == (message, start + len(data))
-    return data
 
 
 SHAPES: dict[str, Callable[[int], tuple[int, int, int]]] = {
@@ -75,15 +74,27 @@ def test_every_sequence_of_shapes_round_trips(shape: str, seed: int) -> None:
         check_round_trip(build_metadata(rng, SHAPES[shape], sizes), version=12)
 
 
-def test_truncated_run_is_rejected_and_codecs_agree_on_a_corrupt_one(seed: int) -> None:
-    rng = random.Random(seed)
-    codec = get_codec("MetadataResponse", version=12)
+def prepare_compiled_run(rng: random.Random) -> bytes:
+    """Return the bytes of a MetadataResponse v12 whose partitions have one shape, which is already compiled."""
     # Decode the shape often enough for it to be compiled.
     check_round_trip(build_metadata(rng, SHAPES["all alike"], [100] * 3), version=12)
-    data = check_round_trip(build_metadata(rng, SHAPES["all alike"], [40]), version=12)
+    message = build_metadata(rng, SHAPES["all alike"], [40])
+    check_round_trip(message, version=12)
+    return kafkaproto.encode(message, version=12)
+
+
+def test_truncated_run_is_rejected(seed: int) -> None:
+    data = prepare_compiled_run(random.Random(seed))
+    codec = get_codec("MetadataResponse", version=12)
     for end in range(len(data)):
         with pytest.raises(kafkaproto.DecodeError):
             codec.decode(data[:end])
+
+
+def test_codecs_agree_on_a_corrupt_run(seed: int) -> None:
+    """``decode_with_all`` fails if they disagree. It is slow, so only every seventh offset is checked."""
+    rng = random.Random(seed)
+    data = prepare_compiled_run(rng)
     for offset in range(len(data)):
         damaged = bytearray(data)
         damaged[offset] = rng.choice((0, 1, 2, 3, 5, 127, 128, 255))
@@ -99,14 +110,31 @@ def test_unknown_tags_inside_a_run_are_kept(seed: int) -> None:
     check_round_trip(message, version=12)
 
 
-def test_runs_of_fixed_size_elements_round_trip(seed: int) -> None:
+# The compact length of an array takes a second byte from 127 elements.
+ELEMENT_COUNTS = (0, 1, 2, 126, 127, 128, 300)
+
+
+@pytest.fixture
+def keys(seed: int) -> list[ApiVersion]:
+    """Array elements of a fixed size."""
     rng = random.Random(seed)
-    keys = [ApiVersion(api_key=index, min_version=rng.randrange(9), max_version=99) for index in range(300)]
-    for count in (0, 1, 2, 126, 127, 128, 300):
-        data = check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=4)
+    return [ApiVersion(api_key=index, min_version=rng.randrange(9), max_version=99) for index in range(300)]
+
+
+def test_runs_of_fixed_size_elements_round_trip(keys: list[ApiVersion]) -> None:
+    for count in ELEMENT_COUNTS:
+        check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=4)
         check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=0)
+
+
+def test_truncated_run_of_fixed_size_elements_is_rejected(keys: list[ApiVersion]) -> None:
+    for count in ELEMENT_COUNTS:
+        data = kafkaproto.encode(ApiVersionsResponse(api_keys=keys[:count]), version=4)
         for end in range(0, len(data), 5):
             assert decode_with_all("ApiVersionsResponse", version=4, data=data[:end]) is None
+
+
+def test_unknown_tags_of_fixed_size_elements_are_kept(keys: list[ApiVersion]) -> None:
     keys[7].unknown_tagged_fields = (UnknownTag(tag=3, data=b"abc"),)
     keys[299].unknown_tagged_fields = (UnknownTag(tag=0, data=b""), UnknownTag(2**31 - 2, bytes(200)))
     check_round_trip(ApiVersionsResponse(api_keys=keys), version=4)

@@ -43,11 +43,19 @@ def test_every_fact_is_in_the_definitions(resource: str, load_definitions) -> No
         assert key.importance.name == fact["importance"]
         assert key.internal_config == fact["internal"]
         assert key.is_sensitive == fact["sensitive"]
-        bounded = {"at_least_config", "at_most_config", "one_of_config"} & fact.keys()
-        # Kafka cannot load a class without a name.
-        is_class = fact["type"] == "CLASS"
-        assert (key.validator is None) is (fact["valid"] is None and not bounded and not is_class)
         assert not key.mv_validators
+
+
+def needs_validator(fact) -> bool:
+    is_bounded = any(key in fact for key in ("at_least_config", "at_most_config", "one_of_config"))
+    # Kafka cannot load a class without a name.
+    return fact["valid"] is not None or is_bounded or fact["type"] == "CLASS"
+
+
+@pytest.mark.parametrize(("resource", "load_definitions"), RESOURCES)
+def test_only_restricted_configs_have_a_validator(resource: str, load_definitions) -> None:
+    validated_names = {name for name, key in load_definitions().keys.items() if key.validator is not None}
+    assert validated_names == {fact["name"] for fact in FACTS[resource] if needs_validator(fact)}
 
 
 @pytest.mark.parametrize(("resource", "load_definitions"), RESOURCES)
@@ -118,12 +126,14 @@ def test_duplicate_list_entries_are_dropped_where_kafka_drops_them(
     assert broker_configs().violations(name, text, metadata_version=None) == []
 
 
-@pytest.mark.parametrize(
-    ("text", "accepted"), [("", True), ("*", True), ("0:1,1:2", True), ("0", False), (",", True), ("*,*", False)]
-)
-def test_throttled_replicas_must_be_pairs_or_a_wildcard(text: str, accepted: bool) -> None:
-    violations = topic_configs().violations("leader.replication.throttled.replicas", text, metadata_version=None)
-    assert (violations == []) is accepted
+@pytest.mark.parametrize("text", ["", "*", "0:1,1:2", ","])
+def test_throttled_replicas_may_be_empty_or_pairs_or_a_wildcard(text: str) -> None:
+    assert topic_configs().violations("leader.replication.throttled.replicas", text, metadata_version=None) == []
+
+
+@pytest.mark.parametrize("text", ["0", "*,*"])
+def test_malformed_throttled_replicas_are_rejected(text: str) -> None:
+    assert topic_configs().violations("leader.replication.throttled.replicas", text, metadata_version=None) != []
 
 
 @pytest.mark.parametrize(
@@ -166,8 +176,13 @@ def test_facts_refer_only_to_existing_broker_configs() -> None:
             references += [fallback["name"] for fallback in fact.get("broker_fallbacks", ())]
             references += fact.get("synonyms", [])
             assert set(references) <= broker_names, fact["name"]
-            if "synonyms" in fact:
-                assert fact["name"] in fact["synonyms"]
+
+
+def test_list_of_synonyms_includes_the_config_itself() -> None:
+    for resource, _ in RESOURCES:
+        facts_with_synonyms = [fact for fact in FACTS[resource] if "synonyms" in fact]
+        for fact in facts_with_synonyms:
+            assert fact["name"] in fact["synonyms"]
 
 
 def test_configs_that_differ_only_in_unit_are_synonyms() -> None:
@@ -187,50 +202,42 @@ def test_listener_scope_of_configs_matches_kafka() -> None:
     assert not cluster_wide_at_listeners("ssl.key.password")
 
 
-GROUP_VALUES = [
-    ("share.auto.offset.reset", "by_duration:PT0S", True),
-    ("share.auto.offset.reset", "by_duration:-PT-1S", True),
-    ("share.auto.offset.reset", "by_duration:p1dt1,5s", True),
-    ("share.auto.offset.reset", "by_duration:PT1M-0.5S", True),
-    ("share.auto.offset.reset", "by_duration:PT-0.5S", False),
-    ("share.auto.offset.reset", "by_duration:-PT0.5S", False),
-    ("share.auto.offset.reset", "by_duration:P1DT", False),
-    ("share.auto.offset.reset", "by_duration:PT", False),
-    ("share.auto.offset.reset", "by_duration:P", False),
-    ("share.auto.offset.reset", "by_duration:PT1H1S1M", False),
-    ("share.auto.offset.reset", "by_duration:PT0.0000000001S", False),
-    ("share.auto.offset.reset", "by_duration:PT999999999999999999H", False),
-    ("share.auto.offset.reset", "PT1H", False),
-    ("share.auto.offset.reset", "LATEST", False),
-    ("streams.num.standby.replicas", "2", True),
-    ("streams.num.standby.replicas", "3", False),
-    ("streams.task.offset.interval.ms", "14999", False),
-    ("errors.deadletterqueue.topic.name", "", True),
-    ("errors.deadletterqueue.topic.name", " __x", False),
+# Both lists were recorded from a real 4.4.0 controller.
+VALID_GROUP_VALUES = [
+    ("share.auto.offset.reset", "by_duration:PT0S"),
+    ("share.auto.offset.reset", "by_duration:-PT-1S"),
+    ("share.auto.offset.reset", "by_duration:p1dt1,5s"),
+    ("share.auto.offset.reset", "by_duration:PT1M-0.5S"),
+    ("streams.num.standby.replicas", "2"),
+    ("errors.deadletterqueue.topic.name", ""),
+]
+INVALID_DURATIONS = ["PT-0.5S", "-PT0.5S", "P1DT", "PT", "P", "PT1H1S1M", "PT0.0000000001S", "PT999999999999999999H"]
+INVALID_GROUP_VALUES = [
+    *(("share.auto.offset.reset", f"by_duration:{duration}") for duration in INVALID_DURATIONS),
+    ("share.auto.offset.reset", "PT1H"),
+    ("share.auto.offset.reset", "LATEST"),
+    ("streams.num.standby.replicas", "3"),
+    ("streams.task.offset.interval.ms", "14999"),
+    ("errors.deadletterqueue.topic.name", " __x"),
 ]
 
 
-@pytest.mark.parametrize(("name", "text", "accepted"), GROUP_VALUES)
-def test_group_configs_are_validated_as_by_kafka(name: str, text: str, accepted: bool) -> None:
-    """The expected results were recorded from a real 4.4.0 controller."""
-    assert (definitions("group").violations(name, text, metadata_version=None) == []) is accepted
+@pytest.mark.parametrize(("name", "text"), VALID_GROUP_VALUES)
+def test_valid_group_config_is_accepted(name: str, text: str) -> None:
+    assert definitions("group").violations(name, text, metadata_version=None) == []
 
 
-@pytest.mark.parametrize(
-    ("text", "accepted"),
-    [
-        ("client_id=(?<n>x)\\k<n>", True),
-        ("client_id=\\p{Alpha}+", True),
-        ("client_id=\\Q[\\E", True),
-        ("client_id=[a[b]&&c]", True),
-        ("client_id=a++", True),
-        ("client_id=)", False),
-        ("client_id=*", False),
-        ("client_id=\\", False),
-        ("client_id==x", False),
-        ("=x", False),
-    ],
-)
-def test_client_metrics_match_must_be_a_valid_pattern(text: str, accepted: bool) -> None:
-    """Patterns are Java's (KIP-714)."""
-    assert (definitions("client_metrics").violations("match", text, metadata_version=None) == []) is accepted
+@pytest.mark.parametrize(("name", "text"), INVALID_GROUP_VALUES)
+def test_invalid_group_config_is_rejected(name: str, text: str) -> None:
+    assert definitions("group").violations(name, text, metadata_version=None) != []
+
+
+@pytest.mark.parametrize("pattern", [r"(?<n>x)\k<n>", r"\p{Alpha}+", r"\Q[\E", "[a[b]&&c]", "a++"])
+def test_client_metrics_match_accepts_java_patterns(pattern: str) -> None:
+    """KIP-714 specifies Java's syntax."""
+    assert definitions("client_metrics").violations("match", f"client_id={pattern}", metadata_version=None) == []
+
+
+@pytest.mark.parametrize("text", ["client_id=)", "client_id=*", "client_id=\\", "client_id==x", "=x"])
+def test_malformed_client_metrics_match_is_rejected(text: str) -> None:
+    assert definitions("client_metrics").violations("match", text, metadata_version=None) != []

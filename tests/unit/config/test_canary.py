@@ -52,6 +52,7 @@ def _explain(message: Message, data: bytes | None = None) -> kafkaproto.Explanat
 
 
 def _render_invalid(message: Message, data: bytes, show: bool) -> str:
+    """Render the explanation of invalid bytes. Its ``str`` can never show secrets, so ``show`` gives only JSON."""
     explanation = _explain(message, data)
     assert explanation.fault is not None
     json_view = str(explanation.to_json(show_secrets=show))
@@ -68,6 +69,8 @@ def _render_json(message: Message, *, show: bool) -> str:
 
 
 def _make_tool_view(command: str, *options: str) -> Callable[[Message, bool, Capture], str]:
+    """Return a view that runs the tool, and checks that it mentions --show-secrets exactly when it hides values."""
+
     def run(message: Message, show: bool, capture: Capture) -> str:
         arguments = [command, message.NAME, str(get_latest_version(message)), encode_latest(message).hex(), *options]
         if show:
@@ -82,6 +85,8 @@ def _make_tool_view(command: str, *options: str) -> Callable[[Message, bool, Cap
 
 
 # Each view takes a message, whether to show secrets, and the output capture.
+SHOW_SECRETS = True
+HIDE_SECRETS = False
 VIEWS: dict[str, Callable[[Message, bool, Capture], str]] = {
     "explanation": lambda message, show, _: plain_text(_explain(message), show_secrets=show),
     "explanation in full": lambda message, show, _: plain_text(_explain(message), full=True, show_secrets=show),
@@ -102,8 +107,9 @@ VIEWS: dict[str, Callable[[Message, bool, Capture], str]] = {
 @pytest.mark.parametrize("view", VIEWS)
 def test_view_shows_a_secret_only_on_request(view: str, kind: str, name: str, capsys: Capture) -> None:
     message = MESSAGES[kind](name)
-    assert not leaks(VIEWS[view](message, False, capsys))
-    assert leaks(VIEWS[view](message, True, capsys))
+    render = VIEWS[view]
+    assert not leaks(render(message, HIDE_SECRETS, capsys))
+    assert leaks(render(message, SHOW_SECRETS, capsys))
 
 
 @pytest.mark.parametrize("name", SECRET_NAMES)
@@ -113,9 +119,14 @@ def test_repr_hides_secrets(kind: str, name: str) -> None:
     explained = _explain(message)
     assert leaks(str(encode_latest(message)))
     assert not leaks(f"{message} {message!r} {explained} {explained!r} {explained.rows!r}")
-    if message.schema().api_key is not None and "Request" in message.NAME:
-        frame = CODEC.encode_request(message, get_latest_version(message))
-        assert not leaks(f"{CODEC.decode_request(frame)!r} {CODEC.explain_request(frame)}")
+
+
+@pytest.mark.parametrize("name", SECRET_NAMES)
+@pytest.mark.parametrize("kind", ["alter", "alter incrementally", "create topics", "registration"])
+def test_decoded_and_explained_request_frames_hide_secrets(kind: str, name: str) -> None:
+    request = MESSAGES[kind](name)
+    frame = CODEC.encode_request(request, get_latest_version(request))
+    assert not leaks(f"{CODEC.decode_request(frame)!r} {CODEC.explain_request(frame)}")
 
 
 def test_encode_warns_about_values_that_decode_hid(capsys: Capture) -> None:
@@ -127,6 +138,10 @@ def test_encode_warns_about_values_that_decode_hid(capsys: Capture) -> None:
     assert kafkaproto_tool.main(["encode", "ConfigRecord", "0", out]) == 0
     assert "[hidden]" in capsys.readouterr().err
 
+
+def test_record_decoded_with_its_secrets_round_trips_without_a_warning(capsys: Capture) -> None:
+    record = ConfigRecord(resource_type=BROKER, resource_name="1", name="my.own", value=CANARY)
+    data = encode_latest(record).hex()
     assert kafkaproto_tool.main(["decode", "ConfigRecord", "0", data, "--show-secrets"]) == 0
     out, err = capsys.readouterr()
     assert err == ""
@@ -159,6 +174,7 @@ def test_dump_shows_a_secret_only_on_request(
     file.write_bytes(encode_batch(records))
     arguments = [str(file), *options]
     if directory != "__cluster_metadata-0":
+        # The records of other topics are printed only on request.
         arguments.append("--print-data-log")
 
     assert dump_log.main(arguments) == 0

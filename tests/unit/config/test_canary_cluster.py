@@ -58,7 +58,7 @@ RULES = "".join(
 
 
 def _build_incremental_alter(
-    name: str, value: str, resource_type: int = BROKER, entity: str = "", operation: int = ConfigOperation.SET
+    name: str, value: str, *, resource_type: int = BROKER, entity: str = "", operation: int = ConfigOperation.SET
 ) -> Message:
     config = incremental.AlterableConfig(name=name, value=value, config_operation=operation)
     resource = incremental.AlterConfigsResource(resource_type=resource_type, resource_name=entity, configs=[config])
@@ -110,7 +110,7 @@ REQUESTS: list[tuple[Message, int]] = [
     # Rejected: by a constraint, as an unknown topic config, or as malformed.
     (_build_incremental_alter(CONSTRAINED, CANARY), 1),
     (_build_alter(CONSTRAINED), 2),
-    (_build_incremental_alter(UNKNOWN, CANARY, TOPIC, "t"), 1),
+    (_build_incremental_alter(UNKNOWN, CANARY, resource_type=TOPIC, entity="t"), 1),
     (_build_incremental_alter(SECRET, CANARY, operation=ConfigOperation.APPEND), 1),
     (_build_incremental_alter(SECRET, CANARY, operation=INVALID_OPERATION), 1),
     (_build_incremental_alter(SECRET, CANARY, resource_type=INVALID_RESOURCE_TYPE), 1),
@@ -134,13 +134,13 @@ def _send(port: int, frame: bytes) -> bytes:
     return bytes(received)
 
 
-def _send_request(port: int, request: Message, version: int) -> bytes:
+def _check_response_hides_the_secret(port: int, request: Message, version: int) -> None:
     frame = CODEC.encode_request(request, version, correlation_id=1)
-    assert CANARY.encode() in frame or "Describe" in request.NAME
+    assert CANARY.encode() in frame or isinstance(request, DescribeConfigsRequest), "a write must carry the canary"
     response = _send(port, frame)
     (length,) = struct.unpack_from(">i", response)
     assert length == len(response) - 4
-    return response
+    assert CANARY.encode() not in response
 
 
 def _build_invalid_frames() -> list[bytes]:
@@ -156,12 +156,66 @@ def _build_invalid_frames() -> list[bytes]:
     ]
 
 
-def _run_tool(main: Callable[[list[str]], int], arguments: list[str], exit_codes=(0,)) -> str:
-    """Run a tool, check its exit code and that it does not print the canary, and return its output."""
+def _check_tool(main: Callable[[list[str]], int], arguments: list[str], *, exit_codes=(0,), prints=()) -> None:
+    """Check a tool's exit code, and that its output has each text of ``prints`` but not the canary."""
     code, out, err = run(main, *arguments)
     assert code in exit_codes, out + err
     assert CANARY not in out + err
-    return out + err
+    for text in prints:
+        assert text in out + err
+
+
+def _check_responses(port: int) -> None:
+    for request, version in REQUESTS:
+        _check_response_hides_the_secret(port, request, version)
+    for frame in _build_invalid_frames():
+        assert CANARY.encode() not in _send(port, frame)
+
+
+def _check_kafka_configs(bootstrap: list[str]) -> None:
+    add_default = [*bootstrap, "--alter", "--entity-type", "brokers", "--entity-default", "--add-config"]
+    _check_tool(kafka_configs.main, [*add_default, f"{SECRET}={CANARY},{UNKNOWN}={CANARY}"])
+    _check_tool(
+        kafka_configs.main,
+        [*add_default, f"{CONSTRAINED}={CANARY}"],
+        exit_codes={1},
+        prints=[f"{CONSTRAINED}={HIDDEN}"],
+    )
+
+    describe = [*bootstrap, "--describe"]
+    # Only the output matters here, whether or not a controller can describe the entity.
+    for entity in (["--entity-type", "brokers"], ["--entity-type", "topics", "--all"], ["--broker-defaults", "--all"]):
+        _check_tool(kafka_configs.main, [*describe, *entity], exit_codes={0, 1})
+    _check_tool(kafka_configs.main, [*describe, "--broker-defaults"], prints=[f"{UNKNOWN}=null sensitive=true"])
+
+
+def _check_upgrade_audit(bootstrap: list[str]) -> None:
+    upgrade = [*bootstrap, "upgrade", "--feature", "metadata.version=33"]
+    violations = [f"static {SECRET}={HIDDEN}", f"dynamic {SECRET}={HIDDEN}"]
+    _check_tool(kafka_features.main, upgrade, exit_codes={1}, prints=violations)
+
+
+def _check_dump_log(log_directory: Path) -> None:
+    """The metadata log holds the secret, as in Kafka, but dump-log shows it only on request."""
+    assert any(CANARY.encode() in file.read_bytes() for file in log_directory.iterdir() if file.is_file())
+    for options in ([], ["--format", "json"], ["--print-data-log"]):
+        _check_tool(dump_log.main, [str(log_directory), *options], prints=[HIDDEN])
+    dump = run(dump_log.main, log_directory, "--show-secrets")
+    assert dump.code == 0
+    assert CANARY in dump.out
+
+
+def _check_explain_upgrade(log_directory: Path, *, rules: Path) -> None:
+    arguments = ["--from", str(log_directory), "--release-version", "4.4", "--config-constraints", str(rules)]
+    for report_format in ("text", "json"):
+        _check_tool(explain_upgrade.main, [*arguments, "--format", report_format], exit_codes={1}, prints=[HIDDEN])
+
+
+def _check_replay(log_directory: Path, log_options: list[str]) -> None:
+    with MockProcess("--from", str(log_directory), "--static-configs", *log_options) as mock:
+        _check_response_hides_the_secret(mock.port, _build_describe(BROKER, ""), version=4)
+        process = mock.end()
+    assert CANARY not in process.stdout + process.stderr
 
 
 @pytest.mark.parametrize("log_format", ["text", "json"])
@@ -169,61 +223,23 @@ def test_secret_appears_in_no_output_of_a_cluster(log_format: str, tmp_path: Pat
     rules = tmp_path / "rules.toml"
     rules.write_text(RULES)
     data = tmp_path / "data"
-    options = ["--log-format", log_format, "--log-level", "debug", "--data-dir", str(data)]
-    options += ["--metadata-version", "30", "--static-configs", "--config-constraints", str(rules)]
-    options += ["--topic", "t", "--cluster-id", CLUSTER_ID, "--node-id", "3000"]
-    with MockProcess(*options) as mock:
-        for request, version in REQUESTS:
-            assert CANARY.encode() not in _send_request(mock.port, request, version)
-        for frame in _build_invalid_frames():
-            assert CANARY.encode() not in _send(mock.port, frame)
-
-        # Altering and describing with kafka-configs.
+    log_options = ["--log-format", log_format, "--log-level", "debug"]
+    options = ["--metadata-version", "30", "--static-configs", "--config-constraints", str(rules)]
+    options += ["--topic", "t", "--cluster-id", CLUSTER_ID, "--node-id", "3000", "--data-dir", str(data)]
+    with MockProcess(*log_options, *options) as mock:
         bootstrap = ["--bootstrap-controller", f"127.0.0.1:{mock.port}"]
-        alter_defaults = [*bootstrap, "--alter", "--entity-type", "brokers", "--entity-default"]
-        _run_tool(kafka_configs.main, [*alter_defaults, "--add-config", f"{SECRET}={CANARY},{UNKNOWN}={CANARY}"])
-        output = _run_tool(
-            kafka_configs.main, [*alter_defaults, "--add-config", f"{CONSTRAINED}={CANARY}"], exit_codes={1}
-        )
-        assert f"{CONSTRAINED}={HIDDEN}" in output
-        for entity in (
-            ["--entity-type", "brokers"],
-            ["--entity-type", "topics", "--all"],
-            ["--broker-defaults", "--all"],
-        ):
-            _run_tool(kafka_configs.main, [*bootstrap, "--describe", *entity], exit_codes={0, 1})
-        output = _run_tool(kafka_configs.main, [*bootstrap, "--describe", "--broker-defaults"])
-        assert f"{UNKNOWN}=null sensitive=true" in output
-
-        # The config audit of an upgrade reports both static and dynamic configs.
-        upgrade = ["upgrade", "--feature", "metadata.version=33"]
-        output = _run_tool(kafka_features.main, [*bootstrap, *upgrade], exit_codes={1})
-        assert f"static {SECRET}={HIDDEN}" in output
-        assert f"dynamic {SECRET}={HIDDEN}" in output
+        _check_responses(mock.port)
+        _check_kafka_configs(bootstrap)
+        _check_upgrade_audit(bootstrap)
         process = mock.end()
     assert process.returncode == 0
     assert CANARY not in process.stdout + process.stderr
     assert HIDDEN in process.stderr
 
-    # The metadata log holds the secret, as in Kafka, but tools show it only on request.
     log_directory = next(data.rglob("__cluster_metadata-0"))
-    assert any(CANARY.encode() in file.read_bytes() for file in log_directory.iterdir() if file.is_file())
-    for dump_options in ([], ["--format", "json"], ["--print-data-log"]):
-        assert HIDDEN in _run_tool(dump_log.main, [str(log_directory), *dump_options])
-    dump = run(dump_log.main, log_directory, "--show-secrets")
-    assert dump.code == 0
-    assert CANARY in dump.out
-    for report in ("text", "json"):
-        arguments = ["--from", str(log_directory), "--release-version", "4.4", "--config-constraints", str(rules)]
-        assert HIDDEN in _run_tool(explain_upgrade.main, [*arguments, "--format", report], exit_codes={1})
-
-    # Replaying that log does not reveal the secret either.
-    with MockProcess(
-        "--from", str(log_directory), "--static-configs", "--log-format", log_format, "--log-level", "debug"
-    ) as mock:
-        assert CANARY.encode() not in _send_request(mock.port, _build_describe(BROKER, ""), version=4)
-        process = mock.end()
-    assert CANARY not in process.stdout + process.stderr
+    _check_dump_log(log_directory)
+    _check_explain_upgrade(log_directory, rules=rules)
+    _check_replay(log_directory, log_options)
 
 
 def test_mock_broker_reports_an_invalid_config_without_any_value(tmp_path: Path) -> None:

@@ -72,6 +72,14 @@ def _build_json(**overrides: object) -> dict[str, object]:
     return {"resources": [{"resourceType": 4, "resourceName": "", "configs": [config]}], "validateOnly": False}
 
 
+def _decode_record(data: bytes) -> Message:
+    return CODEC.decode(ConfigRecord, version=0, data=data)
+
+
+def _parse_alter(form: dict[str, object]) -> Message:
+    return CODEC.from_json(IncrementalAlterConfigsRequest, version=1, value=form)
+
+
 CODEC_ERRORS: dict[str, Callable[[], object]] = {
     "bytes in place of a text": lambda: CODEC.encode(_build_alter(CANARY.encode()), version=1),
     "a list in place of a text": lambda: CODEC.encode(_build_alter([CANARY]), version=1),
@@ -85,38 +93,22 @@ CODEC_ERRORS: dict[str, Callable[[], object]] = {
     "JSON form of a record with bytes": lambda: CODEC.to_json(_build_record(value=CANARY.encode()), version=0),
     "a version without the field": lambda: CODEC.encode(MESSAGES["registration"]("my.own"), version=4),
     "no such version": lambda: CODEC.encode(_build_record(), version=9),
-    "truncated inside the secret": lambda: CODEC.decode(ConfigRecord, version=0, data=_RECORD[:-4]),
-    "trailing bytes": lambda: CODEC.decode(ConfigRecord, version=0, data=_RECORD + CANARY.encode()),
-    "a length too long": lambda: CODEC.decode(
-        ConfigRecord, version=0, data=_RECORD.replace(b"\x0ccanary", b"\x7fcanary")
-    ),
-    "no UTF-8, and cut": lambda: CODEC.decode(
-        ConfigRecord, version=0, data=_RECORD.replace(b"canary", b"\xff\xfeanar")[:-1]
-    ),
-    "cut, in a frame": lambda: CODEC.decode_request(
+    "truncated inside the secret": lambda: _decode_record(_RECORD[:-4]),
+    "trailing bytes": lambda: _decode_record(_RECORD + CANARY.encode()),
+    "oversized length": lambda: _decode_record(_RECORD.replace(b"\x0ccanary", b"\x7fcanary")),
+    "truncated, with invalid UTF-8": lambda: _decode_record(_RECORD.replace(b"canary", b"\xff\xfeanar")[:-1]),
+    "truncated frame": lambda: CODEC.decode_request(
         CODEC.encode_request(build_incremental_alter("my.own"), version=1)[:-2]
     ),
-    "an array in place of a string": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value=_build_json(value=[CANARY])
-    ),
-    "an object in place of a string": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value=_build_json(value={CANARY: 1})
-    ),
-    "in place of a number": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value=_build_json(configOperation=CANARY)
-    ),
-    "in place of a list": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value={**_FORM, "resources": CANARY}
-    ),
-    "in place of a bool": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value={**_FORM, "validateOnly": CANARY}
-    ),
+    "an array in place of a string": lambda: _parse_alter(_build_json(value=[CANARY])),
+    "an object in place of a string": lambda: _parse_alter(_build_json(value={CANARY: 1})),
+    "in place of a number": lambda: _parse_alter(_build_json(configOperation=CANARY)),
+    "in place of a list": lambda: _parse_alter({**_FORM, "resources": CANARY}),
+    "in place of a bool": lambda: _parse_alter({**_FORM, "validateOnly": CANARY}),
     "in place of base64": lambda: CODEC.from_json(
         "SaslAuthenticateRequest", version=2, value={"authBytes": f"{CANARY}!"}
     ),
-    "a key too many": lambda: CODEC.from_json(
-        IncrementalAlterConfigsRequest, version=1, value=_build_json(more=CANARY)
-    ),
+    "unknown key": lambda: _parse_alter(_build_json(more=CANARY)),
     "properties with a bad escape": lambda: read_properties(f"ssl.key.password=\\u{CANARY}"),
 }
 
@@ -314,16 +306,22 @@ def test_secret_that_starts_with_another_secret_is_hidden_completely(nodes: Clus
     arguments = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
     assert kafka_configs.main([*arguments, "my.own=short,my.other=short and long"]) == 1
     assert "'[hidden]' is no good" in capsys.readouterr().err
+
+
+def test_usage_error_hides_a_secret_that_starts_with_another_secret(capsys: Capture) -> None:
     with pytest.raises(SystemExit):
         kafka_configs.main([*_BOOTSTRAP, "--add-config", "my.own=short", "--entity-type", "my.own=shortened"])
     assert "invalid choice: 'my.own=[hidden]'" in capsys.readouterr().err
 
 
-def test_repr_of_configs_and_properties_hides_secrets(files: Path) -> None:
+def test_repr_of_properties_hides_secrets(files: Path) -> None:
     config = ClientConfig.from_properties({"sasl.jaas.config": CANARY, "my.own": CANARY})
     assert not leaks(repr(config))
     assert config.unknown_settings == ("my.own",)
     assert not leaks(repr(NodeProperties.from_file(str(files / "rule"))))
+
+
+def test_repr_of_config_entries_and_changes_hides_secrets() -> None:
     for name in SECRET_NAMES:
         synonym = Synonym(name, CANARY, ConfigSource.STATIC_BROKER_CONFIG)
         entry = ConfigEntry(
@@ -331,6 +329,9 @@ def test_repr_of_configs_and_properties_hides_secrets(files: Path) -> None:
         )
         assert not leaks(f"{entry!r} {synonym!r} {ConfigChange(name, CANARY)!r}")
         assert repr(ConfigChange(name, CANARY)).startswith(f"ConfigChange(name={name!r}, value='[hidden]', ")
+
+
+def test_repr_shows_an_ordinary_config_unless_it_is_marked_sensitive() -> None:
     assert leaks(repr(ConfigChange("broker.rack", CANARY)))
     sensitive = ConfigEntry(
         "broker.rack", CANARY, ConfigSource.STATIC_BROKER_CONFIG, is_sensitive=True, is_read_only=False, synonyms=()

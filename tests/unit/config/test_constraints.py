@@ -99,12 +99,15 @@ at_most = 64
 """
 
 
-def test_toml_file_adds_configs_and_constraints(tmp_path: Path) -> None:
+@pytest.fixture
+def rules(tmp_path: Path) -> Constraints:
+    """The constraints loaded from ``TOML``."""
     path = tmp_path / "constraints.toml"
     path.write_text(TOML, "utf-8")
-    rules = load_constraints(str(path))
-    broker = rules.broker(broker_configs())
-    topic = rules.topic(topic_configs())
+    return load_constraints(str(path))
+
+
+def test_toml_constraints_are_described_with_their_levels(rules: Constraints) -> None:
     compacted = validators.list_of(validators.in_list(["compact"]))
     assert describe(rules.constraints) == [
         "broker acme.tier from metadata.version 33: must match s.* (illustrative)",
@@ -112,25 +115,32 @@ def test_toml_file_adds_configs_and_constraints(tmp_path: Path) -> None:
         "broker num.io.threads from metadata.version 30: must be between 2 and 64",
     ]
 
+
+def test_toml_file_adds_configs(rules: Constraints) -> None:
+    broker = rules.broker(broker_configs())
+    topic = rules.topic(topic_configs())
     assert broker.keys["acme.tier"].default_value == "gold"
     assert broker.keys["acme.tier"].documentation == "Where segments lie."
     assert broker.keys["acme.ratio"].default_text == "1.0"
     assert "acme.tier" not in topic.keys
     assert not topic.keys["acme.secret"].has_default
 
-    assert [violation.rules for violation in broker.violations("acme.tier", "bronze", metadata_version=33)] == [
-        ("must be one of gold, silver", "must match s.*")
-    ]
+
+def test_toml_constraints_apply_from_their_levels(rules: Constraints) -> None:
+    broker = rules.broker(broker_configs())
+    topic = rules.topic(topic_configs())
+    (violation,) = broker.violations("acme.tier", "bronze", metadata_version=33)
+    assert violation.rules == ("must be one of gold, silver", "must match s.*")
     assert broker.violations("acme.tier", "gold", metadata_version=32) == []
     assert topic.violations("cleanup.policy", "delete", metadata_version=27) == []
     assert len(topic.violations("cleanup.policy", "delete", metadata_version=28)) == 1
     assert len(topic.violations("cleanup.policy", "", metadata_version=28)) == 1
-    assert [len(broker.violations("num.io.threads", text, metadata_version=30)) for text in ("1", "2", "64", "65")] == [
-        1,
-        0,
-        0,
-        1,
-    ]
+
+
+@pytest.mark.parametrize(("text", "violation_count"), [("1", 1), ("2", 0), ("64", 0), ("65", 1)])
+def test_toml_range_includes_its_bounds(rules: Constraints, text: str, violation_count: int) -> None:
+    broker = rules.broker(broker_configs())
+    assert len(broker.violations("num.io.threads", text, metadata_version=30)) == violation_count
 
 
 @pytest.mark.parametrize(

@@ -41,7 +41,27 @@ def find_floor_validator(by_level: Mapping[int, Validator], current_level: int) 
     return by_level[max(reached_levels)]
 
 
-@given(st.lists(LEVELS, unique=True), LEVELS, st.booleans(), st.randoms(use_true_random=False))
+def build_expected_violations(*rejecting: Validator | None) -> list[Violation]:
+    """Return the single violation of ``a=1`` that lists the rules of these validators, or none without a validator."""
+    rules = tuple(validator.rule for validator in rejecting if validator is not None)
+    return [Violation("a", "1", rules)] if rules else []
+
+
+def list_broken_range_rules(ranges: dict[int, list[int]], *, value: int, current_level: int) -> list[str]:
+    """Return the rule of the range that applies at the current level, if the value is outside that range."""
+    reached_levels = [level for level in ranges if level <= current_level]
+    if not reached_levels:
+        return []
+    minimum, maximum = ranges[max(reached_levels)]
+    return [] if minimum <= value <= maximum else [f"must be between {minimum} and {maximum}"]
+
+
+@given(
+    levels=st.lists(LEVELS, unique=True),
+    current_level=LEVELS,
+    has_base=st.booleans(),
+    rng=st.randoms(use_true_random=False),
+)
 def test_floor_validator_applies_beside_the_base_one(
     levels: list[int], current_level: int, has_base: bool, rng: random.Random
 ) -> None:
@@ -53,10 +73,8 @@ def test_floor_validator_applies_beside_the_base_one(
     key = configs.keys["a"]
     assert key.mv_validator_at(current_level) is expected
     assert list(key.mv_validators) == sorted(levels)
-    rules = tuple(validator.rule for validator in (base, expected) if validator is not None)
-    assert configs.violations("a", "1", current_level) == ([Violation("a", "1", rules)] if rules else [])
-    only_base = [Violation("a", "1", (base.rule,))] if base else []
-    assert configs.violations("a", "1", metadata_version=None) == only_base
+    assert configs.violations("a", "1", current_level) == build_expected_violations(base, expected)
+    assert configs.violations("a", "1", metadata_version=None) == build_expected_violations(base)
 
 
 @given(
@@ -71,12 +89,7 @@ def test_violations_are_those_of_a_brute_force_check(
     by_level = {level: validators.range_of(*bounds) for level, bounds in ranges.items()}
     configs = ConfigDef().define("a", ConfigType.LONG, NO_DEFAULT, validators.at_least(low), by_level)
     expected = [] if value >= low else [f"must be at least {low}"]
-    for level in range(current_level, -1, -1):
-        if level in ranges:
-            minimum, maximum = ranges[level]
-            if not minimum <= value <= maximum:
-                expected.append(f"must be between {minimum} and {maximum}")
-            break
+    expected += list_broken_range_rules(ranges, value=value, current_level=current_level)
     violations = configs.violations("a", f" {value} ", current_level)
     assert [rule for violation in violations for rule in violation.rules] == expected
 
@@ -119,11 +132,11 @@ def test_define_stores_every_argument() -> None:
     returned = configs.define(
         "a",
         ConfigType.INT,
-        "7",
-        validator,
-        {30: later, 20: validator},
-        Importance.LOW,
-        "What it is for.",
+        default_value="7",
+        validator=validator,
+        mv_validators={30: later, 20: validator},
+        importance=Importance.LOW,
+        documentation="What it is for.",
         group="g",
         order_in_group=3,
         width=Width.SHORT,
@@ -132,7 +145,7 @@ def test_define_stores_every_argument() -> None:
         recommender=lambda name, values: [1, 2],
         internal_config=True,
         alternative_string="seven",
-    ).define("b", ConfigType.LIST)
+    )
     assert returned is configs
     key = configs.keys["a"]
     assert key.name == "a"
@@ -153,10 +166,13 @@ def test_define_stores_every_argument() -> None:
     assert list(key.mv_validators.items()) == [(20, validator), (30, later)]
     assert key.has_default is True
     assert key.default_text == "7"
-    other = configs.keys["b"]
-    assert other.display_name == "b"
-    assert other.has_default is False
-    assert other.default_text is None
+
+
+def test_key_defined_by_name_and_type_alone_has_no_default() -> None:
+    key = ConfigDef().define("b", ConfigType.LIST).keys["b"]
+    assert key.display_name == "b"
+    assert key.has_default is False
+    assert key.default_text is None
 
 
 def test_keys_and_validators_are_read_only() -> None:
@@ -254,6 +270,10 @@ def test_type_error_is_reported_without_running_validators() -> None:
     )
     (violation,) = configs.violations("a", "one", metadata_version=5)
     assert str(violation) == "a=one: must be a whole number of 32 bits"
+
+
+def test_unknown_config_has_no_violations() -> None:
+    configs = ConfigDef().define("a", ConfigType.INT, mv_validators={1: make_rejecting_validator("later")})
     assert configs.violations("unknown", "one", metadata_version=5) == []
 
 

@@ -43,7 +43,11 @@ LIST_CONFIGS = (
         ({"inter.broker.listener.name": "CONTROLLER", **CONTROLLER}, "4.0", {"inter.broker.listener.name": None}),
     ],
 )
-def test_value_is_rejected_from_the_release_that_introduced_its_rule(changes, first_release, repair):
+def test_value_is_rejected_from_the_release_of_its_rule_with_a_repair(changes, first_release, repair):
+    """The first key of ``changes`` is the invalid config.
+
+    ``repair`` has the proposed values, where None removes a config. It is empty if no repair is known.
+    """
     values = COMBINED | changes
     name = next(iter(changes))
     first_index = REGISTERING_RELEASES.index(first_release)
@@ -86,7 +90,9 @@ def test_node_without_roles_may_have_any_inter_broker_listener():
 
 def test_unknown_value_is_undecided_only_if_a_rule_needs_it():
     unknown = dict.fromkeys(["listeners", "num.io.threads", "broker.rack", "ssl.key.password", "acme.token"])
-    assert validate_node(COMBINED | unknown, "4.4") == ((), {"listeners", "num.io.threads"})
+    violations, undecided_names = validate_node(COMBINED | unknown, "4.4")
+    assert violations == ()
+    assert undecided_names == {"listeners", "num.io.threads"}
 
 
 def test_excerpt_is_validated_value_by_value():

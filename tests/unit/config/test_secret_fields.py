@@ -138,21 +138,25 @@ def test_every_field_that_could_hold_a_secret_is_classified() -> None:
     assert suspicious_strings - secret_fields == OPEN_VALUES
 
 
+def is_identified(secret: Secret, fields: set[str]) -> bool:
+    """Return whether these fields suffice to decide if the secret is hidden."""
+    identifying_fields = set(secret.told_by)
+    if identifying_fields == {"topic", "topic_id"}:
+        # A version has either the name or the id.
+        return not identifying_fields.isdisjoint(fields)
+    return identifying_fields <= fields
+
+
 @each_secret
 def test_fields_that_identify_a_secret_precede_it_in_every_version(secret: Secret) -> None:
     """A value must never be read before the name that decides whether it is hidden."""
     schema = CODEC.schema(secret.message)
-    identifying_fields = set(secret.told_by)
-    occurrences = 0
+    occurrences = []
     for version in schema.valid_versions:
-        for preceding in iter_preceding_fields(resolve(schema, version).root, secret):
-            occurrences += 1
-            if identifying_fields == {"topic", "topic_id"}:
-                # A version has either the name or the id.
-                assert identifying_fields & preceding
-            else:
-                assert identifying_fields <= preceding
-    assert occurrences > 0
+        occurrences += iter_preceding_fields(resolve(schema, version).root, secret)
+    assert occurrences
+    for preceding_fields in occurrences:
+        assert is_identified(secret, preceding_fields)
 
 
 @each_secret
@@ -211,6 +215,9 @@ def test_struct_is_classified_without_its_message() -> None:
     assert hides_alone("AlterableConfig", "value", make_field_getter())
     assert hides_alone("PartitionData", "records", make_field_getter())
     assert not hides_alone("AlterableConfig", "name", make_field_getter())
+
+
+def test_messages_and_structs_that_may_hold_secrets_are_known_by_name() -> None:
     assert may_be_in("RegisterBrokerRecord")
     assert may_be_in("BrokerStaticConfig")
     assert not may_be_in("RegisterControllerRecord")

@@ -46,16 +46,19 @@ FACTS = json.loads(
     (kafkaproto.schema.directories.data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8")
 )
 SENSITIVE = [fact["name"] for fact in FACTS["broker"] if fact["sensitive"]]
-HIDDEN_NAMES = [
+PASSWORD_NAMES = [
     *SENSITIVE,
     *(f"listener.name.x.{name}" for name in SENSITIVE),
     "listener.name.x.plain.sasl.jaas.config",
+]
+UNKNOWN_NAMES = [
     "my.own.password",
     "listener.name.x.my.own",
     "listener.name.num.io.threads",
     "SSL.KEY.PASSWORD",
     "",
 ]
+HIDDEN_NAMES = [*PASSWORD_NAMES, *UNKNOWN_NAMES]
 
 
 @pytest.mark.parametrize("name", HIDDEN_NAMES)
@@ -99,16 +102,31 @@ def _build_rejecting_definitions() -> ConfigDef:
     return configs.define("own.password", ConfigType.PASSWORD, validator=list_rule, mv_validators={7: raising_rule})
 
 
-@pytest.mark.parametrize("name", [*HIDDEN_NAMES, "own.password"])
-def test_violation_hides_the_secret(name: str) -> None:
+def _check_violation_is_hidden(violations) -> None:
+    (violation,) = violations
+    assert violation.value == HIDDEN
+    assert CANARY not in f"{violation} {violation!r}"
+
+
+@pytest.mark.parametrize("name", PASSWORD_NAMES)
+def test_violation_of_a_constraint_hides_the_secret(name: str) -> None:
     configs = _build_rejecting_definitions()
-    sensitive = configs.key_of(name) is not None
+    assert configs.violations(name, CANARY, metadata_version=None) == []
+    for level in (7, 8, 9):
+        _check_violation_is_hidden(configs.violations(name, CANARY, level))
+
+
+def test_violation_of_a_custom_password_hides_the_secret() -> None:
+    configs = _build_rejecting_definitions()
     for level in (None, 7, 8, 9):
-        violations = configs.violations(name, CANARY, level)
-        has_rule = level is not None or name == "own.password"
-        assert bool(violations) == (sensitive and has_rule)
-        assert CANARY not in "".join(f"{violation} {violation!r}" for violation in violations)
-        assert {violation.value for violation in violations} <= {HIDDEN}
+        _check_violation_is_hidden(configs.violations("own.password", CANARY, level))
+
+
+@pytest.mark.parametrize("name", UNKNOWN_NAMES)
+def test_unknown_config_has_no_violation_that_could_show_its_value(name: str) -> None:
+    configs = _build_rejecting_definitions()
+    for level in (None, 7, 8, 9):
+        assert configs.violations(name, CANARY, level) == []
 
 
 def _read_invalid_escape() -> object:
@@ -144,9 +162,7 @@ def test_c7_static_configs_report_secrets_as_null(tmp_path: Path) -> None:
     path.write_bytes("".join(f"{name}={CANARY}\n" for name in HIDDEN_NAMES if name).encode("latin-1"))
     configs = collect_static_configs(path)
     assert CANARY not in repr(configs)
-    assert {name for name, value in configs if value is None} == {
-        name for name in HIDDEN_NAMES if name.endswith(tuple(SENSITIVE))
-    }
+    assert {name for name, value in configs if value is None} == set(PASSWORD_NAMES)
 
 
 def test_parsed_password_is_hidden_in_str_and_repr() -> None:

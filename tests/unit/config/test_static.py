@@ -26,20 +26,40 @@ def test_minimal_properties_report_every_default() -> None:
     assert configs == sorted(expected.items())
 
 
-def test_one_override_differs_in_exactly_that_entry() -> None:
+SAMPLE_BY_TYPE = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
+INTEGER_SAMPLE = "1111"
+
+
+def get_sample(fact) -> str:
+    return SAMPLE_BY_TYPE.get(fact["type"], INTEGER_SAMPLE)
+
+
+def collect_with_override(fact) -> dict[str, str | None]:
+    return dict(collect_static_configs(f"{REQUIRED}{fact['name']}={get_sample(fact)}\n"))
+
+
+def test_internal_override_is_not_reported() -> None:
     defaults = dict(collect_static_configs(REQUIRED))
-    samples = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
+    internal_facts = [fact for fact in FACTS if fact["internal"]]
+    for fact in internal_facts:
+        assert collect_with_override(fact) == defaults
+
+
+def test_sensitive_override_is_reported_without_its_value() -> None:
+    defaults = dict(collect_static_configs(REQUIRED))
+    sensitive_facts = [fact for fact in FACTS if fact["sensitive"] and not fact["internal"]]
+    for fact in sensitive_facts:
+        assert fact["name"] not in defaults
+        assert collect_with_override(fact) == defaults | {fact["name"]: None}
+
+
+def test_ordinary_override_is_reported_with_its_normalized_value() -> None:
+    defaults = dict(collect_static_configs(REQUIRED))
     normalized = {"TRUE": "true", "a, b": "a,b", "12345678": "1.2345678E7"}
-    for fact in FACTS:
-        text = samples.get(fact["type"], "1111")
-        configs = dict(collect_static_configs(f"{REQUIRED}{fact['name']}={text}\n"))
-        if fact["internal"]:
-            assert configs == defaults
-        elif fact["sensitive"]:
-            assert fact["name"] not in defaults
-            assert configs == defaults | {fact["name"]: None}
-        else:
-            assert configs == defaults | {fact["name"]: normalized.get(text, text)}
+    ordinary_facts = [fact for fact in FACTS if not fact["sensitive"] and not fact["internal"]]
+    for fact in ordinary_facts:
+        text = get_sample(fact)
+        assert collect_with_override(fact) == defaults | {fact["name"]: normalized.get(text, text)}
 
 
 def test_listener_overrides_are_reported_only_for_known_configs() -> None:
@@ -92,6 +112,9 @@ def test_path_text_and_mapping_give_the_same_configs(tmp_path: Path) -> None:
     entries = dict(line.split("=") for line in REQUIRED.splitlines())
     assert collect_static_configs(str(path)) == collect_static_configs(REQUIRED) == expected
     assert collect_static_configs(entries) == expected
+
+
+def test_single_line_of_properties_is_not_mistaken_for_a_path() -> None:
     assert read_properties("") == {}
     assert read_properties("node.id 1") == {"node.id": "1"}
     assert read_properties("x=" + "y" * 5000) == {"x": "y" * 5000}

@@ -76,13 +76,22 @@ def test_valid_text_is_parsed_and_normalized(
 
 
 @pytest.mark.parametrize(("config_type", "text"), INVALID_TEXTS)
-def test_invalid_text_is_rejected_without_repeating_it(config_type: ConfigType, text: str) -> None:
+def test_invalid_text_is_rejected(config_type: ConfigType, text: str) -> None:
     with pytest.raises(ConfigError, match=r"^a: must be ") as error:
         parse_value("a", config_type, text)
     assert error.value.config == "a"
     assert error.value.__context__ is None
-    if text and text != ".":
-        assert text not in str(error.value)
+
+
+# An empty text or a full stop could occur in any message.
+RECOGNIZABLE_TEXTS = [(config_type, text) for config_type, text in INVALID_TEXTS if text not in ("", ".")]
+
+
+@pytest.mark.parametrize(("config_type", "text"), RECOGNIZABLE_TEXTS)
+def test_error_does_not_repeat_the_invalid_text(config_type: ConfigType, text: str) -> None:
+    with pytest.raises(ConfigError) as error:
+        parse_value("a", config_type, text)
+    assert text not in str(error.value)
 
 
 @given(st.floats(allow_nan=False))
@@ -101,6 +110,7 @@ def test_any_text_is_rejected_or_round_trips(config_type: ConfigType, text: str)
         return
     formatted = text_of(value)
     assert formatted is not None
+    # A password is formatted as "[hidden]", and NaN does not equal itself.
     is_nan = isinstance(value, float) and math.isnan(value)
     if config_type is not ConfigType.PASSWORD and not is_nan:
         assert parse_value("a", config_type, formatted) == value

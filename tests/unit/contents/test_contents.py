@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import uuid
+from collections.abc import Iterable, Iterator
 
 import pytest
 
@@ -73,8 +74,19 @@ def list_messages(explanation: Explanation) -> list[tuple[str, object]]:
     return [(row.name, row.value) for row in walk_rows(explanation.rows) if row.kind is Kind.MESSAGE]
 
 
-@pytest.mark.parametrize("compression", Compression)
-def test_records_of_topics_are_shown(compression: Compression) -> None:
+@pytest.mark.parametrize(
+    ("compression", "expected_names"),
+    [
+        (Compression.NONE, []),
+        (Compression.GZIP, ["gzip"]),
+        (Compression.SNAPPY, ["snappy"]),
+        (Compression.LZ4, ["lz4"]),
+        (Compression.ZSTD, ["zstd"]),
+    ],
+)
+def test_records_of_topics_are_shown_with_their_compression(
+    compression: Compression, expected_names: list[str]
+) -> None:
     records = [
         Record(b"hello", key=b"k", headers=[Header("h", b"v")], offset=5),
         Record(b"\xff", offset=6),
@@ -85,7 +97,7 @@ def test_records_of_topics_are_shown(compression: Compression) -> None:
     assert list_values(explanation, "key") == ["k", "h", None, None]
     assert [row.value for row in walk_rows(explanation.rows) if row.kind is Kind.RECORD] == [5, 6, 7]
     compression_names = [row.name for row in walk_rows(explanation.rows) if row.kind is Kind.COMPRESSED]
-    assert compression_names == ([] if compression is Compression.NONE else [compression.name.lower()])
+    assert compression_names == expected_names
 
 
 def test_offsets_of_nested_rows_refer_to_the_outer_data() -> None:
@@ -193,9 +205,8 @@ def test_assignment_is_decoded_only_if_valid() -> None:
 
 def test_envelope_response_is_decoded_with_the_help_of_its_request() -> None:
     request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), version=0)[LENGTH_PREFIX_BYTES:]
-    response = BUNDLED.encode_response(
-        UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED), version=0, correlation_id=1
-    )[LENGTH_PREFIX_BYTES:]
+    rejection = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
+    response = BUNDLED.encode_response(rejection, version=0, correlation_id=1)[LENGTH_PREFIX_BYTES:]
     explained_request = explain(EnvelopeRequest(request_data=request), version=0)
     assert list_values(explained_request, "controller_id") == [9990]
     data = BUNDLED.encode(EnvelopeResponse(response_data=response), version=0)
@@ -207,9 +218,7 @@ def test_envelope_response_is_decoded_with_the_help_of_its_request() -> None:
     ]
 
 
-@pytest.mark.parametrize("compression", [Compression.NONE, Compression.GZIP])
-@pytest.mark.extended
-def test_c8_no_flipped_bit_reveals_a_secret(compression: Compression) -> None:
+def build_batch_with_secrets(compression: Compression) -> bytes:
     records = [
         ConfigRecord(resource_type=ConfigResourceType.BROKER, name=name, value=CANARY)
         for name in ("ssl.key.password", "my.own")
@@ -218,24 +227,36 @@ def test_c8_no_flipped_bit_reveals_a_secret(compression: Compression) -> None:
         Record(encode_metadata_record(BUNDLED, record, version=0), offset=offset)
         for offset, record in enumerate(records)
     ]
-    batch = encode_batch(values, compression=compression)
-    assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
-    if compression is Compression.NONE:
-        config_record_prefix = b"\x01\x04\x00"  # frame version, type, version
-        type_position = batch.index(config_record_prefix, RECORDS_AT) + 1
-        end = type_position + 1
-    else:
-        type_position = None
-        end = len(batch)
+    return encode_batch(values, compression=compression)
 
-    for position in range(end):
+
+def explain_bit_flips(batch: bytes, positions: Iterable[int]) -> Iterator[Explanation]:
+    """Yield an explanation for each bit of the bytes at these positions, with only that bit flipped."""
+    for position in positions:
         for bit in range(8):
             damaged = bytearray(batch)
             damaged[position] ^= 1 << bit
-            explanation = explain_fetch(bytes(damaged))
-            json_view = str(explanation.to_json())
-            # With another type, the record is no longer a ConfigRecord.
-            if position != type_position:
-                assert not leaks(f"{plain_text(explanation, full=True)} {json_view}"), (position, bit)
-            if compression is Compression.GZIP:
-                assert batch[RECORDS_AT:].hex() not in json_view
+            yield explain_fetch(bytes(damaged))
+
+
+@pytest.mark.extended
+def test_c8_no_flipped_bit_before_the_record_type_reveals_a_secret() -> None:
+    batch = build_batch_with_secrets(Compression.NONE)
+    assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
+    config_record_prefix = b"\x01\x04\x00"  # frame version, type, version
+    type_position = batch.index(config_record_prefix, RECORDS_AT) + 1
+    for explanation in explain_bit_flips(batch, range(type_position)):
+        assert not leaks(f"{plain_text(explanation, full=True)} {explanation.to_json()}")
+    # With another type, the record is no longer a ConfigRecord, and need only be explained without an exception.
+    for explanation in explain_bit_flips(batch, [type_position]):
+        explanation.to_json()
+
+
+@pytest.mark.extended
+def test_c8_no_flipped_bit_reveals_a_compressed_secret() -> None:
+    batch = build_batch_with_secrets(Compression.GZIP)
+    assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
+    for explanation in explain_bit_flips(batch, range(len(batch))):
+        json_view = str(explanation.to_json())
+        assert not leaks(f"{plain_text(explanation, full=True)} {json_view}")
+        assert batch[RECORDS_AT:].hex() not in json_view

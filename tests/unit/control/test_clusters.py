@@ -50,6 +50,10 @@ async def test_fork_starts_with_the_same_state_and_changes_independently(port: P
     await unregister(forked, controller_id=9990)
     assert list_registered_ids(port, forked) == {3000}
     assert list_registered_ids(port, cluster) == {3000, 9990}
+
+
+def test_fork_can_have_a_new_cluster_id(port: Port) -> None:
+    cluster = port.start_cluster()
     other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": True}).body
     assert other["cluster_id"] != cluster["cluster_id"]
 
@@ -75,6 +79,11 @@ def test_upgrade_report_names_the_blocking_controller(port: Port) -> None:
     assert report["blocked"] is True
     assert report["obstacles"][0]["nodeId"] == 9990
     assert "--controller-id 9990 --reregister" in "".join(report["lines"])
+
+
+def test_upgrade_report_depends_on_the_requested_release(port: Port) -> None:
+    cluster = port.start_cluster(metadata_version="4.0", register=["9990=4.0"])
+    path = f"/clusters/{cluster['id']}/upgrade"
     assert port.request("GET", f"{path}?release_version=4.0").body["blocked"] is False
     assert port.request("GET", f"{path}?release_version=5.0").status == 400
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from kafkaproto.client import AdminClient, ClientConfig
 from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import IncrementalAlterConfigsRequest
@@ -45,7 +47,7 @@ async def test_fault_is_injected_triggered_and_removed(port: Port) -> None:
     assert port.request("GET", f"{path}/{fault['id']}").status == 404
 
 
-def test_request_and_its_record_are_listed_until_the_history_is_cleared(port: Port) -> None:
+def test_waiting_query_returns_the_request_when_it_arrives(port: Port) -> None:
     cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/requests"
     with ThreadPoolExecutor() as pool, connect(cluster) as client:
@@ -65,24 +67,39 @@ def test_request_and_its_record_are_listed_until_the_history_is_cleared(port: Po
         "node": 3000,
         "body": {"controllerId": 9990},
     }
-    assert [request["api"] for request in port.request("GET", path).body] == ["DescribeCluster", "UnregisterController"]
 
-    explained = port.request("GET", f"{path}/1").body
+
+@pytest.fixture
+def cluster_path(port: Port) -> str:
+    """The path of a cluster that has received DescribeCluster, and then unregistered controller 9990."""
+    cluster = port.start_cluster(register=["9990=4.0"])
+    with connect(cluster) as client:
+        client.list_controller_ports()
+        assert client.retire(9990) == ErrorCode.NONE
+    return f"/clusters/{cluster['id']}"
+
+
+def test_request_is_explained_by_its_offset(port: Port, cluster_path: str) -> None:
+    explained = port.request("GET", f"{cluster_path}/requests/1").body
     assert [row["value"] for row in explained["rows"] if row["path"] == "body.controller_id"] == [9990]
-    assert port.request("GET", f"{path}/2").status == 404
+    assert port.request("GET", f"{cluster_path}/requests/2").status == 404
 
-    (record,) = port.request("GET", f"/clusters/{cluster['id']}/records?type=UnregisterControllerRecord").body
+
+def test_records_are_filtered_by_type_and_offset(port: Port, cluster_path: str) -> None:
+    (record,) = port.request("GET", f"{cluster_path}/records?type=UnregisterControllerRecord").body
     assert record["data"] == {"controllerId": 9990}
-    later_records = f"/clusters/{cluster['id']}/records?offset={record['offset'] + 1}"
+    later_records = f"{cluster_path}/records?offset={record['offset'] + 1}"
     assert port.request("GET", later_records).body == []
     assert port.request("GET", f"{later_records}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
 
+
+def test_requests_are_listed_until_the_history_is_cleared(port: Port, cluster_path: str) -> None:
+    path = f"{cluster_path}/requests"
+    assert [request["api"] for request in port.request("GET", path).body] == ["DescribeCluster", "UnregisterController"]
     assert port.request("DELETE", path).status == 204
     assert port.request("GET", path).body == []
-    assert port.request("GET", f"{path}?api=DescribeCluster&wait=0.01") == (
-        408,
-        {"error": "no DescribeCluster arrived within 0.01 s"},
-    )
+    response = port.request("GET", f"{path}?api=DescribeCluster&wait=0.01")
+    assert response == (408, {"error": "no DescribeCluster arrived within 0.01 s"})
 
 
 def test_a_fault_holds_until_it_is_released(port: Port) -> None:

@@ -22,9 +22,8 @@ from mockcontroller.handlers.registry import handler_of
 
 from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, Peer, running
 
+OPEN_APIS = (ApiKey.SASL_HANDSHAKE, ApiKey.API_VERSIONS)
 REQUIRED_OPERATIONS = {
-    ApiKey.SASL_HANDSHAKE: None,
-    ApiKey.API_VERSIONS: None,
     ApiKey.DESCRIBE_ACLS: "DESCRIBE",
     ApiKey.CREATE_ACLS: "ALTER",
     ApiKey.DELETE_ACLS: "ALTER",
@@ -88,32 +87,47 @@ def _read_authorizer_log(caplog: pytest.LogCaptureFixture) -> list[str]:
 
 
 def test_every_api_of_the_table_has_a_handler() -> None:
-    assert all(handler_of(api_key) is not None for api_key in REQUIRED_OPERATIONS)
+    assert all(handler_of(api_key) is not None for api_key in (*OPEN_APIS, *REQUIRED_OPERATIONS))
 
 
-@pytest.mark.parametrize(("api_key", "operation"), sorted(REQUIRED_OPERATIONS.items()))
-async def test_api_requires_its_cluster_operation(
-    api_key: int, operation: str | None, caplog: pytest.LogCaptureFixture
-) -> None:
-    """Authorization is the first check, both on the leader and after it has resigned."""
+async def _send_before_and_after_resigning(peer: Peer, api_key: int) -> list[Message]:
+    """Send an anonymous request to the leader, and again after it has resigned. Return both responses."""
+    leader_reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
+    peer.controller.resign(3001)
+    follower_reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
+    return [leader_reply.body, follower_reply.body]
+
+
+@pytest.mark.parametrize("api_key", OPEN_APIS)
+async def test_open_api_requires_no_permission(api_key: int, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
     async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         records_before = peer.records
-        for _ in range(2):
-            caplog.clear()
-            reply = await peer.reply(*_build_request(peer, api_key), host="10.1.2.3")
-            lines = _read_authorizer_log(caplog)
-            if operation is None:
-                assert AUTHORIZATION_FAILED not in errors_of(reply.body)
-                assert lines == []
-            else:
-                if api_key not in APIS_WITHOUT_RESULT:
-                    assert errors_of(reply.body) == [AUTHORIZATION_FAILED]
-                (line,) = lines
-                assert line.startswith(f"User:ANONYMOUS from 10.1.2.3 is denied {operation} on CLUSTER kafka-cluster ")
-                assert type(reply.body).NAME.removesuffix("Response") in line
-            peer.controller.resign(3001)
+        for response in await _send_before_and_after_resigning(peer, api_key):
+            assert AUTHORIZATION_FAILED not in errors_of(response)
         assert peer.records == records_before
+    assert _read_authorizer_log(caplog) == []
+
+
+@pytest.mark.parametrize(("api_key", "operation"), sorted(REQUIRED_OPERATIONS.items()))
+async def test_denied_request_writes_nothing_and_logs_the_required_operation(
+    api_key: int, operation: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.INFO, "mockcontroller.authorizer")
+    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+        records_before = peer.records
+        responses = await _send_before_and_after_resigning(peer, api_key)
+        assert peer.records == records_before
+    for response, line in zip(responses, _read_authorizer_log(caplog), strict=True):
+        assert line.startswith(f"User:ANONYMOUS from 10.1.2.3 is denied {operation} on CLUSTER kafka-cluster ")
+        assert response.NAME.removesuffix("Response") in line
+
+
+@pytest.mark.parametrize("api_key", sorted(REQUIRED_OPERATIONS.keys() - APIS_WITHOUT_RESULT))
+async def test_authorization_is_checked_before_leadership(api_key: int) -> None:
+    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+        for response in await _send_before_and_after_resigning(peer, api_key):
+            assert errors_of(response) == [AUTHORIZATION_FAILED]
 
 
 async def test_denied_create_acls_has_an_error_for_each_creation() -> None:

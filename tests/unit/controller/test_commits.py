@@ -21,7 +21,6 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller import dispatcher
-from mockcontroller.controller.controller import Controller
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
@@ -97,6 +96,7 @@ async def test_reads_see_committed_state_and_errors_do_not_wait() -> None:
     ):
         retirements = BackgroundRetirements(peer, nursery)
         high_watermark = peer.controller.log.end_offset
+        features_epoch = 11  # as after the bootstrap
 
         committer.hold()
         await retirements.send(STALE)
@@ -104,7 +104,7 @@ async def test_reads_see_committed_state_and_errors_do_not_wait() -> None:
         assert await peer.list_controller_ids() == [SELF, STALE]
         assert await peer.retire_code(STALE) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
         assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
-        assert (await peer.api_versions()).finalized_features_epoch == 11
+        assert (await peer.api_versions()).finalized_features_epoch == features_epoch
         partition, _ = await describe_quorum(peer)
         assert partition.high_watermark == high_watermark
         assert partition.current_voters[0].log_end_offset == high_watermark + 1
@@ -155,7 +155,7 @@ async def test_failed_commit_leaves_no_trace() -> None:
         assert not state.committed.registrations.counts_for_upgrades(STALE)
 
 
-async def test_lost_leadership_fails_waiting_requests() -> None:
+async def test_node_without_leadership_fails_writes_until_it_leads_again() -> None:
     """U1: a late commit changes nothing, and reads are served throughout."""
     committer = HeldCommitter(holding=False)
     async with (
@@ -294,11 +294,16 @@ async def test_failing_handler_returns_unknown_server_error(
         reply = await peer.reply(BrokerHeartbeatRequest(), version=1)
         assert reply.outcome == "UNKNOWN_SERVER_ERROR"
         assert peer.controller.state.pending == image_before
-        with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
-            await peer.controller.append(PendingBatch.data(EndTxnMarker()))
         assert await peer.list_controller_ids() == [SELF]
     assert "API key 63" in caplog.text
     caplog.clear()
+
+
+async def test_appending_an_unknown_record_fails_without_stopping_the_controller() -> None:
+    async with running() as peer:
+        with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
+            await peer.controller.append(PendingBatch.data(EndTxnMarker()))
+        assert await peer.list_controller_ids() == [SELF]
 
 
 async def test_api_without_handler_is_rejected_and_logged(
@@ -316,8 +321,6 @@ async def test_api_without_handler_is_rejected_and_logged(
 async def test_stopped_controller_fails_waiting_and_new_requests() -> None:
     committer = HeldCommitter(holding=False)
     errors: list[Exception] = []
-    context: RequestContext | None = None
-    controller: Controller | None = None
     async with trio.open_nursery() as outer, running(committer=committer, register=[STALE_4_0]) as peer:
         controller = peer.controller
         context = peer.context(ApiVersionsRequest(), version=0)

@@ -73,7 +73,7 @@ async def test_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
         assert quorum.active.controller.state.is_active
 
 
-async def test_lagging_voter_is_not_elected():
+async def test_lagging_voters_are_neither_elected_nor_counted_for_the_majority():
     async with running_quorum(THREE_NODES) as quorum:
         quorum.raft.start_lagging(2, LAGGING_SINCE_MS)
         quorum.active.controller.hand_over()
@@ -95,6 +95,11 @@ async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
         assert observer.replica_id == 3
         assert observer.log_end_offset == partition.high_watermark
         assert observer.replica_directory_id != old_directory
+
+
+async def test_reformatted_voter_does_not_count_for_the_majority():
+    async with running_quorum(THREE_NODES) as quorum:
+        await reformat(quorum, node_id=3)
         await quorum.kill(2)
         assert quorum.raft.leader_id == NO_LEADER
 

@@ -152,13 +152,18 @@ async def test_node_started_without_a_leader_registers_after_the_election(
         assert state.committed.registrations[3000].incarnation_id == state.incarnation_id
 
 
-async def test_voter_change_times_out_if_the_new_set_has_no_live_majority() -> None:
-    """A dead voter can be removed."""
+async def test_voter_is_removed_only_if_the_new_set_has_a_live_majority() -> None:
     async with running_quorum(THREE_NODES) as quorum:
         await quorum.kill(3002)
         assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.REQUEST_TIMED_OUT
         assert await remove_voter(quorum.active, voter_id=3002) == ErrorCode.NONE
 
+
+async def test_voter_is_added_only_if_the_new_set_has_a_live_majority() -> None:
+    async with running_quorum(THREE_NODES) as quorum:
+        # Leave 3000 as the only voter, with 3001 as a live observer and 3002 as a dead one.
+        await quorum.kill(3002)
+        assert await remove_voter(quorum.active, voter_id=3002) == ErrorCode.NONE
         await quorum.start(3002)
         assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.NONE
         await quorum.kill(3002)

@@ -92,35 +92,46 @@ async def test_mock_leads_with_the_votes_of_a_majority(autojump_clock: trio.test
         assert peer.controller.state.epoch == voter.epoch == 2
 
 
-async def test_mock_does_not_lead_without_a_majority_of_votes(autojump_clock: trio.testing.MockClock) -> None:
-    """It retries with a growing backoff."""
-    async with running_with_real_voter() as (peer, voter):
-        voter.grants_votes = False
-        peer.controller.hand_over()
-        await trio.sleep(60)
-        assert not peer.controller.state.leads
-        partition = await fetch(peer, peer.controller.state.epoch)
-        assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+async def lose_elections_for_a_minute(peer: Peer, voter: RemoteVoter) -> None:
+    voter.grants_votes = False
+    peer.controller.hand_over()
+    await trio.sleep(60)
 
-        # Nodes fetch again without a pause, so the error is delayed.
-        start = trio.current_time()
-        partition = await fetch(peer, peer.controller.state.epoch, max_wait_ms=500)
-        assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-        assert trio.current_time() == start + 0.5
+
+async def test_mock_without_a_majority_of_votes_retries_with_a_backoff(autojump_clock) -> None:
+    async with running_with_real_voter() as (peer, voter):
+        await lose_elections_for_a_minute(peer, voter)
+        assert not peer.controller.state.leads
         assert 5 < voter.requests.count("VoteRequest") < 15
 
+
+async def test_fetch_without_a_leader_fails_after_its_maximum_wait(autojump_clock) -> None:
+    """Nodes fetch again without a pause, so the error is delayed."""
+    async with running_with_real_voter() as (peer, voter):
+        await lose_elections_for_a_minute(peer, voter)
+        for max_wait_ms in (0, 500):
+            start = trio.current_time()
+            partition = await fetch(peer, peer.controller.state.epoch, max_wait_ms=max_wait_ms)
+            assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+            assert trio.current_time() == start + max_wait_ms / 1000
+
+
+async def test_returning_voter_is_asked_for_its_vote_despite_the_backoff(autojump_clock) -> None:
+    async with running_with_real_voter() as (peer, voter):
+        await lose_elections_for_a_minute(peer, voter)
         voter.is_up = False
         await trio.sleep(60)
         assert not peer.controller.state.leads
 
-        # A voter that returns is asked for its vote at once.
         voter.is_up = True
         voter.grants_votes = True
         await trio.sleep(1)
         assert peer.controller.state.leads
 
 
-async def test_leader_without_a_majority_resigns(autojump_clock: trio.testing.MockClock) -> None:
+async def test_leader_resigns_without_a_majority_and_leads_steadily_once_it_returns(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
     """As in Kafka, it resigns 3 s after the voter's last fetch. It leads again when the voter returns."""
     async with running_with_real_voter() as (peer, voter), trio.open_nursery() as nursery:
         voter.is_up = False

@@ -47,6 +47,7 @@ from tests.unit.controller.quorums import (
 MIXED = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
 VANILLA = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
 MV_4_0 = 25
+BOOTSTRAP_FEATURES_EPOCH = 11
 
 
 async def _settle() -> None:
@@ -97,7 +98,7 @@ async def test_follower_rejects_writes_and_quorum_requests_but_serves_reads() ->
         partition, _ = await describe_quorum(follower)
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-        assert (await follower.api_versions()).finalized_features_epoch == 11
+        assert (await follower.api_versions()).finalized_features_epoch == BOOTSTRAP_FEATURES_EPOCH
         with pytest.raises(NotLeaderError):
             await follower.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
         assert quorum[3000].controller.log.end_offset == end_offset
@@ -202,11 +203,12 @@ async def test_every_node_reads_the_decommission_marker_of_a_patched_leader() ->
         assert await quorum[3000].retire_code(STALE) == ErrorCode.NONE
         await quorum[3001].controller.lead()
         await quorum[3002].controller.lead()
-        images = [peer.controller.state.committed for peer in quorum.peers.values()]
-        assert images[0] == images[1] == images[2]
-        snapshots = [list(image.records()) for image in images]
-        assert snapshots[0] == snapshots[1] == snapshots[2]
-        assert not images[1].registrations.counts_for_upgrades(STALE)
+        vanilla_image = quorum[3001].controller.state.committed
+        for patched_id in (3000, 3002):
+            patched_image = quorum[patched_id].controller.state.committed
+            assert patched_image == vanilla_image
+            assert list(patched_image.records()) == list(vanilla_image.records())
+        assert not vanilla_image.registrations.counts_for_upgrades(STALE)
         assert ApiKey.UNREGISTER_CONTROLLER not in quorum[3001].controller.gates["controller"]
         assert await quorum[3002].retire_code(STALE) == ErrorCode.NONE, "marked already, by another node"
 
@@ -238,7 +240,9 @@ async def test_running_node_registers_again_after_it_is_unregistered(autojump_cl
         assert quorum[3000].registration(3001).incarnation_id == incarnation
 
 
-async def test_decommissioned_node_does_not_register_again(autojump_clock: trio.testing.MockClock) -> None:
+async def test_decommissioned_node_registers_again_only_after_another_incarnation(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
     """D3: it registers again only if the registration has another incarnation id."""
     async with running_quorum("3000=4.2,3001=4.2", voters="3000") as quorum:
         assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
@@ -265,6 +269,11 @@ async def test_active_controller_removes_itself_and_another_leads(
         assert [replica.replica_id for replica in partition.observers] == [3000]
         assert await quorum[3001].list_controller_ids() == [3000, 3001, 3002]
 
+
+async def test_handover_skips_a_leader_that_removed_itself(autojump_clock: trio.testing.MockClock) -> None:
+    async with running_quorum(VANILLA) as quorum:
+        assert await remove_voter(quorum[3000], voter_id=3000) == ErrorCode.NONE
+        await trio.sleep(1)
         quorum.active.controller.hand_over()
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3001, "an observer is never elected"
@@ -344,14 +353,14 @@ def test_node_settings_override_shared_options() -> None:
         register=[STALE_4_0],
         seed=1,
     )
-    first, second, third = configs
+    vanilla_node, customized_node, default_node = configs
     assert [config.node_id for config in configs] == [3001, 3000, 3002]
-    assert second.static_voters == (3000, 9990)
-    assert first.static_voters == ()
-    assert second.behaviour.encoding == "A+G"
-    assert third.behaviour.encoding == "A"
-    assert first.behaviour.patched is False
-    assert second.behaviour.guards == frozenset()
+    assert customized_node.static_voters == (3000, 9990)
+    assert vanilla_node.static_voters == ()
+    assert customized_node.behaviour.encoding == "A+G"
+    assert default_node.behaviour.encoding == "A"
+    assert vanilla_node.behaviour.patched is False
+    assert customized_node.behaviour.guards == frozenset()
     assert {config.metadata_version for config in configs} == {MV_4_0}
     assert {config.cluster_id for config in configs} == {configs[0].cluster_id}
     assert [len(config.registrations) for config in configs] == [1, 0, 0]

@@ -19,6 +19,7 @@ from kafkaproto.messages import ControllerRegistrationResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import Batch
 from mockcontroller.state.committer import HeldCommitter
+from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
@@ -77,8 +78,12 @@ class InvariantChecker(trio.abc.Instrument):
         self._high_watermark = 0
 
     def after_task_step(self, _task: trio.lowlevel.Task) -> None:
-        raft = self._quorum.raft
         states = [peer.controller.state for peer in self._quorum.peers.values()]
+        self._check_epochs(states)
+        self._check_active_nodes(states)
+        self._check_high_watermark()
+
+    def _check_epochs(self, states: list[NodeState]) -> None:
         for state in states:
             self._require(state.epoch >= self._epochs.get(state.node_id, 0), f"the epoch fell at node {state.node_id}")
             self._epochs[state.node_id] = state.epoch
@@ -89,12 +94,15 @@ class InvariantChecker(trio.abc.Instrument):
                     f"epoch {state.epoch} has the leaders {leader_id} and {state.leader_id}",
                 )
 
+    def _check_active_nodes(self, states: list[NodeState]) -> None:
         active = [state for state in states if state.is_active]
         self._require(len(active) <= 1, "two nodes are active")
         for state in active:
             alive = self._shape.select_live_voters(state.voter_ids, self._quorum)
             self._require(2 * len(alive) > len(state.voter_ids), f"node {state.node_id} is active without a majority")
 
+    def _check_high_watermark(self) -> None:
+        raft = self._quorum.raft
         self._require(raft.high_watermark >= self._high_watermark, "the high watermark fell")
         if raft.high_watermark > self._high_watermark:
             self._committed += raft.log.between(self._high_watermark, raft.high_watermark)
@@ -144,23 +152,35 @@ class History:
     async def check_settled_state(self) -> None:
         """Compare the quorum with the model, once no step is in progress."""
         raft = self._quorum.raft
-        peers = self._quorum.peers
-        states = [peer.controller.state for peer in peers.values()]
-        running = self._voters & peers.keys()
         alive = self._shape.select_live_voters(self._voters, self._quorum)
         has_majority = 2 * len(alive) > len(self._voters)
         has_leader = raft.leader_id in alive
         assert has_leader == has_majority
         if raft.leader is None:
-            assert raft.leader_id == NO_LEADER or len(running) <= 1, "an absent voter leads although others run"
-            for peer in peers.values():
-                assert await self._write(peer) == ErrorCode.NOT_CONTROLLER
+            await self._check_without_running_leader()
         else:
-            assert await self._write(self._quorum.active) == ErrorCode.NONE
-            assert set(list_voter_ids(self._quorum.active)) == self._voters
-            assert {(state.leader_id, state.epoch) for state in states} == {(raft.leader_id, raft.epoch)}
-            for state in states:
-                assert state.committed.registrations[state.node_id].incarnation_id == state.incarnation_id, "U3"
+            await self._check_with_running_leader()
+        self._check_images_hold_the_acknowledged_writes()
+
+    async def _check_without_running_leader(self) -> None:
+        running_voters = self._voters & self._quorum.peers.keys()
+        leader_id = self._quorum.raft.leader_id
+        assert leader_id == NO_LEADER or len(running_voters) <= 1, "an absent voter leads although others run"
+        for peer in self._quorum.peers.values():
+            assert await self._write(peer) == ErrorCode.NOT_CONTROLLER
+
+    async def _check_with_running_leader(self) -> None:
+        assert await self._write(self._quorum.active) == ErrorCode.NONE
+        assert set(list_voter_ids(self._quorum.active)) == self._voters
+        for peer in self._quorum.peers.values():
+            state = peer.controller.state
+            assert state.leader_id == self._quorum.raft.leader_id
+            assert state.epoch == self._quorum.raft.epoch
+            registration = state.committed.registrations[state.node_id]
+            assert registration.incarnation_id == state.incarnation_id, "U3: every running node has registered"
+
+    def _check_images_hold_the_acknowledged_writes(self) -> None:
+        states = [peer.controller.state for peer in self._quorum.peers.values()]
         for state in states:
             assert state.committed == state.pending == states[0].committed
             written_ids = {node_id for node_id in state.committed.registrations if node_id > FIRST_WRITTEN_ID}
@@ -179,9 +199,10 @@ class History:
             leader = self._quorum.peers.get(self._quorum.raft.leader_id, peer)
             # The node may be killed meanwhile.
             with contextlib.suppress(trio.ClosedResourceError):
-                await self._perform(action, peer, leader)
+                await self._perform(action, peer=peer, leader=leader)
 
-    async def _perform(self, action: str, peer: Peer, leader: Peer) -> None:
+    async def _perform(self, action: str, *, peer: Peer, leader: Peer) -> None:
+        """Perform one action of ``WEIGHTS``. ``peer`` is a random node, and also ``leader`` if no leader runs."""
         node_id = peer.controller.node_id
         match action:
             case "write":

@@ -66,7 +66,10 @@ async def test_fetching_node_is_listed_as_observer() -> None:
         assert get_progress(observer) == Progress(FOLLOWER, end_offset, fetched_ms=NOW_MS, caught_up_ms=NOW_MS)
         assert [replica.replica_id for replica in partition.current_voters] == [3000]
 
-        # A new leader knows no observers yet.
+
+async def test_new_leader_knows_no_observers() -> None:
+    async with running() as peer:
+        await catch_up(peer)
         peer.controller.resign()
         await peer.controller.lead()
         partition, _ = await describe_quorum(peer)
@@ -148,6 +151,7 @@ async def test_voter_id_with_another_directory_is_an_observer() -> None:
         assert not write.is_committed()
         partition, _ = await describe_quorum(peer)
         assert [replica.replica_directory_id for replica in partition.observers] == [OTHER_DIRECTORY]
+        # Commit the background write, so that the nursery can exit.
         await fetch(peer, epoch=1, offset=end_offset + 1, last_epoch=1)
 
 

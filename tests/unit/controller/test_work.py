@@ -98,6 +98,7 @@ async def build_image(count: int) -> Image:
             version = schemas.schema(name).valid_versions.highest
             records = []
             for index in range(count):
+                # Only one record has large arrays, so that the image grows linearly.
                 array_size = count if index == 0 else 1
                 records.append(
                     build_large_message(schemas, schemas.message(name), version, array_size, factories, index=index)
@@ -134,13 +135,17 @@ async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object])
             for api_key, (_, highest) in peer.controller.gates["controller"].items()
             if handler_of(api_key) is not None
         }
+
+    async def measure_growth(api_key: int, version: int, *, nested: bool) -> float:
+        call_counts = []
+        for size in SIZES:
+            async with running(options, quorum="static", raft=build_raft(images[size])) as peer:
+                call_counts.append(await count_calls(peer, api_key, version, size, nested=nested))
+        _warm_up, small, large = call_counts
+        return large / small
+
     growth = {}
     for api_key, version in served.items():
         for nested in (False, True):
-            call_counts = []
-            for size in SIZES:
-                async with running(options, quorum="static", raft=build_raft(images[size])) as peer:
-                    call_counts.append(await count_calls(peer, api_key, version, size, nested=nested))
-            _, small, large = call_counts
-            growth[ApiKey(api_key).name, nested] = large / small
+            growth[ApiKey(api_key).name, nested] = await measure_growth(api_key, version, nested=nested)
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}

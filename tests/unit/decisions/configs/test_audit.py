@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import subprocess
 import sys
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import NamedTuple
 
@@ -89,10 +90,18 @@ async def register(peer: Peer, body: overlay.BrokerRegistrationRequest, version:
     return response.error_code
 
 
-async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
-    rules: Path, caplog: pytest.LogCaptureFixture
-) -> None:
-    caplog.set_level(logging.INFO)
+VIOLATIONS = (
+    "broker 1, static num.io.threads=3: must be at least 8",
+    "broker 2, static num.io.threads=5",
+    "the default of all brokers, dynamic num.io.threads=6",
+    "ssl.key.password=[hidden]",
+    "topic t, dynamic retention.ms=7",
+)
+
+
+@asynccontextmanager
+async def running_with_violations(rules: Path):
+    """Run a controller at level 30 whose configs would have the ``VIOLATIONS`` from level 31."""
     async with running(
         static_configs=True, config_constraints=rules, metadata_version=30, cluster_id=CLUSTER_ID, topic="t"
     ) as peer:
@@ -107,29 +116,38 @@ async def test_c5_static_and_dynamic_violations_block_the_upgrade_until_fixed(
         assert await alter_configs(peer, BROKER, "", *invalid_defaults) == ErrorCode.NONE
         assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
 
-        # The dry run and the upgrade both list every violation, and write nothing.
+        yield peer
+
+
+@pytest.mark.parametrize(
+    ("validate_only", "summary"),
+    [(True, "[4/4] "), (False, "5 configs would be against its rules")],
+    ids=["dry run", "upgrade"],
+)
+async def test_c5_rejected_upgrade_lists_every_violation_and_writes_nothing(
+    rules: Path, caplog: pytest.LogCaptureFixture, validate_only: bool, summary: str
+) -> None:
+    caplog.set_level(logging.INFO)
+    async with running_with_violations(rules) as peer:
         record_count = len(peer.records)
-        text = ""
-        for validate_only, summary in ((True, "[4/4] "), (False, "5 configs would be against its rules")):
-            caplog.clear()
-            code, text = await upgrade(peer, level=33, validate_only=validate_only)
-            assert code == ErrorCode.INVALID_UPDATE_VERSION
-            for part in (
-                "broker 1, static num.io.threads=3: must be at least 8",
-                "broker 2, static num.io.threads=5",
-                "the default of all brokers, dynamic num.io.threads=6",
-                "ssl.key.password=[hidden]",
-                "topic t, dynamic retention.ms=7",
-            ):
-                assert part in text
-                assert part in caplog.text
-            assert summary in text
+        caplog.clear()
+        code, text = await upgrade(peer, level=33, validate_only=validate_only)
+        assert code == ErrorCode.INVALID_UPDATE_VERSION
+        assert summary in text
+        for violation in VIOLATIONS:
+            assert violation in text
+            assert violation in caplog.text
         assert len(peer.records) == record_count
         assert "broker 3 reported no static configs" in caplog.text
         assert "broker 1 did not report the values of ssl.key.password" in caplog.text
         assert CANARY not in caplog.text + text
 
-        # Once every violation is fixed, the upgrade succeeds.
+
+async def test_c5_upgrade_succeeds_once_every_violation_is_fixed(rules: Path) -> None:
+    async with running_with_violations(rules) as peer:
+        assert (await upgrade(peer, level=33)).code == ErrorCode.INVALID_UPDATE_VERSION
+
+        # Another incarnation may be rejected as a duplicate. The registered one can always update its configs.
         code = await register(peer, build_reporting_registration(1, ("num.io.threads", "8")))
         assert code in (ErrorCode.NONE, ErrorCode.DUPLICATE_BROKER_REGISTRATION)
         for broker_id in (1, 2):
@@ -179,7 +197,10 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
         positions = [text.index(part) for part in ("[1/2] ", "controller 9990", "[2/2] ", "num.io.threads=3")]
         assert positions == sorted(positions)
 
-        # Neither another feature nor an unchanged level is audited.
+
+async def test_violation_blocks_only_the_change_to_the_level_of_its_rule(rules: Path) -> None:
+    async with running(release="4.4", metadata_version=25, register=["9990=4.0"], config_constraints=rules) as peer:
+        assert await alter_configs(peer, BROKER, "", ("num.io.threads", "3", SET)) == ErrorCode.NONE
         await peer.retire(9990)
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
         assert response.error_code == ErrorCode.NONE
@@ -188,18 +209,21 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
         assert (await upgrade(peer, level=29)).code == ErrorCode.INVALID_UPDATE_VERSION
 
 
-async def test_oversized_error_message_is_shortened_but_names_every_config(rules: Path) -> None:
-    for count, length in ((4, 10_000), (2, 32_000), (60, 700)):
-        names = [f"t{n}" for n in range(count)]
-        async with running(config_constraints=rules, metadata_version=30, topic=names) as peer:
-            for name in names:
-                value = "1" + " " * length
-                assert await alter_configs(peer, TOPIC, name, ("retention.ms", value, SET)) == ErrorCode.NONE
-            for validate_only in (True, False):
-                code, text = await upgrade(peer, level=31, validate_only=validate_only)
-                assert code == ErrorCode.INVALID_UPDATE_VERSION
-                assert all(f"topic {name}, dynamic retention.ms=1" in text for name in names)
-                assert text.endswith(" … (the controller's log has all of it)")
+@pytest.mark.parametrize(("topic_count", "padding"), [(4, 10_000), (2, 32_000), (60, 700)])
+async def test_oversized_error_message_is_shortened_but_names_every_config(
+    rules: Path, topic_count: int, padding: int
+) -> None:
+    """Together the padded values exceed the 32,767 bytes of a string."""
+    names = [f"t{number}" for number in range(topic_count)]
+    value = "1" + " " * padding
+    async with running(config_constraints=rules, metadata_version=30, topic=names) as peer:
+        for name in names:
+            assert await alter_configs(peer, TOPIC, name, ("retention.ms", value, SET)) == ErrorCode.NONE
+        for validate_only in (True, False):
+            code, text = await upgrade(peer, level=31, validate_only=validate_only)
+            assert code == ErrorCode.INVALID_UPDATE_VERSION
+            assert all(f"topic {name}, dynamic retention.ms=1" in text for name in names)
+            assert text.endswith(" … (the controller's log has all of it)")
 
 
 async def test_without_validation_nothing_is_audited() -> None:
@@ -237,35 +261,39 @@ async def test_c1_registration_v6_is_advertised_only_with_static_configs() -> No
             assert ranges[ApiKey.BROKER_REGISTRATION] == (0, highest)
 
 
-async def test_static_configs_are_stored_from_level_30() -> None:
-    """C2: log, image and snapshot hold them. A later registration of version 4 or 5 clears them."""
-    reported = (("num.io.threads", "8"), ("ssl.key.password", None))
-    for level, version, stored in ((29, 3, ()), (30, 5, reported), (33, 5, reported)):
-        async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
-            assert await register(peer, build_reporting_registration(1, *reported)) == ErrorCode.NONE
-            record = get_last_record(peer)
-            assert record.version == version
-            assert record.message.NAME == "RegisterBrokerRecord"
-            image = peer.controller.state.committed
-            assert image.brokers[1].static_configs == stored
+REPORTED = (("num.io.threads", "8"), ("ssl.key.password", None))
 
-            restored = Image()
-            restored.features = image.features.clone()
-            for snapshot_record in image.brokers.records(level):
-                restored.brokers.register(snapshot_record, 0)
-            assert dict(restored.brokers) == dict(image.brokers)
-            assert dict(image.clone().brokers) == dict(image.brokers)
 
-            for older_version in (4, 5):
-                body = build_reporting_registration(
-                    1,
-                    incarnation_id=image.brokers[1].incarnation_id,
-                    log_dirs=[build_broker_registration().incarnation_id],
-                )
-                assert await register(peer, body, older_version) == ErrorCode.NONE
-                assert peer.controller.state.committed.brokers[1].static_configs == ()
-                expected_version = 3 if level < 30 else 4
-                assert get_last_record(peer).version == expected_version
+@pytest.mark.parametrize(("level", "record_version", "stored"), [(29, 3, ()), (30, 5, REPORTED), (33, 5, REPORTED)])
+async def test_static_configs_are_stored_from_level_30(level, record_version, stored) -> None:
+    """C2: log, image and snapshot hold them."""
+    async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
+        assert await register(peer, build_reporting_registration(1, *REPORTED)) == ErrorCode.NONE
+        record = get_last_record(peer)
+        image = peer.controller.state.committed
+    assert record.version == record_version
+    assert record.message.NAME == "RegisterBrokerRecord"
+    assert image.brokers[1].static_configs == stored
+
+    restored = Image()
+    restored.features = image.features.clone()
+    for snapshot_record in image.brokers.records(level):
+        restored.brokers.register(snapshot_record, 0)
+    assert dict(restored.brokers) == dict(image.brokers)
+    assert dict(image.clone().brokers) == dict(image.brokers)
+
+
+@pytest.mark.parametrize("request_version", [4, 5])
+@pytest.mark.parametrize(("level", "record_version"), [(29, 3), (30, 4), (33, 4)])
+async def test_registration_of_an_older_version_clears_static_configs(level, record_version, request_version) -> None:
+    async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
+        first_request = build_reporting_registration(1, *REPORTED)
+        assert await register(peer, first_request) == ErrorCode.NONE
+        directory_id = build_broker_registration().incarnation_id  # any UUID will do
+        request = build_reporting_registration(1, incarnation_id=first_request.incarnation_id, log_dirs=[directory_id])
+        assert await register(peer, request, request_version) == ErrorCode.NONE
+        assert peer.controller.state.committed.brokers[1].static_configs == ()
+        assert get_last_record(peer).version == record_version
 
 
 async def test_c1_registration_v4_works_with_and_without_static_configs() -> None:
