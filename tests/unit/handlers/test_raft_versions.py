@@ -121,13 +121,15 @@ async def test_an_epoch_error_names_the_leader(peer, api, epoch, error):
     assert_partition_error(api, responses, error)
 
 
-async def test_only_the_leader_serves_fetch(quorum):
-    request = build_fetch_request(EPOCH, replica_id=-1)
-    rejected = await send_in_each_version(quorum[FOLLOWER], request)
-    assert_partition_error(ApiKey.FETCH, rejected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    served = await send_in_each_version(quorum[LEADER], request)
-    assert_partition_error(ApiKey.FETCH, served, ErrorCode.NONE)
-    assert all(decode_batches(response.responses[0].partitions[0]) for response in served.values())
+async def test_follower_rejects_fetch_and_names_the_leader(quorum):
+    responses = await send_in_each_version(quorum[FOLLOWER], build_fetch_request(EPOCH, replica_id=-1))
+    assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+
+
+async def test_leader_responds_to_fetch_with_records(quorum):
+    responses = await send_in_each_version(quorum[LEADER], build_fetch_request(EPOCH, replica_id=-1))
+    assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NONE)
+    assert all(decode_batches(response.responses[0].partitions[0]) for response in responses.values())
 
 
 @pytest.mark.parametrize("excess", [0, 1], ids=["long poll", "diverging log"])
@@ -139,6 +141,7 @@ async def test_a_fetch_without_records_names_the_leader(quorum, autojump_clock, 
 
 
 async def test_fetch_without_topic_ids_is_invalid(peer):
+    """Versions before 7 have no top-level error code, so their response is merely empty."""
     request = build_fetch_request(PAST_EPOCH, last_epoch=-1, replica_id=-1)
     request.topics[0].topic = METADATA_TOPIC
     versions = await list_versions(peer, ApiKey.FETCH)

@@ -28,6 +28,7 @@ API_KEYS_OF_EVERY_RELEASE = [
     1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 52, 53, 54, 55, 56, 57,
     58, 59, 60, 62, 63, 64, 67, 70, 73, 80, 81, 82,
 ]  # fmt: skip
+ADDITIONAL_API_KEYS = {"4.4": [ApiKey.UNREGISTER_CONTROLLER]}
 
 SELF = 3000
 BROKER_ENDPOINTS = 1
@@ -53,10 +54,7 @@ async def describe_quorum(peer, *, version=2, topics=(METADATA_PARTITION,)):
 
 @pytest.mark.parametrize("release", RELEASES)
 async def test_api_versions_lists_the_keys_of_the_release(release):
-    expected_keys = list(API_KEYS_OF_EVERY_RELEASE)
-    if release == "4.4":
-        expected_keys.append(ApiKey.UNREGISTER_CONTROLLER)
-
+    expected_keys = API_KEYS_OF_EVERY_RELEASE + ADDITIONAL_API_KEYS.get(release, [])
     async with running(release=release, behaviour="vanilla") as peer:
         response = await peer.api_versions()
 

@@ -40,9 +40,8 @@ async def test_f1_any_features_are_accepted_and_stored_unchanged(features):
 
     assert response.error_code == ErrorCode.NONE
     assert response.error_message == ""
-    assert [
-        (feature.name, feature.min_supported_version, feature.max_supported_version) for feature in stored
-    ] == features
+    ranges = [(feature.name, feature.min_supported_version, feature.max_supported_version) for feature in stored]
+    assert ranges == features
 
 
 @pytest.mark.parametrize("listener", [None, "OTHER"])

@@ -406,13 +406,15 @@ async def test_create_accepts_only_configs_of_the_release(release: str, error_co
         assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [error_code]
 
 
-@pytest.mark.parametrize(("release", "is_listed"), [("4.2", False), ("4.4", True)])
-async def test_create_response_lists_only_configs_of_the_release(release: str, is_listed: bool) -> None:
+async def list_new_topic_configs(release: str) -> set[str]:
+    """Create a topic at a controller of this release, and return the config names in the response."""
     request = CreateTopicsRequest(topics=[build_topic("t")], timeout_ms=1000)
     async with running(CLUSTER_OPTIONS, release=release) as peer:
         await add_broker(peer, broker_id=1)
-
         response = await peer.ask(CreateTopicsResponse, request, version=7)
+    return {config.name for config in response.topics[0].configs}
 
-    config_names = {config.name for config in response.topics[0].configs}
-    assert ("remote.copy.lag.ms" in config_names) == is_listed
+
+async def test_create_response_lists_only_configs_of_the_release() -> None:
+    assert "remote.copy.lag.ms" not in await list_new_topic_configs("4.2")
+    assert "remote.copy.lag.ms" in await list_new_topic_configs("4.4")

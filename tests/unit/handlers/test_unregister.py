@@ -16,6 +16,12 @@ SELF = 3000
 UNKNOWN = 7777
 KEY_94 = ApiKey.UNREGISTER_CONTROLLER
 WITH_STALE = {"register": [STALE_4_0]}
+OLDER_RELEASES = [release for release in RELEASES if release != "4.4"]
+
+# Nodes as (release, behaviour). The fork's behaviour is "patched".
+OLDER_STOCK_NODES = [(release, "vanilla") for release in OLDER_RELEASES]
+OLDER_FORK_NODES = [(release, "patched") for release in OLDER_RELEASES]
+NODES_4_4 = [("4.4", "vanilla"), ("4.4", "patched")]
 
 CASES = [
     pytest.param({}, SELF, ErrorCode.INVALID_REQUEST, id="own id"),
@@ -29,19 +35,26 @@ CASES = [
     pytest.param({**WITH_STALE, "quorum": "static", "voters": [SELF, STALE]}, STALE, ErrorCode.NONE, id="static voter"),
     pytest.param({**WITH_STALE, "static_voters": [STALE]}, STALE, ErrorCode.NONE, id="id in the voter list"),
 ]
+REQUESTS = [pytest.param(*case.values[:2], id=case.id) for case in CASES]
+"""The options and controller id of each case, without its expected error."""
 
 
 @pytest.mark.parametrize(("options", "controller_id", "expected_error"), CASES)
 async def test_u5_errors_and_their_order_are_kafkas(options, controller_id, expected_error):
-    """Also U2: stock Kafka checks neither the voter set nor the voter list."""
+    """Stock Kafka checks neither the voter set nor the voter list (U2)."""
     async with running(options, behaviour="vanilla") as peer:
         assert await peer.retire_code(controller_id) == expected_error
 
-        # Leadership is checked before all of these.
+
+@pytest.mark.parametrize(("options", "controller_id"), REQUESTS)
+async def test_u5_leadership_is_checked_before_the_request(options, controller_id):
+    async with running(options, behaviour="vanilla") as peer:
         peer.controller.resign()
         assert await peer.retire_code(controller_id) == ErrorCode.NOT_CONTROLLER
 
-    # So is authorization.
+
+@pytest.mark.parametrize(("options", "controller_id"), REQUESTS)
+async def test_u5_authorization_is_checked_before_the_request(options, controller_id):
     async with running(options, behaviour="vanilla", authorizer=lambda principal, operation: False) as peer:
         assert await peer.retire_code(controller_id) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
@@ -80,7 +93,7 @@ async def test_u3_unregistered_controller_is_listed_again_once_it_registers():
 
 @pytest.mark.parametrize(("release", "behaviour"), [("4.4", "vanilla"), ("4.4", "patched"), ("4.2", "patched")])
 async def test_d14_success_has_the_same_bytes_for_deletion_and_marker(release, behaviour):
-    """Also D18."""
+    """The message is empty, so it promises no deletion where the registration is only marked (D18)."""
     expected_fields = {
         "length": "0000000d",
         "correlation id": "00000007",
@@ -98,33 +111,39 @@ async def test_d14_success_has_the_same_bytes_for_deletion_and_marker(release, b
     assert frame.hex() == "".join(expected_fields.values())
 
 
-@pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
-async def test_d16_key_94_is_served_and_advertised_only_by_4_4_and_the_fork(release, behaviour):
-    has_key_94 = behaviour == "patched" or release == "4.4"
-    expected_versions = (0, 0) if has_key_94 else None
+@pytest.mark.parametrize(("release", "behaviour"), OLDER_FORK_NODES + NODES_4_4)
+async def test_d16_key_94_is_served_by_4_4_and_the_fork(release, behaviour):
+    async with running(release=release, behaviour=behaviour) as peer:
+        assert peer.controller.gates["controller"][KEY_94] == (0, 0)
+
+
+@pytest.mark.parametrize("release", OLDER_RELEASES)
+async def test_d16_key_94_is_not_served_by_stock_kafka_before_4_4(release):
+    async with running(release=release, behaviour="vanilla") as peer:
+        assert KEY_94 not in peer.controller.gates["controller"]
+
+
+@pytest.mark.parametrize(("release", "behaviour"), OLDER_STOCK_NODES + OLDER_FORK_NODES + NODES_4_4)
+async def test_d16_node_advertises_exactly_what_it_serves(release, behaviour):
     async with running(release=release, behaviour=behaviour) as peer:
         served = peer.controller.gates["controller"]
         response = await peer.api_versions()
 
-    advertised = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
-    assert served.get(KEY_94) == expected_versions
-    assert advertised == served
+    assert {api.api_key: (api.min_version, api.max_version) for api in response.api_keys} == served
 
 
-@pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
-async def test_d14_key_94_has_the_forks_name_only_on_a_patched_node_before_4_4(release, behaviour):
-    if behaviour == "patched" and release != "4.4":
-        request_class = DecommissionControllerRequest
-        response_class = DecommissionControllerResponse
-    else:
-        request_class = UnregisterControllerRequest
-        response_class = UnregisterControllerResponse
+@pytest.mark.parametrize("release", OLDER_RELEASES)
+async def test_d14_key_94_is_decommission_controller_in_the_fork_before_4_4(release):
+    async with running(release=release, behaviour="patched") as peer:
+        assert peer.controller.schema_set.request(KEY_94) is DecommissionControllerRequest
+        assert peer.controller.schema_set.response(KEY_94) is DecommissionControllerResponse
 
+
+@pytest.mark.parametrize(("release", "behaviour"), OLDER_STOCK_NODES + NODES_4_4)
+async def test_d14_key_94_is_unregister_controller_in_stock_kafka_and_4_4(release, behaviour):
     async with running(release=release, behaviour=behaviour) as peer:
-        assert peer.controller.schema_set.request(KEY_94) is request_class
-        assert peer.controller.schema_set.response(KEY_94) is response_class
+        assert peer.controller.schema_set.request(KEY_94) is UnregisterControllerRequest
+        assert peer.controller.schema_set.response(KEY_94) is UnregisterControllerResponse
 
 
 async def test_d16_stock_node_deletes_a_marked_registration_like_any_other():

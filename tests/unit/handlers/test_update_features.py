@@ -308,7 +308,8 @@ async def test_release_3_9_decides_on_each_feature_separately() -> None:
         levels = await get_finalized_levels(peer)
 
     assert response.error_code == ErrorCode.NONE
-    assert [result.error_code for result in response.results] == [ErrorCode.INVALID_UPDATE_VERSION, ErrorCode.NONE]
+    error_codes = [(result.feature, result.error_code) for result in response.results]
+    assert error_codes == [("group.version", ErrorCode.INVALID_UPDATE_VERSION), ("metadata.version", ErrorCode.NONE)]
     assert levels["metadata.version"] == 21
 
 
@@ -316,6 +317,7 @@ async def test_release_3_9_decides_on_each_feature_separately() -> None:
     ("release", "reported_level", "effective_level"), [("3.9", 1, 0), ("4.0", None, 0), ("4.1", 1, 1)]
 )
 async def test_kraft_version_upgrade_takes_effect_from_release_4_1(release, reported_level, effective_level) -> None:
+    """Older releases accept the upgrade without applying it to the quorum, and 3.9 even reports it in ApiVersions."""
     async with running(release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]) as peer:
         response = await send_feature_update(peer, build_feature_update(("kraft.version", 1)), version=1)
         levels = await get_finalized_levels(peer)

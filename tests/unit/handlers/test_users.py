@@ -116,6 +116,7 @@ async def test_invalid_quota_is_rejected_without_a_record(entity, quotas):
     ],
 )
 async def test_borderline_quota_gets_the_error_of_the_real_release(release, key, value, expected_error):
+    """Only 4.4 rejects every non-finite value. An integer quota may be slightly above an integer, but not below."""
     async with running(release=release) as peer:
         assert await alter_quotas(peer, ALICE, **{key: float(value)}) == expected_error
 

@@ -117,6 +117,8 @@ async def test_add_uses_the_last_of_listener_names_that_differ_only_in_case() ->
     ],
 )
 async def test_invalid_add_is_rejected_without_contacting_the_new_voter(fields: dict, error_code: int) -> None:
+    """The checks run in this order: cluster id, validity of the fields, and membership."""
+
     async def dial(_host: str, _port: int, _seconds: float) -> None:
         raise AssertionError("the new voter must not be contacted")
 
@@ -248,11 +250,11 @@ async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fa
 @pytest.mark.parametrize(
     ("voter_id", "directory_id", "cluster_id", "error_code"),
     [
-        (OTHER, ZERO_UUID, "x", ErrorCode.INCONSISTENT_CLUSTER_ID),
-        (OTHER, ZERO_UUID, None, ErrorCode.INVALID_REQUEST),
-        (-1, NEW_VOTER_DIRECTORY, None, ErrorCode.INVALID_REQUEST),
-        (OTHER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND),
-        (NON_VOTER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND),
+        pytest.param(OTHER, ZERO_UUID, "x", ErrorCode.INCONSISTENT_CLUSTER_ID, id="cluster id before directory id"),
+        pytest.param(OTHER, ZERO_UUID, None, ErrorCode.INVALID_REQUEST, id="no directory id"),
+        pytest.param(-1, NEW_VOTER_DIRECTORY, None, ErrorCode.INVALID_REQUEST, id="negative voter id"),
+        pytest.param(OTHER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND, id="another directory id"),
+        pytest.param(NON_VOTER, NEW_VOTER_DIRECTORY, None, ErrorCode.VOTER_NOT_FOUND, id="not a voter"),
     ],
 )
 async def test_invalid_remove_is_rejected_and_writes_nothing(
@@ -372,6 +374,7 @@ async def test_update_of_the_leader_itself_is_accepted() -> None:
     ],
 )
 async def test_update_validates_fields_in_kafkas_order(fields: dict, error_code: int) -> None:
+    """The order is cluster id, epoch, the voter's fields, and membership. Of two errors, the first is reported."""
     async with running(DYNAMIC_QUORUM) as peer:
         valid_fields = {"voter_id": OTHER, "voter_directory_id": get_directory_id(peer, OTHER)}
 
@@ -397,6 +400,12 @@ async def test_non_leader_rejects_changes_after_checking_cluster_id_and_epoch(le
 
         stale_response = await update_voter(peer, OTHER, current_leader_epoch=0)
         assert stale_response.error_code == ErrorCode.FENCED_LEADER_EPOCH
+
+
+@pytest.mark.parametrize("leader_id", [-1, OTHER], ids=["leader-unknown", "leader-known"])
+async def test_non_leader_rejects_describe_quorum(leader_id: int) -> None:
+    async with running(DYNAMIC_QUORUM) as peer:
+        peer.controller.resign(leader_id)
 
         partition, _ = await describe_quorum(peer)
         assert partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -72,27 +72,33 @@ def respond(connection: Connection) -> bytes:
     return connection.send_response(UnregisterControllerResponse(), version=0)
 
 
+def _iter_events(connection: Connection) -> Iterator[Event]:
+    """Yield the events of the bytes received so far, responding to each request."""
+    while (event := connection.next_request()) is not None:
+        if isinstance(event, Closed):
+            yield CloseEvent(event.reason, event.by_peer)
+            return
+        yield RequestEvent(
+            api_key=event.api_key,
+            api_version=event.api_version,
+            correlation_id=event.correlation_id,
+            body=repr(event.body),
+            unsupported_version=connection.unsupported_version,
+        )
+        respond(connection)
+
+
 def drive(pieces: Iterable[bytes], *, connection: Connection | None = None) -> list[Event]:
     """Feed pieces to a connection, respond to each request, and return the events. An empty piece means EOF."""
     connection = connection or build_connection()
     events: list[Event] = []
     for piece in pieces:
         connection.receive(piece)
-        while (event := connection.next_request()) is not None:
-            if isinstance(event, Closed):
-                if not events or not isinstance(events[-1], CloseEvent):
-                    events.append(CloseEvent(event.reason, event.by_peer))
-                break
-            events.append(
-                RequestEvent(
-                    api_key=event.api_key,
-                    api_version=event.api_version,
-                    correlation_id=event.correlation_id,
-                    body=repr(event.body),
-                    unsupported_version=connection.unsupported_version,
-                )
-            )
-            respond(connection)
+        for event in _iter_events(connection):
+            # A closed connection repeats its close event after every further piece.
+            is_repeated_close = isinstance(event, CloseEvent) and event in events
+            if not is_repeated_close:
+                events.append(event)
     return events
 
 

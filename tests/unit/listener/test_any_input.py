@@ -72,6 +72,12 @@ def build_damaged_pipeline(rng: random.Random) -> bytes:
     return bytes(data)
 
 
+def cut_randomly(data: bytes, rng: random.Random) -> list[bytes]:
+    """Cut data into non-empty pieces of random sizes."""
+    cuts = sorted(rng.randrange(len(data) + 1) for _ in range(rng.randint(1, 5)))
+    return [data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True) if start < end]
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_damaged_pipeline_gives_the_same_events_in_any_pieces(seed: int) -> None:
     print(f"seed {seed}")
@@ -81,15 +87,13 @@ def test_damaged_pipeline_gives_the_same_events_in_any_pieces(seed: int) -> None
         events = feed_whole_and_split(data, end=rng.random() < 0.5)
         assert all(isinstance(event, RequestEvent) for event in events[:-1])
 
-        cuts = sorted(rng.randrange(len(data) + 1) for _ in range(rng.randint(1, 5)))
-        uneven = [data[start:end] for start, end in zip([0, *cuts], [*cuts, len(data)], strict=True) if start < end]
-        closed_by_peer = any(isinstance(event, CloseEvent) and event.by_peer for event in events)
-        if not closed_by_peer:
-            assert drive(uneven) == [event for event in events if not _is_eof_within_frame(event)]
+        # The random pieces are not followed by an EOF.
+        events_before_eof = [event for event in events if not _is_caused_by_eof(event)]
+        assert drive(cut_randomly(data, rng)) == events_before_eof
 
 
-def _is_eof_within_frame(event: Event) -> bool:
-    return isinstance(event, CloseEvent) and "in the middle of a frame" in event.reason
+def _is_caused_by_eof(event: Event) -> bool:
+    return isinstance(event, CloseEvent) and (event.by_peer or "in the middle of a frame" in event.reason)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -98,13 +102,14 @@ def test_noise_parses_or_closes(seed: int) -> None:
     rng = random.Random(seed)
     for _ in range(INPUTS_PER_SEED):
         data = rng.randbytes(rng.randint(0, 200))
-        if data and rng.random() < 0.7:
+        if not data:
+            continue  # Empty data would itself mean EOF.
+        if rng.random() < 0.7:
             # A true length gets noise past the first check, and a key that is served past the second.
             key_and_version = rng.choice([*SERVED_KEYS_AND_VERSIONS, b""])
             data = build_frame(key_and_version + data) * 2
-        if data:
-            events = feed_whole_and_split(data, end=True)
-            assert isinstance(events[-1], CloseEvent)
+        events = feed_whole_and_split(data, end=True)
+        assert isinstance(events[-1], CloseEvent)
 
 
 def test_long_pipeline_gives_the_same_events_for_every_piece_size() -> None:

@@ -35,18 +35,23 @@ async def test_long_burst_does_not_keep_others_waiting(mock_clock: trio.testing.
         await other.expect(build_responses(OTHER_CORRELATION_ID))
         await busy.expect(build_responses(*range(BURST_SIZE)))
         assert controller.handled.index(OTHER_CORRELATION_ID) < MAX_REQUESTS_BEFORE_OTHER
-        assert [correlation_id for correlation_id in controller.handled if correlation_id >= 0] == list(
-            range(BURST_SIZE)
-        )
+        controller.handled.remove(OTHER_CORRELATION_ID)
+        assert controller.handled == list(range(BURST_SIZE))
 
 
 async def test_request_is_logged_before_its_response_is_sent() -> None:
-    """Other log lines keep their order among the requests."""
     log = capture_log()
     async with open_client(ImmediateStandIn()) as client:
         await client.stream.send_all(build_requests(1, 2, 3))
         await client.expect(build_responses(1, 2, 3))
         assert log.getvalue().count(" UnregisterController v0 NONE") == 3
+
+
+async def test_warnings_keep_their_order_among_the_requests_of_a_session() -> None:
+    log = capture_log()
+    async with open_client(ImmediateStandIn()) as client:
+        await client.stream.send_all(build_requests(1, 2, 3))
+        await client.expect(build_responses(1, 2, 3))
         logging.getLogger("mockcontroller").warning("in between")
         # The invalid length closes the connection with a warning.
         await client.stream.send_all(build_requests(4) + ZERO_LENGTH)

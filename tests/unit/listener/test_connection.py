@@ -34,6 +34,8 @@ from tests.unit.listener.stand_ins import build_response
 DESCRIBE_CLUSTER = build_frame("003c 0002 00000008 0003 726177 00  00 02 00 00")
 UNDECODABLE_UNREGISTER = "UNREGISTER_CONTROLLER (94) version 0: "
 MAX_LENGTH_PREFIX = MAX_FRAME.to_bytes(LENGTH_BYTES, "big")
+MAX_BUFFER_OVERHEAD = 3
+"""The factor by which a buffer may exceed its unread bytes, which leaves room for growth and late compaction."""
 
 
 def take_request(connection: Connection) -> Request:
@@ -176,27 +178,27 @@ def test_frame_limit_counts_the_bytes_after_the_length() -> None:
         (b"OPTIONS * HTTP/1.1\r\n\r\n", "HTTP"),
         (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "HTTP/2"),
         (bytes.fromhex("16030100c8010000c40303"), "TLS"),
-        (bytes.fromhex("160303"), None),
         (b"SSH-2.0-OpenSSH_9.6\r\n", "SSH"),
         (b"PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\n", "the PROXY protocol"),
         (b"ruok", "a ZooKeeper command"),
     ],
 )
-def test_other_protocols_are_named(start: bytes, protocol: str | None) -> None:
-    if protocol is None:
-        assert feed_whole_and_split(start) == []
-    else:
-        assert f"it looks like {protocol}" in get_close_reason(start)
+def test_other_protocols_are_named(start: bytes, protocol: str) -> None:
+    assert f"it looks like {protocol}" in get_close_reason(start)
+
+
+def test_tls_start_shorter_than_a_frame_length_keeps_the_connection_open() -> None:
+    assert feed_whole_and_split(bytes.fromhex("160303")) == []
 
 
 @pytest.mark.parametrize(
     ("version", "rest"),
     [
-        ("0063", "00 02 78 02 31 00"),
-        ("0006", "00 02 78 02 31 00 ffffffff 00"),
-        ("ffff", ""),
-        ("8000", ""),
-        ("7fff", "00"),
+        pytest.param("0063", "00 02 78 02 31 00", id="version 99"),
+        pytest.param("0006", "00 02 78 02 31 00 ffffffff 00", id="next version"),
+        pytest.param("ffff", "", id="version -1 without header tags"),
+        pytest.param("8000", "", id="lowest version"),
+        pytest.param("7fff", "00", id="highest version without a body"),
     ],
 )
 def test_unsupported_api_versions_request_is_returned_undecoded(version: str, rest: str) -> None:
@@ -238,8 +240,7 @@ def test_accepted_version_does_not_admit_other_versions_of_its_api() -> None:
     assert isinstance(connection.next_request(), Closed)
 
 
-def test_failed_request_check_closes_the_connection() -> None:
-    """The check of each API is looked up only once."""
+def test_request_check_is_looked_up_once_per_api_and_closes_the_connection_if_it_fails() -> None:
     lookups = []
 
     def reject_id_0(request):
@@ -332,11 +333,12 @@ def test_announced_frame_length_allocates_no_memory() -> None:
     tracemalloc.start()
     try:
         connection.receive(MAX_LENGTH_PREFIX)
+        received_bytes = 2**20
         for _ in range(16):
-            connection.receive(bytes(65_536))
+            connection.receive(bytes(received_bytes // 16))
             assert connection.next_request() is NEED_DATA
         _, peak = tracemalloc.get_traced_memory()
-        assert peak < 3 * 16 * 65_536
+        assert peak < MAX_BUFFER_OVERHEAD * received_bytes
     finally:
         tracemalloc.stop()
 
@@ -379,13 +381,16 @@ def test_big_frame_in_small_pieces_moves_each_byte_a_bounded_number_of_times() -
 def test_backlog_that_is_fed_and_drained_in_turns_stays_small() -> None:
     connection = build_connection()
     request = build_unregister(1)
-    connection.receive(request * 100 + request[:5])
+    backlog = 100
+    # Every piece ends within a request, so the buffer is never empty.
+    head, tail = request[:5], request[5:]
+    connection.receive(request * backlog + head)
     for _ in range(2_000):
         take_request(connection)
         respond(connection)
-        connection.receive(request[5:] + request[:5])
-        assert len(connection._buffer) <= 3 * 101 * len(request)
-    assert connection.buffered == 100 * len(request) + 5
+        connection.receive(tail + head)
+        assert len(connection._buffer) <= MAX_BUFFER_OVERHEAD * (backlog + 1) * len(request)
+    assert connection.buffered == backlog * len(request) + len(head)
 
 
 def test_each_cut_of_a_pipeline_gives_the_same_events() -> None:

@@ -66,28 +66,38 @@ AUTH_FAILED = encode_auth_response(
 )
 
 
+def build_unauthenticated_inputs() -> list[bytes]:
+    """Build each version of each request, alone and after incomplete or failed authentications."""
+    common_prefixes = [b"", encode_handshake()]
+    # To save time, only the latest version of each API gets all prefixes.
+    all_prefixes = [
+        *common_prefixes,
+        API_VERSIONS,
+        encode_handshake() + encode_authenticate(INVALID_TOKEN),
+        encode_handshake(version=0) + build_frame(INVALID_TOKEN),
+    ]
+    inputs = []
+    for key, api in release_facts("4.4").apis.items():
+        schema = SCHEMA_SET.definitions.by_key(MessageKind.REQUEST, key)
+        for version in range(max(api.max, 0) + 1):
+            # A version that Kafka has removed cannot be encoded, which leaves just the prefix.
+            request = encode_request(class_of(schema)(), version) if version in schema.valid_versions else b""
+            prefixes = all_prefixes if version == api.max else common_prefixes
+            inputs += [prefix + request for prefix in prefixes]
+    return inputs
+
+
 async def test_no_unauthenticated_request_reaches_the_controller(autojump_clock: trio.testing.MockClock) -> None:
-    """That includes a request that is pipelined after a step of the authentication."""
     controller = PrincipalRecorder()
     server = build_server(controller)
-    attempts = 0
-    for key, api in release_facts("4.4").apis.items():
-        request = SCHEMA_SET.definitions.by_key(MessageKind.REQUEST, key)
-        for version in range(max(api.max, 0) + 1):
-            data = encode_request(class_of(request)(), version) if version in request.valid_versions else b""
-            prefixes = [b"", encode_handshake()]
-            if version == api.max:
-                prefixes += [
-                    API_VERSIONS,
-                    encode_handshake() + encode_authenticate(INVALID_TOKEN),
-                    encode_handshake(version=0) + build_frame(INVALID_TOKEN),
-                ]
-            for prefix in prefixes:
-                async with open_client(server) as client:
-                    await client.send(prefix + data + build_requests(1))
-                    await client.receive_rest()
-                attempts += 1
-    assert attempts > 800
+    inputs = build_unauthenticated_inputs()
+    assert len(inputs) > 800
+
+    for data in inputs:
+        async with open_client(server) as client:
+            await client.send(data + build_requests(1))
+            await client.receive_rest()
+
     assert controller.handled == []
 
 
@@ -103,6 +113,7 @@ async def test_requests_pipelined_after_authentication_have_its_principal() -> N
         ):
             await client.send(data)
             await client.expect(response)
+    # The anonymous request is the unsupported ApiVersions.
     assert controller.principals == ["User:ANONYMOUS", *["User:alice"] * 3]
 
 

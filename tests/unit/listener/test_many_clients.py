@@ -32,12 +32,16 @@ DESCRIBE_CONTROLLERS_BODY = b"\x00\x02\x00\x00"
 NO_TAGS = b"\x00"
 
 
+def is_describe_cluster(request_index: int) -> bool:
+    return request_index % 2 == 1
+
+
 def build_client_requests(client_index: int) -> bytes:
     """Alternate UnregisterController, each for a unique id, and DescribeCluster. Correlation ids count up."""
     frames = []
     for request_index in range(REQUESTS_PER_CLIENT):
         correlation_id = struct.pack(">i", request_index)
-        if request_index % 2:
+        if is_describe_cluster(request_index):
             frames.append(build_frame(DESCRIBE_CLUSTER_V2 + correlation_id + HEADER_END + DESCRIBE_CONTROLLERS_BODY))
         else:
             controller_id = struct.pack(">i", compute_controller_id(client_index, request_index))
@@ -49,11 +53,12 @@ def compute_controller_id(client_index: int, request_index: int) -> int:
     return 100_000 + client_index * REQUESTS_PER_CLIENT + request_index
 
 
-def check_response(client_index: int, request_index: int, response: bytes, cluster_id: bytes) -> None:
+def check_response(response: bytes, *, client_index: int, request_index: int, cluster_id: bytes) -> None:
+    """Check that a response belongs to this request of this client."""
     correlation_id, tag_count, _throttle_ms, error = struct.unpack_from(">iBih", response)
     assert correlation_id == request_index
     assert tag_count == 0
-    if request_index % 2:
+    if is_describe_cluster(request_index):
         assert error == ErrorCode.NONE
         assert cluster_id in response
     else:
@@ -70,7 +75,8 @@ async def run_client(port: int, client_index: int, cluster_id: bytes) -> None:
     for request_index in range(REQUESTS_PER_CLIENT):
         (length,) = struct.unpack_from(">i", data, offset)
         offset += LENGTH_BYTES
-        check_response(client_index, request_index, data[offset : offset + length], cluster_id)
+        response = data[offset : offset + length]
+        check_response(response, client_index=client_index, request_index=request_index, cluster_id=cluster_id)
         offset += length
     assert offset == len(data)
 
@@ -94,16 +100,16 @@ async def test_many_pipelining_clients_are_served_in_constant_memory() -> None:
 @pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)])
 async def test_responses_to_a_burst_of_writes_go_out_in_one_send(committer: HeldCommitter | None) -> None:
     """Each write waits for its commit, but not long enough to flush the earlier responses."""
-    register = [f"{9_000 + request_index}=4.0" for request_index in range(32)]
+    stale_ids = range(9_000, 9_032)
+    register = [f"{node_id}=4.0" for node_id in stale_ids]
+    burst = b"".join(build_unregister(node_id, correlation_id=index) for index, node_id in enumerate(stale_ids))
     node = Node(NodeConfig.of(register=register), committer=committer)
     async with trio.open_nursery() as nursery:
         await nursery.start(node.controller.run)
         await node.controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 1))
         async with open_client(node.server) as client:
-            await client.send(
-                b"".join(build_unregister(9_000 + request_index, request_index) for request_index in range(32))
-            )
-            await client.expect(build_responses(*range(32)))
+            await client.send(burst)
+            await client.expect(build_responses(*range(len(stale_ids))))
             assert len(client.served.sent) == 1
         nursery.cancel_scope.cancel()
     assert list(node.controller.state.committed.registrations) == [3000]

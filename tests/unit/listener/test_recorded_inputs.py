@@ -17,6 +17,8 @@ from tests.unit.listener.inputs import SCHEMA_SET, CloseEvent, RequestEvent, dri
 
 
 class Recording(TypedDict):
+    """The bytes sent on one connection, in hex, with the number of responses and the connection's final state."""
+
     scenario: str
     request: str
     answers: int
@@ -33,12 +35,17 @@ def test_no_row_was_lost() -> None:
     assert sum(row["state"] == "closed" for row in ROWS) == 13
 
 
+def build_gate(scenario: str) -> dict[int, tuple[int, int]]:
+    """Return the API versions of the recorded node, which the first word of the scenario's name identifies."""
+    node = scenario.partition("-")[0]
+    listener = "broker" if "broker" in node else "controller"
+    facts = release_facts("4.2" if "42" in node else "4.4")
+    return {api.key: (api.min, api.max) for api in facts.apis.values() if listener in api.listeners and api.max >= 0}
+
+
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row["scenario"])
 def test_connection_responds_and_closes_like_the_real_node(row: Recording) -> None:
-    family = row["scenario"].partition("-")[0]
-    listener = "broker" if "broker" in family else "controller"
-    facts = release_facts("4.2" if "42" in family else "4.4")
-    gate = {api.key: (api.min, api.max) for api in facts.apis.values() if listener in api.listeners and api.max >= 0}
+    gate = build_gate(row["scenario"])
     data = bytes.fromhex(row["request"])
     expected = [RequestEvent] * row["answers"]
     if row["state"] == "closed":

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import logging
 import socket
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import trio
@@ -79,7 +79,7 @@ async def test_responses_arrive_despite_unread_bytes_after_an_invalid_frame(nurs
         assert await receive_rest(client) == build_responses(*range(1_000))
 
 
-async def test_connection_over_the_limit_is_closed_and_logged(
+async def test_connections_over_the_limit_are_rejected_until_another_closes(
     nursery: trio.Nursery, caplog: pytest.LogCaptureFixture
 ) -> None:
     server = Server(StandIn(), limits=Limits(max_connections=2))
@@ -151,7 +151,7 @@ async def test_accept_is_retried_when_resources_run_out(
     await nursery.start(Server(StandIn()).serve, wrap_listeners(FailingListener(error, times=5, stream=server_side)))
     await client_side.send_all(build_requests(1))
     assert await client_side.receive_some() == build_responses(1)
-    assert trio.current_time() > 0.4
+    assert trio.current_time() > 0.4, "the server must pause between the attempts"
     lines = [record.getMessage() for record in caplog.records if record.levelno == logging.ERROR]
     assert len(lines) == 1
     assert "can't accept connections, trying again" in lines[0]
@@ -185,7 +185,7 @@ async def test_graceful_stop_responds_to_requests_in_flight(nursery: trio.Nurser
             await trio.lowlevel.checkpoint()
 
         server.stop()
-        server.stop()
+        server.stop()  # A repeated stop must not cut the grace period short.
         assert await receive_rest(idle) == b""
         with pytest.raises(OSError, match="all attempts to connect"):
             await connect(port)
@@ -200,11 +200,11 @@ async def test_graceful_stop_responds_to_requests_in_flight(nursery: trio.Nurser
 async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nursery: trio.Nursery) -> None:
     """L1: clients get their pending responses first, and may reconnect."""
     controller = StandIn()
-    controller.held[9990] = trio.Event()
+    controller.held[HELD_ID] = trio.Event()
     server = Server(controller)
     port = await start_serving(nursery, server)
     async with await connect(port) as idle, await connect(port) as waiting:
-        await waiting.send_all(build_requests(1))
+        await waiting.send_all(build_unregister(HELD_ID, correlation_id=1))
         await trio.testing.wait_all_tasks_blocked(0.01)
 
         server.hang_up("broker")
@@ -213,7 +213,7 @@ async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nurser
 
         server.hang_up("controller")
         assert await receive_rest(idle) == b""
-        controller.held[9990].set()
+        controller.held[HELD_ID].set()
         assert await receive_rest(waiting) == build_responses(1)
 
     async with await connect(port) as reconnected:
@@ -345,8 +345,6 @@ async def test_frame_over_the_configured_limit_closes_the_connection() -> None:
 
 
 def test_serving_needs_no_main_thread() -> None:
-    errors: list[BaseException] = []
-
     async def run() -> None:
         async with trio.open_nursery() as nursery:
             port = await start_serving(nursery, Server(StandIn()))
@@ -355,13 +353,5 @@ def test_serving_needs_no_main_thread() -> None:
                 await expect(client, build_responses(1))
             nursery.cancel_scope.cancel()
 
-    def run_in_thread() -> None:
-        try:
-            trio.run(run)
-        except BaseException as error:
-            errors.append(error)
-
-    worker = threading.Thread(target=run_in_thread)
-    worker.start()
-    worker.join()
-    assert errors == []
+    with ThreadPoolExecutor(max_workers=1) as executor:
+        executor.submit(trio.run, run).result()

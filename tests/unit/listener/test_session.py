@@ -167,7 +167,7 @@ async def test_vanished_peer_is_logged_in_one_line(caplog: pytest.LogCaptureFixt
 
 
 async def test_session_ends_when_early_responses_cannot_be_sent(caplog: pytest.LogCaptureFixture) -> None:
-    """It ends at once, although the reply to the next request is still pending."""
+    """The session does not wait for the pending reply to the next request."""
     caplog.set_level(logging.INFO, "mockcontroller.server")
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
@@ -209,7 +209,7 @@ async def test_orderly_close_is_not_logged(caplog: pytest.LogCaptureFixture) -> 
     assert caplog.records == []
 
 
-async def test_idle_connection_is_closed(
+async def test_connection_is_closed_one_idle_timeout_after_its_last_request(
     autojump_clock: trio.testing.MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.server")

@@ -55,6 +55,14 @@ async def wait_for_connections(server: Server, connections: int) -> None:
         await trio.lowlevel.checkpoint()
 
 
+async def wait_until_stalled(controller: StandIn) -> None:
+    """Wait until the controller has handled some requests and receives no more."""
+    previous_count = 0
+    while previous_count == 0 or previous_count != len(controller.handled):
+        previous_count = len(controller.handled)
+        await trio.testing.wait_all_tasks_blocked(0.01)
+
+
 @pytest.mark.parametrize("stand_in", STAND_INS)
 @pytest.mark.parametrize(("data", "expected", "client_closes"), EXCHANGES)
 async def test_exchange_gives_its_responses_on_a_watched_socket(
@@ -110,12 +118,8 @@ async def test_late_reader_gets_all_responses_in_order() -> None:
             correlation_ids = range(20_000)
             nursery.start_soon(client.send_all, build_requests(*correlation_ids))
 
-            # Wait until the server has started and then stalled.
-            handled_count = 0
-            while handled_count != len(controller.handled) or not handled_count:
-                handled_count = len(controller.handled)
-                await trio.testing.wait_all_tasks_blocked(0.01)
-            assert handled_count < len(correlation_ids)
+            await wait_until_stalled(controller)
+            assert len(controller.handled) < len(correlation_ids)
             await expect(client, build_responses(*correlation_ids))
         nursery.cancel_scope.cancel()
     assert controller.handled == list(correlation_ids)
@@ -129,23 +133,26 @@ async def test_one_busy_client_does_not_keep_others_waiting(mock_clock: trio.tes
             await expect(client, build_responses(0))
         controller.handled.clear()
         await busy.send_all(build_requests(*range(2_000)))
-        await other.send_all(build_requests(-1))
-        await expect(other, build_responses(-1))
-        assert controller.handled.index(-1) < 50
+        other_correlation_id = -1
+        await other.send_all(build_requests(other_correlation_id))
+        await expect(other, build_responses(other_correlation_id))
+        assert controller.handled.index(other_correlation_id) < 50, "the request must be handled early in the burst"
         await expect(busy, build_responses(*range(2_000)))
 
 
 async def test_new_clients_do_not_wait_one_by_one_for_a_busy_one(mock_clock: trio.testing.MockClock) -> None:
     """All pending connections are accepted together, between two turns of the busy client."""
     controller = SlowStandIn(mock_clock)
+    newcomer_ids = range(-30, 0)
     async with serving(Server(controller)) as port, await connect(port) as busy:
         await busy.send_all(build_requests(*range(1, 2_000)))
         with ExitStack() as clients:
-            for correlation_id in range(-30, 0):
+            for correlation_id in newcomer_ids:
                 client = clients.enter_context(socket.create_connection(("127.0.0.1", port)))
                 client.sendall(build_requests(correlation_id))
             await expect(busy, build_responses(*range(1, 2_000)))
-        assert max(controller.handled.index(correlation_id) for correlation_id in range(-30, 0)) < 200
+        last_position = max(controller.handled.index(correlation_id) for correlation_id in newcomer_ids)
+        assert last_position < 200, "all new clients must be served in the first tenth of the burst"
 
 
 @pytest.mark.parametrize("stand_in", STAND_INS)

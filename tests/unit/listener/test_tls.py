@@ -70,51 +70,32 @@ async def test_principal_is_mapped_from_the_client_certificate(certificates: Cer
     assert controller.principals == ["User:tester"]
 
 
+@pytest.mark.parametrize("data", [build_requests(1), b"GET / HTTP/1.1\r\n\r\n"], ids=["Kafka", "HTTP"])
 async def test_plaintext_client_gets_the_alert_of_a_real_node(
-    certificates: Certificates, caplog: pytest.LogCaptureFixture
+    data: bytes, certificates: Certificates, caplog: pytest.LogCaptureFixture
 ) -> None:
-    for data in (build_requests(1), b"GET / HTTP/1.1\r\n\r\n"):
-        caplog.clear()
-        async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
-            await client.send(data)
-            assert await client.receive_rest() == INTERNAL_ERROR_ALERT
-            await client.stream.send_eof()
-            await client.ended.wait()
-        lines = ["client:1: closed: it does not use TLS, which this listener requires"]
-        assert caplog.messages == lines
+    async with open_client(build_server(PrincipalRecorder(), certificates)) as client:
+        await client.send(data)
+        assert await client.receive_rest() == INTERNAL_ERROR_ALERT
+        await client.stream.send_eof()
+        await client.ended.wait()
+    assert caplog.messages == ["client:1: closed: it does not use TLS, which this listener requires"]
 
 
-def issue_expired_certificate(certificates: Certificates) -> trustme.LeafCert:
-    past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
-    return certificates.authority.issue_cert("alice", not_after=past)
-
-
-@pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
-@pytest.mark.parametrize(
-    ("certificate", "alert", "line"),
-    [
-        ("missing", "", "it has no certificate, and this listener requires one (ssl.client.auth)"),
-        ("untrusted", "UNKNOWN_CA", "its certificate is rejected: unable to get local issuer certificate"),
-        ("expired", "CERTIFICATE_EXPIRED", "its certificate is rejected: certificate has expired"),
-    ],
-)
-async def test_rejected_certificate_gets_an_alert_and_is_logged(
-    certificate: str,
-    alert: str,
-    line: str,
-    version: ssl.TLSVersion,
-    certificates: Certificates,
-    other_authority: Certificates,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    """Without the alert, the client would retry for a minute."""
-    controller = PrincipalRecorder()
+@pytest.fixture(params=[ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["TLS 1.2", "TLS 1.3"])
+def client_context(request: pytest.FixtureRequest, certificates: Certificates) -> ssl.SSLContext:
+    """The context of a client that trusts the listener and has no certificate yet."""
     context = ssl_context(certificates.write_trust_store(), server_side=False)
-    context.maximum_version = version
-    if certificate == "untrusted":
-        other_authority.authority.issue_cert("alice").configure_cert(context)
-    if certificate == "expired":
-        issue_expired_certificate(certificates).configure_cert(context)
+    context.maximum_version = request.param
+    return context
+
+
+async def check_rejected(context: ssl.SSLContext, certificates: Certificates, *, alert: str = "") -> None:
+    """Check that a listener that requires certificates rejects the client with an alert, by default of any kind.
+
+    Without the alert, the client would retry for a minute.
+    """
+    controller = PrincipalRecorder()
     async with open_client(build_server(controller, certificates, ssl_client_auth="required")) as client:
         stream = trio.SSLStream(client.stream, context, server_hostname="localhost", https_compatible=True)
         with pytest.raises(trio.BrokenResourceError) as raised:  # noqa: PT012 - TLS 1.3 fails only on receiving
@@ -124,8 +105,26 @@ async def test_rejected_certificate_gets_an_alert_and_is_logged(
         assert alert in str(raised.value.__cause__.reason)
         await client.stream.send_eof()
         await client.ended.wait()
-    assert caplog.messages == [f"client:1: closed: {line}"]
     assert controller.handled == []
+
+
+async def test_missing_certificate_is_rejected(client_context, certificates, caplog) -> None:
+    await check_rejected(client_context, certificates)
+    reason = "it has no certificate, and this listener requires one (ssl.client.auth)"
+    assert caplog.messages == [f"client:1: closed: {reason}"]
+
+
+async def test_untrusted_certificate_is_rejected(client_context, certificates, other_authority, caplog) -> None:
+    other_authority.authority.issue_cert("alice").configure_cert(client_context)
+    await check_rejected(client_context, certificates, alert="UNKNOWN_CA")
+    assert caplog.messages == ["client:1: closed: its certificate is rejected: unable to get local issuer certificate"]
+
+
+async def test_expired_certificate_is_rejected(client_context, certificates, caplog) -> None:
+    past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
+    certificates.authority.issue_cert("alice", not_after=past).configure_cert(client_context)
+    await check_rejected(client_context, certificates, alert="CERTIFICATE_EXPIRED")
+    assert caplog.messages == ["client:1: closed: its certificate is rejected: certificate has expired"]
 
 
 @pytest.mark.parametrize(
@@ -147,6 +146,7 @@ async def test_client_that_distrusts_the_listener_is_logged(
         with pytest.raises(trio.BrokenResourceError):
             await stream.do_handshake()
         if sends_alert:
+            # Trio leaves the alert of a failed handshake unsent in its buffer.
             await client.stream.send_all(stream._outgoing.read())
         await client.stream.aclose()
         await client.ended.wait()
@@ -167,6 +167,8 @@ async def test_only_one_handshake_runs_per_turn_of_the_event_loop(certificates: 
     turn = 0
 
     class Spy:
+        """An SSL object that records the turn in which it processes a ClientHello."""
+
         def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO, **options: Any) -> None:
             self._incoming = incoming
             self._ssl_object = context.wrap_bio(incoming, outgoing, **options)

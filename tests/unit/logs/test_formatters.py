@@ -157,25 +157,19 @@ def test_c8_values_of_secret_configs_and_credentials_are_hidden() -> None:
         assert "value=[hidden]" in line
 
 
-def test_c8_values_of_known_non_sensitive_configs_are_shown() -> None:
-    (line,) = format_request(
-        "text",
-        records=(
-            ConfigRecord(
-                resource_type=ConfigResourceType.BROKER, resource_name="1", name="log.cleaner.threads", value="3"
-            ),
-            ConfigRecord(
-                resource_type=ConfigResourceType.TOPIC, resource_name="t", name="cleanup.policy", value="a\nb"
-            ),
-            ConfigRecord(
-                resource_type=ConfigResourceType.TOPIC, resource_name="t", name="log.cleaner.threads", value="secret-1"
-            ),
-            ConfigRecord(
-                resource_type=ConfigResourceType.BROKER, resource_name="1", name="ssl.key.password", value=None
-            ),
-        ),
-    )
-    assert re.findall(r"value=(\S*)\)", line) == ["3", r"a\nb", "[hidden]", "null"]
+@pytest.mark.parametrize(
+    ("resource_type", "name", "value", "shown"),
+    [
+        pytest.param(ConfigResourceType.BROKER, "log.cleaner.threads", "3", "3", id="known"),
+        pytest.param(ConfigResourceType.TOPIC, "cleanup.policy", "a\nb", r"a\nb", id="escaped"),
+        pytest.param(ConfigResourceType.TOPIC, "log.cleaner.threads", "secret-1", "[hidden]", id="unknown for topics"),
+        pytest.param(ConfigResourceType.BROKER, "ssl.key.password", None, "null", id="deleted secret"),
+    ],
+)
+def test_c8_only_values_that_cannot_be_secret_are_shown(resource_type, name, value, shown) -> None:
+    record = ConfigRecord(resource_type=resource_type, resource_name="1", name=name, value=value)
+    (line,) = format_request("text", records=(record,))
+    assert re.findall(r"value=(\S*)\)", line) == [shown]
 
 
 def test_json_line_has_the_fields_of_the_text_line() -> None:
@@ -259,35 +253,44 @@ def test_log_level_does_not_apply_to_other_packages() -> None:
     assert [line.split(" ", 1)[1] for line in stream.getvalue().splitlines()] == ["DEBUG heard"]
 
 
-@pytest.mark.parametrize(
-    ("body", "response", "records", "level"),
-    [
-        (FetchRequest(), FetchResponse(), (), "debug"),
-        (FetchRequest(), FetchResponse(error_code=ErrorCode.INCONSISTENT_CLUSTER_ID), (), "info"),
-        (BrokerHeartbeatRequest(), BrokerHeartbeatResponse(), (), "debug"),
-        (BrokerHeartbeatRequest(), BrokerHeartbeatResponse(), (DECOMMISSIONED,), "info"),
-    ],
-    ids=["fetch", "rejected fetch", "heartbeat", "heartbeat that changes something"],
-)
-@pytest.mark.parametrize("another_handler", [False, True])
-def test_polling_of_nodes_is_logged_for_debugging_only(
-    body: Message, response: Message, records: tuple[Message, ...], level: str, another_handler: bool
-) -> None:
-    """Each node polls several times a second, which would drown out the other lines."""
-    key = body.schema().api_key
-    assert key is not None
-    request = Request(RequestHeader(request_api_key=key), header_version=2, body=body)
-    context = RequestContext(request, Client("127.0.0.1:40123"))
-    for threshold in (logging.INFO, logging.DEBUG):
+@pytest.fixture(params=[[], [logging.NullHandler()]], ids=["own handler only", "another handler"])
+def list_logged_levels(request):
+    """Return a function that logs one request under a threshold, and returns the levels of the lines written."""
+    logger = logging.getLogger("mockcontroller")
+
+    def list_levels(body: Message, reply: Reply, *, threshold: int) -> list[str]:
         stream = io.StringIO()
         formatters.configure("json", stream=stream, level=threshold)
-        if another_handler:
-            logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
-        log_request(context, Reply(response, version=1, records=records))
+        logger.handlers.extend(request.param)
+        header = RequestHeader(request_api_key=body.schema().api_key)
+        context = RequestContext(Request(header, header_version=2, body=body), Client("127.0.0.1:40123"))
+        log_request(context, reply)
         formatters.flush_requests()
-        logging.getLogger("mockcontroller").handlers.clear()
-        levels = [json.loads(line)["level"] for line in stream.getvalue().splitlines()]
-        if level == "debug" and threshold == logging.INFO:
-            assert levels == []
-        else:
-            assert levels == [level]
+        logger.handlers.clear()
+        return [json.loads(line)["level"] for line in stream.getvalue().splitlines()]
+
+    return list_levels
+
+
+@pytest.mark.parametrize(
+    ("body", "response"),
+    [(FetchRequest(), FetchResponse()), (BrokerHeartbeatRequest(), BrokerHeartbeatResponse())],
+    ids=["fetch", "heartbeat"],
+)
+def test_polling_of_nodes_is_logged_for_debugging_only(body, response, list_logged_levels) -> None:
+    """Each node polls several times a second, which would drown out the other lines."""
+    reply = Reply(response, version=1)
+    assert list_logged_levels(body, reply, threshold=logging.INFO) == []
+    assert list_logged_levels(body, reply, threshold=logging.DEBUG) == ["debug"]
+
+
+@pytest.mark.parametrize("threshold", [logging.INFO, logging.DEBUG])
+def test_rejected_fetch_is_logged_as_info(threshold, list_logged_levels) -> None:
+    reply = Reply(FetchResponse(error_code=ErrorCode.INCONSISTENT_CLUSTER_ID), version=1)
+    assert list_logged_levels(FetchRequest(), reply, threshold=threshold) == ["info"]
+
+
+@pytest.mark.parametrize("threshold", [logging.INFO, logging.DEBUG])
+def test_heartbeat_that_writes_is_logged_as_info(threshold, list_logged_levels) -> None:
+    reply = Reply(BrokerHeartbeatResponse(), version=1, records=(DECOMMISSIONED,))
+    assert list_logged_levels(BrokerHeartbeatRequest(), reply, threshold=threshold) == ["info"]

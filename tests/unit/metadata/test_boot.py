@@ -64,8 +64,20 @@ async def test_transactions_begin_at_level_13(level: int, second_batch: list[str
     """metadata.version 3.6-IV1 (13) is the first whose bootstrap is a transaction, as measured on 4.2.1 and 4.4.0."""
     async with running(release="4.0", metadata_version=level) as peer:
         assert _summarize_log(peer)[1] == ("data", second_batch)
-        expected_last = "RegisterControllerRecord" if level >= MV_3_7 else second_batch[-1]
-        assert expected_last == peer.records[-1].NAME
+
+
+@pytest.mark.parametrize(
+    ("level", "last_record"),
+    [
+        (7, "FeatureLevelRecord"),
+        (12, "FeatureLevelRecord"),
+        (13, "EndTransactionRecord"),
+        (MV_3_7, "RegisterControllerRecord"),
+    ],
+)
+async def test_boot_ends_with_a_registration_only_from_3_7(level: int, last_record: str) -> None:
+    async with running(release="4.0", metadata_version=level) as peer:
+        assert last_record == peer.records[-1].NAME
 
 
 @pytest.mark.parametrize(
@@ -87,7 +99,7 @@ async def test_transactions_begin_at_level_13(level: int, second_batch: list[str
 async def test_finalized_features_match_the_recorded_sessions(
     release: str, level: int, quorum: str, epoch: int, finalized: dict[str, int]
 ) -> None:
-    """kraft.version is listed only where it is 1."""
+    """A row has the node's options, then the epoch and levels that it reports. A static quorum has no kraft.version."""
     async with running(release=release, metadata_version=level, quorum=quorum, register=[STALE_4_0]) as peer:
         response = await peer.api_versions()
         assert response.finalized_features_epoch == epoch
@@ -101,6 +113,10 @@ async def test_stale_registrations_precede_the_nodes_own() -> None:
             ("data", ["RegisterControllerRecord", "RegisterControllerRecord"]),
             ("data", ["RegisterControllerRecord"]),
         ]
+
+
+async def test_each_registration_has_its_own_address_release_and_incarnation() -> None:
+    async with running(register=[STALE_4_0, "9991=4.2@there.example:9095"]) as peer:
         stale, other, own = (peer.registration(node_id) for node_id in (9990, 9991, 3000))
         assert [(endpoint.host, endpoint.port) for endpoint in stale.end_points] == [("127.0.0.1", 1)]
         assert [(endpoint.host, endpoint.port) for endpoint in other.end_points] == [("there.example", 9095)]

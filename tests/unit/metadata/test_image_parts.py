@@ -144,13 +144,21 @@ def test_change_for_an_earlier_broker_epoch_is_ignored() -> None:
     assert take_snapshot(build_broker(), stale_change, stale_unfence, unknown_broker) == [build_broker()]
 
 
-@pytest.mark.parametrize(("level", "version"), [(7, 1), (8, 2), (17, 3), (30, 4)])
-def test_broker_record_version_follows_the_level(level: int, version: int) -> None:
+@pytest.mark.parametrize(
+    ("level", "version", "log_dirs", "cordoned_dirs"),
+    [
+        pytest.param(7, 1, [], None, id="oldest"),
+        pytest.param(8, 2, [], None, id="before log directories"),
+        pytest.param(LOG_DIRS_LEVEL, 3, [DIR_1, DIR_2], None, id="log directories"),
+        pytest.param(CORDONED_DIRS_LEVEL, 4, [DIR_1, DIR_2], [DIR_1], id="cordoned directories"),
+    ],
+)
+def test_broker_record_has_the_version_and_fields_of_the_level(level, version, log_dirs, cordoned_dirs) -> None:
     (registration,) = take_snapshot(build_broker(cordoned_log_dirs=[DIR_1]), level=level)
     assert record_version(registration, level) == version
     assert isinstance(registration, RegisterBrokerRecord)
-    assert bool(registration.log_dirs) is (level >= LOG_DIRS_LEVEL)
-    assert (registration.cordoned_log_dirs is None) is (level < CORDONED_DIRS_LEVEL)
+    assert registration.log_dirs == log_dirs
+    assert registration.cordoned_log_dirs == cordoned_dirs
 
 
 def build_partition(**overrides: object) -> PartitionRecord:
@@ -186,6 +194,7 @@ def test_topic_and_partition_reach_the_snapshot() -> None:
     ],
 )
 def test_partition_change_updates_fields_and_epochs(changes, side_effects) -> None:
+    """Every change raises the partition epoch, and a new leader also the leader epoch. An empty ELR becomes null."""
     topic = TopicRecord(name="t", topic_id=TOPIC_ID)
     change = PartitionChangeRecord(partition_id=0, topic_id=TOPIC_ID, **changes)
     expected = build_partition(partition_epoch=9, **(changes | side_effects))
@@ -204,33 +213,33 @@ def test_partition_at_level_16_has_no_elr_or_directories() -> None:
     assert partition == build_partition(eligible_leader_replicas=None, directories=[])
 
 
-def test_change_of_a_partition_loses_no_field() -> None:
-    """The image names each field, so this fails if a later release of Kafka adds one that it doesn't know."""
-    before = PartitionRecord()
-    for distinct_value, name in enumerate(PartitionRecord.FIELDS, 10):
-        setattr(before, name, [distinct_value] if name in ("isr", "replicas") else distinct_value)
-    before.topic_id = TOPIC_ID
-    before.partition_id = 0
-    before.directories = [TOPIC_ID]
+def list_changed_fields(**changes: object) -> dict[str, object]:
+    """Apply a change to a partition at leader epoch 4 and partition epoch 8, and return the fields that differ.
 
-    def apply_change(change: PartitionChangeRecord) -> dict[str, object]:
-        topics = Topics()
-        topics.set_partition(before)
-        change.topic_id = TOPIC_ID
-        change.partition_id = 0
-        topics.change_partition(change)
-        after = topics.partitions(TOPIC_ID)[0]
-        return {name: getattr(after, name) for name in after.FIELDS}
+    The image copies each field by name. Distinct values reveal a field that a later Kafka adds and the image loses.
+    """
+    fields = {name: value for value, name in enumerate(PartitionRecord.FIELDS, 10)}
+    fields.update(topic_id=TOPIC_ID, partition_id=0, leader_epoch=4, partition_epoch=8)
+    fields.update(isr=[1], replicas=[2], directories=[DIR_1])
+    topics = Topics()
+    topics.set_partition(PartitionRecord(**fields))
+    topics.change_partition(PartitionChangeRecord(topic_id=TOPIC_ID, partition_id=0, **changes))
+    after = topics.partitions(TOPIC_ID)[0]
+    return {name: getattr(after, name) for name, value in fields.items() if getattr(after, name) != value}
 
-    unchanged = {name: getattr(before, name) for name in before.FIELDS}
-    unchanged["partition_epoch"] += 1
-    assert apply_change(PartitionChangeRecord()) == unchanged
-    for name in set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id"}:
-        change = PartitionChangeRecord()
-        value = [99] if name in ("isr", "replicas", "directories") else 99
-        setattr(change, name, value)
-        side_effects = {"leader_epoch": before.leader_epoch + 1} if name == "leader" else {}
-        assert apply_change(change) == {**unchanged, name: value, **side_effects}
+
+def test_empty_change_raises_only_the_partition_epoch() -> None:
+    assert list_changed_fields() == {"partition_epoch": 9}
+
+
+def test_change_of_the_leader_raises_both_epochs() -> None:
+    assert list_changed_fields(leader=99) == {"leader": 99, "leader_epoch": 5, "partition_epoch": 9}
+
+
+@pytest.mark.parametrize("name", sorted(set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id", "leader"}))
+def test_change_of_one_field_keeps_the_others(name: str) -> None:
+    value = [99] if name in ("isr", "replicas", "directories") else 99
+    assert list_changed_fields(**{name: value}) == {name: value, "partition_epoch": 9}
 
 
 def test_removing_a_topic_removes_its_configs() -> None:
@@ -304,10 +313,10 @@ def test_aborted_transaction_rolls_back_every_section() -> None:
     assert take_snapshot(BeginTransactionRecord(), *records, AbortTransactionRecord()) == []
 
 
-def test_clones_share_nothing_that_changes(seed: int) -> None:
-    rng = random.Random(seed)
+def build_random_log(rng: random.Random, *, batch_count: int) -> InMemoryLog:
+    """Build a log that changes the same few topics, brokers and users repeatedly."""
     log = InMemoryLog()
-    for _ in range(80):
+    for _ in range(batch_count):
         topic = uuid.UUID(int=rng.randrange(3))
         candidates = [
             TopicRecord(name=str(topic), topic_id=topic),
@@ -320,8 +329,13 @@ def test_clones_share_nothing_that_changes(seed: int) -> None:
             UserScramCredentialRecord(name=rng.choice("ab"), iterations=rng.randrange(9)),
         ]
         log.append(PendingBatch.data(rng.choice(candidates)), epoch=1, timestamp=0)
-    batches = list(log)
-    cut = rng.randrange(80)
+    return log
+
+
+def test_replaying_into_a_clone_leaves_the_original_unchanged(seed: int) -> None:
+    rng = random.Random(seed)
+    batches = list(build_random_log(rng, batch_count=80))
+    cut = rng.randrange(len(batches))
     original = Image()
     for batch in batches[:cut]:
         original.replay(batch)

@@ -91,17 +91,13 @@ async def test_d19_patched_and_unpatched_hold_equal_images() -> None:
         assert _encode(list(image.records())) == _encode(list(expected.records()))
 
 
-async def test_d19_decommissioning_and_unregistering_leave_the_same_controllers_counted() -> None:
-    """API key 94 decommissions at level 32, and unregisters at level 33."""
-    counted_ids = []
-    for level in (32, 33):
-        async with running(metadata_version=level, register=[STALE_4_0, "9991=4.1"]) as peer:
-            await peer.retire(STALE)
-            registrations = peer.controller.state.committed.registrations
-            counted_ids.append(
-                [node_id for node_id in (3000, STALE, 9991, 7777) if registrations.counts_for_upgrades(node_id)]
-            )
-    assert counted_ids == [[3000, 9991], [3000, 9991]]
+@pytest.mark.parametrize("level", [pytest.param(32, id="decommissioned"), pytest.param(33, id="unregistered")])
+async def test_d19_decommissioning_and_unregistering_leave_the_same_controllers_counted(level: int) -> None:
+    async with running(metadata_version=level, register=[STALE_4_0, "9991=4.1"]) as peer:
+        await peer.retire(STALE)
+        registrations = peer.controller.state.committed.registrations
+    counted_ids = [node_id for node_id in (3000, STALE, 9991, 7777) if registrations.counts_for_upgrades(node_id)]
+    assert counted_ids == [3000, 9991]
 
 
 def test_d17_marking_keeps_the_registration_findable() -> None:
@@ -120,7 +116,7 @@ def test_unknown_tags_do_not_reach_the_image() -> None:
 
 
 def test_feature_epoch_is_the_last_offset_of_the_batch_that_changed_a_feature() -> None:
-    """A feature at level 0 is not finalized."""
+    """The last change, in the batch at offsets 5 and 6, removes a feature by setting it to level 0."""
     log = _build_log(
         PendingBatch.data(FeatureLevelRecord(name="metadata.version", feature_level=15), NoOpRecord(), NoOpRecord()),
         PendingBatch.data(NoOpRecord()),
@@ -165,28 +161,43 @@ def test_unknown_record_is_reported_with_its_offset() -> None:
         _replay(_build_log(PendingBatch.data(NoOpRecord(), EndTxnMarker())))
 
 
-def test_offsets_stay_contiguous_through_append_replay_and_truncation() -> None:
-    log = _build_log(PendingBatch.data(NoOpRecord(), NoOpRecord()), PendingBatch.data(NoOpRecord()))
-    batches = list(log)
-    offsets = [(batch.base_offset, batch.last_offset, batch.end_offset) for batch in batches]
+@pytest.fixture
+def two_batch_log() -> InMemoryLog:
+    """A log with one batch at offsets 0 and 1, and another at offset 2."""
+    return _build_log(PendingBatch.data(NoOpRecord(), NoOpRecord()), PendingBatch.data(NoOpRecord()))
+
+
+def test_batches_have_contiguous_offsets(two_batch_log) -> None:
+    offsets = [(batch.base_offset, batch.last_offset, batch.end_offset) for batch in two_batch_log]
     assert offsets == [(0, 1, 2), (2, 2, 3)]
-    assert list(log.between(0, 2)) == batches[:1]
 
+
+def test_range_of_batches_excludes_its_end_offset(two_batch_log) -> None:
+    first, _ = two_batch_log
+    assert list(two_batch_log.between(0, 2)) == [first]
+
+
+def test_replay_cannot_skip_a_batch(two_batch_log) -> None:
+    _, second = two_batch_log
     with pytest.raises(ValueError, match="ends at offset 0"):
-        Image().replay(batches[1])
+        Image().replay(second)
+
+
+def test_empty_batch_is_rejected(two_batch_log) -> None:
     with pytest.raises(ValueError, match="must hold a record"):
-        log.append(PendingBatch.data(), epoch=1, timestamp=0)
-
-    log.truncate(2)
-    assert log.end_offset == 2
-    log.truncate(1)
-    assert log.end_offset == 0
+        two_batch_log.append(PendingBatch.data(), epoch=1, timestamp=0)
 
 
-def test_clone_is_independent_of_its_original(seed: int) -> None:
-    rng = random.Random(seed)
+def test_truncation_removes_whole_batches(two_batch_log) -> None:
+    two_batch_log.truncate(2)
+    assert two_batch_log.end_offset == 2
+    two_batch_log.truncate(1)
+    assert two_batch_log.end_offset == 0
+
+
+def _build_random_log(rng: random.Random, *, batch_count: int) -> InMemoryLog:
     pending_batches = []
-    for _ in range(60):
+    for _ in range(batch_count):
         controller_id = rng.randrange(5)
         candidates = [
             _build_registration(controller_id, ("metadata.version", 7, rng.randrange(40))),
@@ -200,9 +211,14 @@ def test_clone_is_independent_of_its_original(seed: int) -> None:
             ),
         ]
         pending_batches.append(PendingBatch.data(rng.choice(candidates)))
-    log = _build_log(*pending_batches)
+    return _build_log(*pending_batches)
+
+
+def test_clone_is_independent_of_its_original(seed: int) -> None:
+    rng = random.Random(seed)
+    log = _build_random_log(rng, batch_count=60)
     batches = list(log)
-    cut = rng.randrange(60)
+    cut = rng.randrange(len(batches))
     original = Image()
     for batch in batches[:cut]:
         original.replay(batch)

@@ -66,36 +66,46 @@ async def make_random_change(cluster, rng, running_ids):
             await take_step(cluster, rng, running_ids)
 
 
-@pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER])
-async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
+async def send_uncached_reads(peer, principal):
+    """Send the reads to a freshly replayed image, with every cache disabled."""
+    state = peer.controller.state
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(state, "committed", replay(peer, state.committed.end_offset))
+        patch.setattr("mockcontroller.metadata.topics.Topic.derive", lambda self, make, key: make(self, key))
+        patch.setattr(describe_configs, "_build_topic_defaults", describe_configs._build_topic_defaults.__wrapped__)
+        return await send_reads(peer, principal)
+
+
+async def start_cluster_with_topics(peer):
+    cluster = Cluster(peer)
+    for broker_id in BROKERS:
+        await cluster.start(broker_id, log_dirs=list_directories(broker_id))
+    await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
+    await create_topics(peer, *map(build_topic, TOPIC_NAMES))
+    return cluster
+
+
+def check_clone_is_unaffected_by_later_changes(peer, clone):
+    fresh = replay(peer, clone.end_offset)
+    assert clone == fresh
+    for name in TOPIC_NAMES:
+        assert clone.acls.about(TOPIC, name) == fresh.acls.about(TOPIC, name)
+
+
+@pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER], ids=["no authorizer", "authorizer"])
+async def test_cached_responses_and_clones_equal_those_of_a_fresh_replay(options, autojump_clock):
     rng = random.Random(SEED)
     clones = []
     async with running({**CLUSTER_OPTIONS, **options}) as peer:
-        cluster = Cluster(peer)
-        state = peer.controller.state
+        cluster = await start_cluster_with_topics(peer)
         running_ids = set(BROKERS)
-        for broker_id in BROKERS:
-            await cluster.start(broker_id, log_dirs=list_directories(broker_id))
-        await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
-        await create_topics(peer, *map(build_topic, TOPIC_NAMES))
 
         for _ in range(80):
             await make_random_change(cluster, rng, running_ids)
             if rng.random() < 0.2:
-                clones.append(state.committed.clone())
+                clones.append(peer.controller.state.committed.clone())
             principal = rng.choice(["User:a", "User:ANONYMOUS"])
-            reused = await send_reads(peer, principal)
-            # Repeat the reads on a fresh image, without any cache.
-            with monkeypatch.context() as patch:
-                patch.setattr(state, "committed", replay(peer, state.committed.end_offset))
-                patch.setattr("mockcontroller.metadata.topics.Topic.derive", lambda self, make, key: make(self, key))
-                patch.setattr(
-                    describe_configs, "_build_topic_defaults", describe_configs._build_topic_defaults.__wrapped__
-                )
-                assert reused == await send_reads(peer, principal)
+            assert await send_reads(peer, principal) == await send_uncached_reads(peer, principal)
 
         for clone in clones:
-            fresh = replay(peer, clone.end_offset)
-            assert clone == fresh
-            for name in TOPIC_NAMES:
-                assert clone.acls.about(TOPIC, name) == fresh.acls.about(TOPIC, name)
+            check_clone_is_unaffected_by_later_changes(peer, clone)

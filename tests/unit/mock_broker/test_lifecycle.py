@@ -48,9 +48,8 @@ async def running_broker(cluster: Cluster, **changes: object) -> AsyncIterator[B
         nursery.cancel_scope.cancel()
 
 
-async def test_broker_is_unfenced_and_sends_a_heartbeat_each_interval(autojump_clock: trio.testing.MockClock) -> None:
-    cluster = Cluster()
-    async with running_broker(cluster) as run:
+async def test_broker_reports_once_that_it_is_unfenced(autojump_clock: trio.testing.MockClock) -> None:
+    async with running_broker(Cluster()) as run:
         await trio.sleep(7)
     assert run.ready == [
         ReadyInfo(
@@ -62,6 +61,13 @@ async def test_broker_is_unfenced_and_sends_a_heartbeat_each_interval(autojump_c
             static_configs=None,
         )
     ]
+
+
+async def test_broker_sends_heartbeats_from_registration_to_shutdown(autojump_clock: trio.testing.MockClock) -> None:
+    """The interval is 2 s. The requests to be unfenced and to shut down are sent at once."""
+    cluster = Cluster()
+    async with running_broker(cluster) as run:
+        await trio.sleep(7)
     times = [round(time) for time, _, _ in cluster.heartbeats()]
     assert times == [0, 0, 2, 4, 6, 7]
     bodies = [heartbeat for _, _, heartbeat in cluster.heartbeats()]
@@ -242,7 +248,7 @@ async def test_broker_waits_for_an_election(autojump_clock: trio.testing.MockClo
 async def test_controllers_are_tried_in_turn_if_describe_cluster_fails(
     active: object, autojump_clock: trio.testing.MockClock
 ) -> None:
-    """It fails below metadata.version 15, or without permission."""
+    """DescribeCluster fails below metadata.version 15, or without permission."""
     cluster = Cluster(active=active, describe_code=ErrorCode.UNSUPPORTED_VERSION)  # type: ignore[arg-type]
     async with running_broker(cluster, cluster_id=CLUSTER_ID) as run:
         await trio.sleep(2)
@@ -314,7 +320,7 @@ def list_cordoned_dirs(cluster: Cluster) -> list[list[uuid.UUID] | None]:
 async def test_each_heartbeat_reports_cordoned_directories(
     directories: tuple[uuid.UUID, ...], autojump_clock: trio.testing.MockClock
 ) -> None:
-    """Without any, it has an empty list and not null."""
+    """Without cordoned directories, a heartbeat has an empty list and not null."""
     cluster = Cluster(metadata_version=30)
     async with running_broker(cluster, cordoned_log_dirs=directories):
         await trio.sleep(3)
@@ -336,7 +342,12 @@ async def test_cordoned_directories_are_reported_once_metadata_version_reaches_3
 
 @pytest.mark.parametrize(
     ("controller_range", "broker_max", "level"),
-    [((0, 1), 2, 33), ((0, 2), 1, 33), ((0, 0), 2, 33), ((0, 2), 2, None)],
+    [
+        pytest.param((0, 1), 2, 33, id="controller at v1"),
+        pytest.param((0, 2), 1, 33, id="broker at v1"),
+        pytest.param((0, 0), 2, 33, id="controller at v0"),
+        pytest.param((0, 2), 2, None, id="unknown level"),
+    ],
 )
 async def test_cordoned_directories_need_heartbeat_v2_and_a_known_level(
     controller_range: tuple[int, int], broker_max: int, level: int | None, autojump_clock: trio.testing.MockClock

@@ -19,6 +19,7 @@ from .controllers import CLUSTER_ID, SCHEMA_SET
 
 SESSIONS = Path(__file__).resolve().parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
 CANARY = "canary-5f2e"
+SECOND_DIRECTORY_CORDONED = ("log.dirs=/nowhere/a,/nowhere/b", "cordoned.log.dirs=/nowhere/b")
 
 
 def load_recorded_requests(api_key: int) -> list[bytes]:
@@ -68,21 +69,37 @@ def test_real_broker_asks_to_stay_fenced_until_it_has_caught_up() -> None:
     assert want_fence[-1] is False
 
 
-@pytest.mark.parametrize("version", range(7))
-def test_every_version_encodes_the_fields_that_it_has(version: int) -> None:
+def round_trip(request: BrokerRegistrationRequest, version: int) -> BrokerRegistrationRequest:
+    return SCHEMA_SET.decode(BrokerRegistrationRequest, version, SCHEMA_SET.encode(request, version))
+
+
+def test_static_configs_are_reported_only_in_version_6() -> None:
+    versions = [version for version in range(7) if round_trip(build_registration(version), version).static_configs]
+    assert versions == [6]
+
+
+@pytest.mark.parametrize("version", [0, 1])
+def test_log_directories_are_omitted_before_version_2(version: int) -> None:
+    assert round_trip(build_registration(version), version).log_dirs == []
+
+
+@pytest.mark.parametrize("version", range(2, 7))
+def test_log_directories_are_reported_from_version_2(version: int) -> None:
     request = build_registration(version)
-    decoded = SCHEMA_SET.decode(type(request), version, SCHEMA_SET.encode(request, version))
-    assert isinstance(decoded, BrokerRegistrationRequest)
-    assert bool(decoded.static_configs) is (version == 6)
-    assert decoded.log_dirs == (request.log_dirs if version >= 2 else [])
+    assert round_trip(request, version).log_dirs == request.log_dirs
 
 
-@pytest.mark.parametrize("version", range(7))
+@pytest.mark.parametrize("version", range(5))
+def test_c1_cordoned_directories_are_omitted_before_version_5(version: int) -> None:
+    request = build_registration(version, *SECOND_DIRECTORY_CORDONED)
+    assert round_trip(request, version).cordoned_log_dirs == []
+
+
+@pytest.mark.parametrize("version", [5, 6])
 def test_c1_cordoned_directories_are_reported_from_version_5(version: int) -> None:
-    request = build_registration(version, "log.dirs=/nowhere/a,/nowhere/b", "cordoned.log.dirs=/nowhere/b")
-    decoded = SCHEMA_SET.decode(type(request), version, SCHEMA_SET.encode(request, version))
-    assert isinstance(decoded, BrokerRegistrationRequest)
-    assert decoded.cordoned_log_dirs == (request.log_dirs[1:] if version >= 5 else [])
+    request = build_registration(version, *SECOND_DIRECTORY_CORDONED)
+    _, second_directory = request.log_dirs
+    assert round_trip(request, version).cordoned_log_dirs == [second_directory]
 
 
 def collect_configs(*override: str, config: Path | None = None) -> dict[str, str | None]:

@@ -19,6 +19,8 @@ from .controllers import CLUSTER_ID
 
 BOOTSTRAP: dict[str, Any] = {"bootstrap_controller": "127.0.0.1:9093"}
 CANARY = "canary-5f2e"
+DIRECTORY_A = uuid.UUID(int=4711)
+DIRECTORY_B = uuid.UUID(int=4712)
 
 
 def load_settings(tmp_path: Path, text: str, **options: Any) -> BrokerSettings:
@@ -111,17 +113,17 @@ def test_static_configs_are_not_collected_below_version_6() -> None:
     assert settings.static_configs == ()
 
 
+def format_directory(directory: Path, meta: MetaProperties) -> None:
+    directory.mkdir()
+    write_meta_properties(directory / "meta.properties", meta)
+
+
 def test_formatted_directories_supply_their_ids(tmp_path: Path) -> None:
-    ids = []
-    for name in ("a", "b"):
-        (tmp_path / name).mkdir()
-        ids.append(BrokerSettings.of(**BOOTSTRAP, broker_id=1).log_dirs[0])
-        write_meta_properties(
-            tmp_path / name / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1, directory_id=ids[-1])
-        )
+    format_directory(tmp_path / "a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_A))
+    format_directory(tmp_path / "b", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_B))
     settings = load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a, {tmp_path}/b,{tmp_path}/c\n", **BOOTSTRAP)
     assert settings.cluster_id == CLUSTER_ID
-    assert settings.log_dirs[:2] == tuple(ids)
+    assert settings.log_dirs[:2] == (DIRECTORY_A, DIRECTORY_B)
     assert len(settings.log_dirs) == 3
 
 
@@ -135,12 +137,8 @@ def test_formatted_directories_supply_their_ids(tmp_path: Path) -> None:
 def test_directory_of_another_node_or_cluster_is_rejected(
     tmp_path: Path, node_id: int, cluster_id: str, text: str
 ) -> None:
-    for name, meta in (
-        ("a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=uuid.UUID(int=4711))),
-        ("b", MetaProperties(cluster_id, node_id, uuid.UUID(int=4712))),
-    ):
-        (tmp_path / name).mkdir()
-        write_meta_properties(tmp_path / name / "meta.properties", meta)
+    format_directory(tmp_path / "a", MetaProperties(CLUSTER_ID, node_id=1, directory_id=DIRECTORY_A))
+    format_directory(tmp_path / "b", MetaProperties(cluster_id, node_id=node_id, directory_id=DIRECTORY_B))
     with pytest.raises(ValueError, match=f"^{tmp_path}/b/meta.properties: {text}$"):
         load_settings(tmp_path, f"node.id=1\nlog.dirs={tmp_path}/a,{tmp_path}/b\n", **BOOTSTRAP)
 
@@ -223,6 +221,12 @@ def test_c7_configs_from_a_definitions_file_are_reported(tmp_path: Path) -> None
     assert set(reported) - set(plain) == {("acme.tier", "gold"), ("acme.zones", "north,south"), ("acme.key", None)}
     assert set(plain) <= set(reported)
 
-    for name, message in (("none.toml", "No such file"), ("server.properties", "server.properties")):
-        with pytest.raises(ValueError, match=f"--config-constraints: .*{message}"):
-            load_settings(tmp_path, text, **BOOTSTRAP, config_constraints=tmp_path / name)
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [("none.toml", "No such file"), ("server.properties", "server.properties")],
+    ids=["missing", "not TOML"],
+)
+def test_unreadable_definitions_file_is_rejected(tmp_path: Path, name: str, message: str) -> None:
+    with pytest.raises(ValueError, match=f"--config-constraints: .*{message}"):
+        load_settings(tmp_path, "node.id=1\nacme.zones=north, south\n", **BOOTSTRAP, config_constraints=tmp_path / name)

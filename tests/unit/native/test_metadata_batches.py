@@ -54,23 +54,30 @@ def test_batch_is_decoded_only_if_every_record_type_has_a_program() -> None:
     assert batch.metadata(build_programs(*MESSAGES[:2]), VersionedMessage) is None
 
 
-def test_corrupt_batch_is_declined_or_decoded_as_record_by_record() -> None:
+def decode_record_by_record(batch):
+    """Return the messages of a batch with their versions, or ``None`` if the batch is invalid."""
+    try:
+        return tuple((entry.message, entry.version) for entry in read_entries(batch))
+    except (BatchError, DecodeError):
+        return None
+
+
+def iter_corrupt_batches(rng: random.Random):
+    """Yield batches in which one byte after the header has a random value, 20 for each position."""
     intact = metadata_batch(MESSAGES, base_offset=5, leader_epoch=1, timestamp=9)
-    programs = build_programs(*MESSAGES)
-    rng = random.Random(1)
-    agreed = 0
     for offset in range(HEADER.size, len(intact)):
         for _ in range(20):
             data = bytearray(intact)
             data[offset] = rng.randrange(256)
-            batch = decode_batch(bytes(data), verify=False)
-            decoded = batch.metadata(programs, VersionedMessage)
-            try:
-                expected = tuple((entry.message, entry.version) for entry in read_entries(batch))
-            except (BatchError, DecodeError):
-                assert decoded is None
-            else:
-                if decoded is not None:
-                    assert decoded == expected
-                    agreed += 1
-    assert agreed > 100
+            yield decode_batch(bytes(data), verify=False)
+
+
+def test_corrupt_batch_is_declined_or_decoded_as_record_by_record() -> None:
+    programs = build_programs(*MESSAGES)
+    decoded_count = 0
+    for batch in iter_corrupt_batches(random.Random(1)):
+        decoded = batch.metadata(programs, VersionedMessage)
+        assert decoded in (None, decode_record_by_record(batch))
+        if decoded is not None:
+            decoded_count += 1
+    assert decoded_count > 100, "too few batches were compared"

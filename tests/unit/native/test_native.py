@@ -14,6 +14,7 @@ import threading
 import weakref
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -78,7 +79,7 @@ def run_python(program: str) -> str:
 def test_limits_are_those_of_the_layout(
     name: str, version: int, limit: int, build_data: Callable[[int], bytes]
 ) -> None:
-    """``native.h`` has to repeat them."""
+    """``native.h`` repeats the limits of the Python layout, so the two could drift apart."""
     read_in_c(name, version, build_data(limit))
     with pytest.raises(Refused):
         read_in_c(name, version, build_data(limit + 1))
@@ -108,7 +109,7 @@ def test_no_comparison_in_python_is_called() -> None:
 
 
 def test_garbage_collector_never_sees_a_partly_built_list() -> None:
-    """Its callbacks look at the last item of each list, which crashes if that item isn't there yet."""
+    """The collector's callback reads the last item of each list, which crashes if that item isn't there yet."""
     output = run_python("""
 import gc
 import kafkaproto
@@ -175,7 +176,7 @@ print("done")
 
 
 def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
-    """Each writes the message as it was at one moment: all its topics, or none."""
+    """Each writer encodes the message as it was at one moment: with all its topics, or with none."""
     topics = [MetadataRequestTopic(name=f"topic-{number}") for number in range(50)]
     message = MetadataRequest(topics=topics[:])
     whole = write_in_c(message, version=12)
@@ -206,32 +207,45 @@ def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
     assert written <= {whole, empty}
 
 
-def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
-    rng = random.Random(seed)
-    inputs = []
+def build_message_calls(rng: random.Random) -> list[Callable[[], object]]:
+    """Build calls that encode random messages, and decode them both intact and damaged."""
+    calls = []
     for name, version in rng.sample(PAIRS, 60):
         message = random_message(rng, name, version)
-        data = try_write_in_c(message, version) or b""
-        inputs.append((name, version, message, [data, *(random_damage(rng, data) for _ in range(20))]))
-    batch = encode_batch(
-        [Record(b"value", key=b"key", headers=[Header("a", b"b")], offset=offset) for offset in range(20)]
-    )
-    batches = [batch, *(batch[: HEADER.size] + random_damage(rng, batch[HEADER.size :]) for _ in range(50))]
+        intact = try_write_in_c(message, version) or b""
+        damaged = [random_damage(rng, intact) for _ in range(20)]
+        calls.append(partial(write_in_c, message, version))
+        calls += [partial(read_in_c, name, version, data) for data in (intact, *damaged)]
+    return calls
+
+
+def build_batches(rng: random.Random) -> list[bytes]:
+    """Build an intact batch, and copies with damaged records."""
+    records = [Record(b"value", key=b"key", headers=[Header("a", b"b")], offset=offset) for offset in range(20)]
+    intact = encode_batch(records)
+    damaged = [intact[: HEADER.size] + random_damage(rng, intact[HEADER.size :]) for _ in range(50)]
+    return [intact, *damaged]
+
+
+def count_blocks() -> int:
+    gc.collect()
+    return sys.getallocatedblocks()
+
+
+def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
+    rng = random.Random(seed)
+    calls = build_message_calls(rng)
+    batches = build_batches(rng)
 
     def run_all_inputs() -> None:
-        for name, version, message, variants in inputs:
-            try_write_in_c(message, version)
-            for data in variants:
-                with suppress(Refused):
-                    read_in_c(name, version, data)
+        for call in calls:
+            with suppress(Refused):
+                call()
         for data in batches:
             with suppress(BatchError):
                 decode_batch(data, verify=False).records()
 
-    def count_blocks() -> int:
-        gc.collect()
-        return sys.getallocatedblocks()
-
+    # The first rounds fill caches.
     for _ in range(3):
         run_all_inputs()
     before = count_blocks()
@@ -303,15 +317,20 @@ print(failed > 100)
     assert output == "True\n"
 
 
-def test_only_bytes_are_read() -> None:
+@pytest.mark.parametrize("value", [bytearray(4), "text", None])
+def test_only_bytes_are_read(value) -> None:
+    with pytest.raises(TypeError, match="where bytes belong"):
+        read_in_c("MetadataRequest", version=0, data=value)
+
+
+@pytest.mark.parametrize("offset", [-1, 5, 2**62])
+def test_offset_outside_the_data_is_rejected(offset: int) -> None:
     native = get_codec("MetadataRequest", version=0).native
-    assert native is not None
-    for value in (bytearray(4), "text", None):
-        with pytest.raises(TypeError, match="where bytes belong"):
-            native.decode(value, 0)  # type: ignore[arg-type]
-    for offset in (-1, 5, 2**62):
-        with pytest.raises(Refused):
-            native.decode(bytes(4), offset)
+    with pytest.raises(Refused):
+        native.decode(bytes(4), offset)
+
+
+def test_truncated_message_raises_decode_error_in_the_public_api() -> None:
     with pytest.raises(DecodeError):
         SchemaSet.bundled().decode(MetadataRequest, 0, bytes(3))
 

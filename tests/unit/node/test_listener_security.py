@@ -73,9 +73,17 @@ async def test_generated_certificate_covers_loopback_and_the_advertised_host() -
         ca = {"ssl.truststore.location": mock.ca_file}
         for host in ("127.0.0.1", "localhost", "::1", "kafka.example"):
             assert await authenticate(mock, ca, host) == "User:ANONYMOUS"
-        assert await authenticate(mock, read_properties(Path(mock.client_properties))) == "User:ANONYMOUS"
         with pytest.raises(AuthenticationError, match="Hostname mismatch"):
             await authenticate(mock, ca, "other.example")
+
+
+async def test_generated_client_properties_are_sufficient_to_connect() -> None:
+    async with arunning(tls="auto") as mock:
+        assert await authenticate(mock, read_properties(Path(mock.client_properties))) == "User:ANONYMOUS"
+
+
+async def test_generated_files_are_private_and_temporary() -> None:
+    async with arunning(tls="auto") as mock:
         assert get_file_mode(mock.client_properties) == 0o600
         directory = Path(mock.ca_file).parent
     assert directory not in directory.parent.iterdir()
@@ -108,14 +116,13 @@ async def test_own_pkcs12_stores_work_with_principal_mapping(tmp_path: Path) -> 
         "ssl.principal.mapping.rules": "RULE:^.*OU=Testing cert .*$/operator/",
     }
     async with arunning(override=[f"{name}={value}" for name, value in settings.items()]) as mock:
-        assert (
-            await authenticate(mock, certificates.write_trust_store() | certificates.write_key_store("client"))
-            == "User:operator"
-        )
-        assert await authenticate(mock, certificates.write_trust_store()) == "User:ANONYMOUS"
+        trust_store = certificates.write_trust_store()
+        key_store = certificates.write_key_store("client")
+        assert await authenticate(mock, trust_store | key_store) == "User:operator"
+        assert await authenticate(mock, trust_store) == "User:ANONYMOUS"
 
 
-async def test_every_node_of_a_cluster_requires_authentication() -> None:
+async def test_every_node_requires_credentials_that_survive_a_reset() -> None:
     async with arunning_cluster(nodes="3000=4.4,3001=4.4", tls="auto", sasl_user=[USER]) as cluster:
         settings = read_properties(Path(cluster.client_properties))
         for node in cluster.nodes.values():
@@ -126,8 +133,24 @@ async def test_every_node_of_a_cluster_requires_authentication() -> None:
         assert await authenticate(cluster.active, settings) == "User:alice"
 
 
-async def test_nodes_authenticate_to_each_other(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """The leader probes a new voter, which has the same security settings."""
+async def check_peer_authentication(caplog: pytest.LogCaptureFixture, **options: object) -> None:
+    """Check that a leader can probe a new voter with the same options, but not with an invalid password."""
+    peer_settings = Plan.of(options).security.to_others
+    async with arunning(**options) as mock:
+        response = await probe_api_versions(peer_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S)
+        assert response is not None
+        assert response.api_keys
+
+        invalid_settings = {**peer_settings, **build_credentials("PLAIN", "wrong")}
+        assert await probe_api_versions(invalid_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S) is None
+        assert "a request to a quorum member failed: " in caplog.text
+
+
+async def test_nodes_authenticate_to_each_other_with_generated_settings(tmp_path, caplog) -> None:
+    await check_peer_authentication(caplog, tls="auto", tls_dir=tmp_path, sasl_user=USER)
+
+
+async def test_nodes_authenticate_to_each_other_with_a_jaas_config(caplog) -> None:
     module = "org.apache.kafka.common.security.plain.PlainLoginModule"
     settings = {
         "listener.security.protocol.map": "CONTROLLER:SASL_PLAINTEXT",
@@ -135,20 +158,7 @@ async def test_nodes_authenticate_to_each_other(tmp_path: Path, caplog: pytest.L
         "sasl.mechanism.controller.protocol": "PLAIN",
         "listener.name.controller.plain.sasl.jaas.config": f'{module} required username="n" password="p" user_n="p";',
     }
-    cases: list[dict[str, Any]] = [
-        {"override": [f"{name}={value}" for name, value in settings.items()]},
-        {"tls": "auto", "tls_dir": tmp_path, "sasl_user": USER},
-    ]
-    for options in cases:
-        peer_settings = Plan.of(options).security.to_others
-        async with arunning(**options) as mock:
-            response = await probe_api_versions(peer_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S)
-            assert response is not None
-            assert response.api_keys
-
-            invalid_settings = {**peer_settings, **build_credentials("PLAIN", "wrong")}
-            assert await probe_api_versions(invalid_settings, "127.0.0.1", mock.port, PROBE_TIMEOUT_S) is None
-            assert "a request to a quorum member failed: " in caplog.text
+    await check_peer_authentication(caplog, override=[f"{name}={value}" for name, value in settings.items()])
 
 
 async def test_committed_scram_credential_overrides_the_option() -> None:
@@ -178,34 +188,48 @@ async def test_authorizer_sees_the_authenticated_principal() -> None:
             await authenticate(mock, protocol | build_sasl_properties("bob", "b", ["PLAIN"]))
 
 
-async def test_rejected_connection_is_logged_promptly(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+async def check_rejection_is_logged(caplog, *, options, client_settings, reason) -> None:
+    """Check that a mock with these options rejects the client, and logs the reason within two seconds."""
+    async with arunning(**options) as mock:
+        start = time.time()
+        with pytest.raises(ClientError):
+            await authenticate(mock, client_settings)
+        await trio.testing.wait_all_tasks_blocked(0.01)
+    records = [record for record in caplog.records if record.name == "mockcontroller.server"]
+    assert records[0].created - start < 2
+    # After some rejections the client connects again, to detect the listener's protocol.
+    assert all(record.getMessage().endswith(reason) for record in records), caplog.text
+
+
+@pytest.mark.parametrize(
+    ("options", "client_settings", "reason"),
+    [
+        (
+            {"sasl_user": USER},
+            {"security.protocol": "SASL_PLAINTEXT", **build_credentials("PLAIN", "wrong")},
+            "its PLAIN authentication failed: 'alice' sent an invalid password",
+        ),
+        ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
+        ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
+        ({}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext"),
+    ],
+    ids=["invalid password", "untrusted listener", "plaintext client", "plaintext listener"],
+)
+async def test_rejected_connection_is_logged_promptly(options, client_settings, reason, caplog) -> None:
+    await check_rejection_is_logged(caplog, options=options, client_settings=client_settings, reason=reason)
+
+
+async def test_expired_client_certificate_is_logged_promptly(tmp_path, caplog) -> None:
     company = Certificates(tmp_path, trustme.CA())
     expired = company.write_key_store("client", not_after=datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC))
     server = {**company.write_key_store("127.0.0.1"), **company.write_trust_store(), "ssl.client.auth": "required"}
     tls = ["listener.security.protocol.map=CONTROLLER:SSL", *(f"{name}={value}" for name, value in server.items())]
-    invalid_login = {"security.protocol": "SASL_PLAINTEXT", **build_credentials("PLAIN", "wrong")}
-    cases: list[tuple[dict[str, Any], Mapping[str, str], str]] = [
-        ({"sasl_user": USER}, invalid_login, "its PLAIN authentication failed: 'alice' sent an invalid password"),
-        ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
-        (
-            {"override": tls},
-            {**company.write_trust_store(), **expired},
-            "its certificate is rejected: certificate has expired",
-        ),
-        ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
-        ({}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext"),
-    ]
-    for options, settings, line in cases:
-        caplog.clear()
-        async with arunning(**options) as mock:
-            start = time.time()
-            with pytest.raises(ClientError):
-                await authenticate(mock, settings)
-            await trio.testing.wait_all_tasks_blocked(0.01)
-        records = [record for record in caplog.records if record.name == "mockcontroller.server"]
-        assert records[0].created - start < 2
-        # After some rejections the client connects again, to detect the listener's protocol.
-        assert all(record.getMessage().endswith(line) for record in records), caplog.text
+    await check_rejection_is_logged(
+        caplog,
+        options={"override": tls},
+        client_settings=company.write_trust_store() | expired,
+        reason="its certificate is rejected: certificate has expired",
+    )
 
 
 @pytest.mark.parametrize(

@@ -82,6 +82,7 @@ def test_injected_error_uses_the_proposed_version(overlay_dir: Path) -> None:
 def test_invalid_definitions_are_rejected(
     overlay_dir: Path, change: dict[str, object], options: dict[str, Any], message: str
 ) -> None:
+    """``change`` replaces keys of the documented definition, and removes those that it sets to ``None``."""
     path = overlay_dir / "UnregisterControllerRequest.json"
     changed = {**json.loads(path.read_text("utf-8")), **change}
     path.write_text(json.dumps({name: value for name, value in changed.items() if value is not None}), "utf-8")

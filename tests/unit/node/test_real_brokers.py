@@ -80,13 +80,24 @@ def test_every_fault_rejects_real_brokers():
         every_fault(lambda _: None, real_brokers=1)
 
 
-def test_brokers_get_free_ids_and_the_oldest_release():
+@pytest.fixture
+def four_brokers():
+    """The config of four brokers in a cluster whose controllers have the ids 1, 3 and 4."""
     options = {"real_brokers": 4, "nodes": "1=4.4,3=4.0", "register": "4=4.0", "sasl_user": "alice=wonderland"}
-    config = Plan.of(options).real_brokers
-    assert config.version.startswith("4.0.")
-    assert config.node_ids == (2, 5, 6, 7)
-    assert config.properties["offsets.topic.replication.factor"] == "3"
-    assert "wonderland" not in repr(config)
+    return Plan.of(options).real_brokers
+
+
+def test_brokers_get_free_ids_and_the_oldest_release(four_brokers):
+    assert four_brokers.version.startswith("4.0.")
+    assert four_brokers.node_ids == (2, 5, 6, 7)
+
+
+def test_offsets_topic_has_at_most_three_replicas(four_brokers):
+    assert four_brokers.properties["offsets.topic.replication.factor"] == "3"
+
+
+def test_repr_of_the_config_hides_passwords(four_brokers):
+    assert "wonderland" not in repr(four_brokers)
 
 
 def test_broker_properties_set_the_first_id_and_other_configs():
@@ -119,6 +130,9 @@ def test_missing_java_fails_the_start(install_java):
     assert result.returncode == 1
     assert result.stdout == ""
     assert result.stderr.splitlines()[-1].startswith("mock-controller: cannot start real brokers: java: JAVA_HOME")
+
+
+def test_control_port_creates_no_cluster_without_java(install_java):
     with control_port() as port:
         assert port.request("POST", "/clusters", {"real_brokers": 1}).status == HTTPStatus.CONFLICT
         assert port.request("GET", "/clusters").body == []
@@ -153,9 +167,14 @@ def test_broker_ends_with_the_mock(install_java, tmp_path, signal_number, exit_c
         assert readable, "the broker still holds the FIFO open"
 
 
+def test_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(caplog):
+    Plan.of({"real_brokers": 2, "real_broker_property": "min.insync.replicas=2"})
+    assert "min.insync.replicas has no effect" in caplog.text
+
+
 @pytest.mark.parametrize(
-    ("options", "is_ignored"), [({}, True), ({"override": "min.insync.replicas=2"}, False), ({"release": "4.0"}, False)]
+    "options", [{"override": "min.insync.replicas=2"}, {"release": "4.0"}], ids=["equal default", "no default"]
 )
-def test_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(options, is_ignored, caplog):
+def test_effective_minimum_isr_gets_no_warning(options, caplog):
     Plan.of({"real_brokers": 2, "real_broker_property": "min.insync.replicas=2", **options})
-    assert ("min.insync.replicas has no effect" in caplog.text) == is_ignored
+    assert "min.insync.replicas has no effect" not in caplog.text

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from itertools import product
+
 import pytest
 import trio
 
@@ -49,6 +52,16 @@ def encode_every_request() -> list[bytes]:
     return frames
 
 
+async def attempt_writes(port: int, prefix: bytes, limiter: trio.CapacityLimiter) -> None:
+    """Send ``prefix`` and then the writes, and wait until the server closes or resets the connection."""
+    async with limiter, await trio.open_tcp_stream("127.0.0.1", port) as stream:
+        await stream.send_all(prefix + WRITES)
+        await stream.send_eof()
+        with suppress(trio.BrokenResourceError):
+            while await stream.receive_some():
+                pass
+
+
 @pytest.mark.parametrize("kind", ["controller", "broker"])
 async def test_nothing_is_written_without_authentication(kind: str) -> None:
     requests = encode_every_request()
@@ -64,22 +77,11 @@ async def test_nothing_is_written_without_authentication(kind: str) -> None:
         record_count = len(mock.records)
         limiter = trio.CapacityLimiter(CONCURRENT_CLIENTS)
 
-        async def attempt(data: bytes) -> None:
-            async with limiter, await trio.open_tcp_stream("127.0.0.1", port) as stream:
-                await stream.send_all(data + WRITES)
-                await stream.send_eof()
-                try:
-                    while await stream.receive_some():
-                        pass
-                except trio.BrokenResourceError:
-                    pass
-
         async with trio.open_nursery() as nursery:
-            for request in requests:
-                for prefix in PREFIXES:
-                    nursery.start_soon(attempt, prefix + request)
+            for request, prefix in product(requests, PREFIXES):
+                nursery.start_soon(attempt_writes, port, prefix + request, limiter)
         assert mock.records[record_count:] == []
         assert mock.received == []
 
-        await attempt(AUTHENTICATION)
+        await attempt_writes(port, AUTHENTICATION, limiter)
         assert mock.records[record_count:] != [], "after authentication the same requests do write"

@@ -29,6 +29,7 @@ socket.request.max.bytes=7
 
 
 def summarize(listeners: tuple[ListenerConfig, ...]) -> list[str]:
+    """Describe each listener as ``KIND NAME=PROTOCOL BOUND_ADDRESS ADVERTISED_ADDRESS``."""
     return [
         f"{listener.kind} {listener.name}={listener.protocol} {listener.listen} {listener.advertised}"
         for listener in listeners
@@ -59,10 +60,15 @@ def test_security_options_select_the_protocols(options: dict[str, Any], expected
     assert summarize(listeners_of(options)) == expected
 
 
-def test_listeners_are_read_from_server_properties(tmp_path: Path) -> None:
-    file = tmp_path / "server.properties"
-    file.write_text(COMBINED_NODE_PROPERTIES)
-    listeners = listeners_of({"config": file})
+@pytest.fixture
+def config_file(tmp_path: Path) -> Path:
+    path = tmp_path / "server.properties"
+    path.write_text(COMBINED_NODE_PROPERTIES)
+    return path
+
+
+def test_listeners_are_read_from_server_properties(config_file: Path) -> None:
+    listeners = listeners_of({"config": config_file})
     assert summarize(listeners) == [
         "controller CONTROLLER=SASL_SSL 127.0.0.1:9093 kafka.example:19093",
         "broker PLAINTEXT=PLAINTEXT :9092 kafka.example:9092",
@@ -73,18 +79,23 @@ def test_listeners_are_read_from_server_properties(tmp_path: Path) -> None:
         {"ssl.keystore.location": "/a.p12", "ssl.client.auth": "required"},
         {"ssl.keystore.location": "/b.p12", "ssl.client.auth": "required"},
     ]
-    assert "p12" not in repr(listeners), "C8: a value may be a secret"
 
 
-def test_options_override_the_file(tmp_path: Path) -> None:
-    file = tmp_path / "server.properties"
-    file.write_text(COMBINED_NODE_PROPERTIES)
-    listeners = listeners_of({"config": file, "listen": "127.0.0.1:0", "broker_advertise": "localhost:5"})
+def test_c8_repr_hides_setting_values(config_file: Path) -> None:
+    assert "p12" not in repr(listeners_of({"config": config_file}))
+
+
+def test_address_options_override_the_file(config_file: Path) -> None:
+    listeners = listeners_of({"config": config_file, "listen": "127.0.0.1:0", "broker_advertise": "localhost:5"})
     assert summarize(listeners)[:2] == [
         "controller CONTROLLER=SASL_SSL 127.0.0.1:0 127.0.0.1:0",
         "broker PLAINTEXT=PLAINTEXT :9092 localhost:5",
     ]
-    overridden = listeners_of({"config": file, "override": ["listeners=CONTROLLER://h:1", "advertised.listeners="]})
+
+
+def test_override_replaces_the_listeners_of_the_file(config_file: Path) -> None:
+    override = ["listeners=CONTROLLER://h:1", "advertised.listeners="]
+    overridden = listeners_of({"config": config_file, "override": override})
     assert summarize(overridden) == ["controller CONTROLLER=SASL_SSL h:1 h:1"]
 
 

@@ -32,10 +32,9 @@ def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     )
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_escalation_is_on_where_the_release_knows_level_33(release: str) -> None:
+def test_escalation_is_on_where_the_release_knows_level_33() -> None:
     """D7: only 4.4 can delete a registration."""
-    assert NodeConfig.of(release=release).behaviour.escalate is (release == "4.4")
+    assert [release for release in RELEASES if NodeConfig.of(release=release).behaviour.escalate] == ["4.4"]
 
 
 def test_static_quorum_fills_the_static_list() -> None:
@@ -46,6 +45,9 @@ def test_static_quorum_fills_the_static_list() -> None:
 def test_static_list_is_the_voter_set_of_a_static_quorum() -> None:
     config = NodeConfig.of(quorum="static", voters="3000,9990", static_voters="3000,3001")
     assert config.voters == config.static_voters == (3000, 3001)
+
+
+def test_static_list_of_a_static_quorum_must_include_the_node() -> None:
     with pytest.raises(OptionError, match="--static-voters 3001: this node"):
         NodeConfig.of(quorum="static", voters="3000", static_voters="3001")
 
@@ -59,6 +61,9 @@ def test_static_list_does_not_change_the_voters_of_a_dynamic_quorum() -> None:
 @pytest.mark.parametrize(("text", "level"), [("15", 15), ("3.7-IV0", 15), ("3.7", 19), (15, 15)])
 def test_metadata_version_may_be_a_level_or_a_name(text: int | str, level: int) -> None:
     assert NodeConfig.of(release="4.0", metadata_version=text).metadata_version == level
+
+
+def test_metadata_version_defaults_to_the_latest_of_the_release() -> None:
     assert NodeConfig.of(release="4.0").metadata_version == 25
 
 
@@ -76,10 +81,12 @@ def strip_raw_values(*configs: NodeConfig) -> list[NodeConfig]:
     return [config._replace(values={}) for config in configs]
 
 
-def test_repeatable_option_accepts_a_single_string() -> None:
+def test_only_register_and_topic_are_repeatable_node_options() -> None:
     repeatable = {option.name for option in OPTIONS.values() if option.type is REPEATED}
     assert repeatable.intersection(OF_ONE_NODE) == {"register", "topic"}
 
+
+def test_repeatable_option_accepts_a_single_string() -> None:
     alone = NodeOptions(register="9990=4.0", topic="a:3")
     listed = NodeOptions(register=["9990=4.0"], topic=["a:3"])
     assert strip_raw_values(NodeConfig.of(**alone)) == strip_raw_values(NodeConfig.of(**listed))
@@ -162,4 +169,7 @@ def test_facts_that_declare_the_marker_fail_to_load(tmp_path: Path) -> None:
     file.write_text(json.dumps(facts), encoding="utf-8")
     with pytest.raises(SchemaError, match=DECOMMISSION_MARKER):
         load_facts(file)
+
+
+def test_no_bundled_release_declares_the_marker() -> None:
     assert all(DECOMMISSION_MARKER not in release_facts(release).features for release in RELEASES)

@@ -21,23 +21,19 @@ def get_library_error(options: dict[str, Any]) -> str:
     return str(raised.value)
 
 
-def get_command_error(options: dict[str, Any], capsys: pytest.CaptureFixture[str]) -> str:
-    """Return the command's error message, without its fixed prefix and suffix."""
+def check_command_error(options: dict[str, Any], message: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """Check that the command exits with a usage error that has this message."""
     arguments = []
     for name, value in options.items():
         arguments += [flag(name), str(value)]
     with pytest.raises(SystemExit) as raised:
         main(arguments)
     assert raised.value.code == 2
-    head = "mock-controller: "
-    tail = " (see mock-controller --help)\n"
-    line = capsys.readouterr().err
-    assert line.startswith(head)
-    assert line.endswith(tail)
-    return line[len(head) : -len(tail)]
+    assert capsys.readouterr().err == f"mock-controller: {message} (see mock-controller --help)\n"
 
 
 def convert_flags_to_keywords(message: str) -> str:
+    """Convert a message of the command to the library's wording, which names keyword arguments."""
     message = re.sub(r"unrecognized arguments: --(\w+)", r"unknown option '\1'", message)
     message = message.replace("--from", "from_")
     return re.sub(r"--([\w-]+)", lambda match: match[1].replace("-", "_"), message)
@@ -81,12 +77,15 @@ def test_library_and_command_report_the_same_error(
     options: dict[str, Any], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert get_library_error(options) == convert_flags_to_keywords(message)
-    assert get_command_error(options, capsys) == message
+    check_command_error(options, message, capsys)
 
 
-def test_nodes_option_belongs_to_running_cluster() -> None:
+def test_running_rejects_the_nodes_option() -> None:
     with pytest.raises(OptionError, match="starts one node"), running(**TWO_NODES):  # type: ignore[arg-type]
         pytest.fail("the mock started")
+
+
+def test_running_cluster_requires_the_nodes_option() -> None:
     with pytest.raises(OptionError, match="nodes is required"), running_cluster():
         pytest.fail("the mock started")
 

@@ -61,7 +61,11 @@ def test_tools_use_controllers_if_the_level_is_unknown():
 
 @pytest.mark.parametrize(
     ("level", "controllers", "bootstrap"),
-    [("3.6", CONTROLLERS, AT_CONTROLLER), ("3.6", (), AT_BROKER), ("4.1", (), ("--bootstrap-controller", "HOST:PORT"))],
+    [
+        pytest.param("3.6", CONTROLLERS, AT_CONTROLLER, id="known controllers"),
+        pytest.param("3.6", (), AT_BROKER, id="tools use brokers"),
+        pytest.param("4.1", (), ("--bootstrap-controller", "HOST:PORT"), id="tools use unknown controllers"),
+    ],
 )
 def test_planner_uses_controllers_unless_only_the_brokers_of_the_tools_are_known(level, controllers, bootstrap):
     assert build_connection(level=level, controllers=controllers).planner_options == (*bootstrap, *PIN)

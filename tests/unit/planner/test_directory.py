@@ -41,15 +41,23 @@ def test_leader_comes_from_the_quorum_state_or_else_from_the_log(tmp_path, store
     assert inspect_directory(tmp_path).quorum.leader_id == expected_id
 
 
+def reports_missing_records(root):
+    return any(gap.subject.startswith("records from offset") for gap in inspect_directory(root).gaps)
+
+
+def test_records_are_missing_if_a_leader_was_elected_after_the_log_ends(tmp_path):
+    write_cluster_directory(tmp_path, voters=[0, 1, 2], leader_id=0)
+    write_election(tmp_path, leader_id=0, epoch=LOG_EPOCH + 1)
+    assert reports_missing_records(tmp_path)
+
+
 @pytest.mark.parametrize(
-    ("leader_id", "epoch", "has_gap"),
-    [(0, LOG_EPOCH + 1, True), (0, LOG_EPOCH, False), (NO_LEADER, LOG_EPOCH + 1, False)],
+    ("leader_id", "epoch"), [(0, LOG_EPOCH), (NO_LEADER, LOG_EPOCH + 1)], ids=["same epoch", "undecided election"]
 )
-def test_records_are_missing_if_a_leader_was_elected_after_the_log_ends(tmp_path, leader_id, epoch, has_gap):
+def test_no_records_are_missing_without_a_later_leader(tmp_path, leader_id, epoch):
     write_cluster_directory(tmp_path, voters=[0, 1, 2], leader_id=0)
     write_election(tmp_path, leader_id=leader_id, epoch=epoch)
-    gaps = inspect_directory(tmp_path).gaps
-    assert any(gap.subject.startswith("records from offset") for gap in gaps) is has_gap
+    assert not reports_missing_records(tmp_path)
 
 
 def test_open_transaction_does_not_count(tmp_path):
@@ -72,11 +80,16 @@ def test_only_a_snapshot_that_replaces_records_hides_history(tmp_path, end_offse
     assert inspect_directory(snapshot.path).log.begins_with_snapshot is hides_history
 
 
-@pytest.mark.parametrize(("registered_host", "is_replaced"), [("0.0.0.0", True), ("registered.invalid", False)])
-def test_declared_address_replaces_only_a_registered_wildcard(tmp_path, registered_host, is_replaced):
-    write_single_voter(tmp_path, registered_host=registered_host)
+def test_declared_address_replaces_a_registered_wildcard(tmp_path):
+    write_single_voter(tmp_path, registered_host="0.0.0.0")
     facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: FORWARD})
-    assert (str(FORWARD) in facts.connection.options) is is_replaced
+    assert str(FORWARD) in facts.connection.options
+
+
+def test_declared_address_does_not_replace_a_registered_host(tmp_path):
+    write_single_voter(tmp_path, registered_host="registered.invalid")
+    facts = inspect_directory(tmp_path, voter_addresses={VOTER_ID: FORWARD})
+    assert str(FORWARD) not in facts.connection.options
 
 
 def test_voter_list_in_a_file_replaces_a_registered_wildcard(tmp_path):
