@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 @pytest.fixture
 def clusters(tmp_path):
-    """An original, its rehearsal, and the report on the copy."""
+    """A mock with a stale controller 9, a second mock on a copy of its files, and the JSON report on that copy."""
     with running(
         cluster_id="original", data_dir=tmp_path / "original", metadata_version="4.0", register="9=4.0"
     ) as original:
@@ -23,16 +23,22 @@ def clusters(tmp_path):
             yield original, rehearsal, json.loads(out)
 
 
-@pytest.mark.parametrize("position", ["first", "last"])
-def test_inserted_address_overrides_that_of_a_step(clusters, position):
+def find_start_of_fallbacks(arguments):
+    return arguments.index("--fallback")
+
+
+def find_end_of_fallbacks(arguments):
+    last_index = max(index for index, argument in enumerate(arguments) if argument == "--fallback")
+    return last_index + len(["--fallback", "OPTION", "VALUE"])
+
+
+@pytest.mark.parametrize("find_position", [find_start_of_fallbacks, find_end_of_fallbacks])
+def test_inserted_address_overrides_that_of_a_step(clusters, find_position):
     original, rehearsal, report = clusters
     remedy = report["obstacles"][0]["remedy"].removeprefix("if it is gone: ").partition(";")[0]
     for command in (remedy, *(step["command"] for step in report["steps"])):
         arguments = command.split()
-        indexes = [index for index, argument in enumerate(arguments) if argument == "--fallback"]
-        # Each --fallback is followed by an option and its value.
-        insert_at = indexes[0] if position == "first" else indexes[-1] + 3
-        arguments.insert(insert_at, f"--bootstrap-controller {rehearsal.bootstrap}")
+        arguments.insert(find_position(arguments), f"--bootstrap-controller {rehearsal.bootstrap}")
         assert run_line(" ".join(arguments)).code == 0
     assert 9 not in rehearsal.registrations
     assert not original.received
@@ -87,15 +93,23 @@ def test_generated_commands_carry_the_mappings(key):
         assert "metadata.version was upgraded to 33" in run_line(step["command"]).out
 
 
-def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
+@pytest.fixture
+def explain_copy(tmp_path):
+    """The command that plans an upgrade from files in which voter 1 is registered at 0.0.0.0."""
     with running(
         data_dir=tmp_path, quorum="static", metadata_version="4.3", voters=[3000, 1], register="1=4.4@0.0.0.0:9090"
     ):
         pass
-    command = f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
-    assert "0.0.0.0" not in run_line(command).out
-    assert "kafka:9090" in run_line(f"{command} --static-voters 3000,1@kafka:9090").out
-    mismatch = run_line(f"{command} --expect-cluster-id another")
+    return f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
+
+
+def test_commands_for_a_copy_never_have_a_wildcard(explain_copy):
+    assert "0.0.0.0" not in run_line(explain_copy).out
+    assert "kafka:9090" in run_line(f"{explain_copy} --static-voters 3000,1@kafka:9090").out
+
+
+def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
+    mismatch = run_line(f"{explain_copy} --expect-cluster-id another")
     assert mismatch.code == 2
     assert mismatch.out == ""
 

@@ -36,6 +36,12 @@ OWN_PROGRAMS: dict[str, Main] = {
 }
 PROGRAMS = {**KAFKA_TOOLS, **OWN_PROGRAMS}
 SIGPIPE_EXIT_CODE = 141
+USAGE_EXIT_CODES = dict.fromkeys(KAFKA_TOOLS, 1) | dict.fromkeys(OWN_PROGRAMS, 2)
+VERSION_LINES = {
+    **{program: f"{program} {version('kafkaproto')}" for program in PROGRAMS},
+    "kafka-configs": "4.4.0",  # as in Kafka's own tool
+    "kafkaproto": f"kafkaproto {version('kafkaproto')} ({backend})",
+}
 
 
 def run(program: str, *arguments: str) -> int:
@@ -47,15 +53,8 @@ def run(program: str, *arguments: str) -> int:
 
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_every_program_prints_its_version(program: str, capsys: Capture) -> None:
-    if program == "kafka-configs":
-        expected = "4.4.0"  # as Kafka's own tool does
-    elif program == "kafkaproto":
-        expected = f"kafkaproto {version('kafkaproto')} ({backend})"
-    else:
-        expected = f"{program} {version('kafkaproto')}"
-
     assert run(program, "--version") == 0
-    assert capsys.readouterr() == (f"{expected}\n", "")
+    assert capsys.readouterr() == (f"{VERSION_LINES[program]}\n", "")
 
 
 @pytest.mark.parametrize("tool", KAFKA_TOOLS)
@@ -87,40 +86,52 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
 )
 def test_misspelled_option_is_reported_instead_of_the_missing_one(command: str, hint: str, capsys: Capture) -> None:
     program, *arguments = command.split()
-    assert run(program, *arguments) == (1 if program in KAFKA_TOOLS else 2)
+    assert run(program, *arguments) == USAGE_EXIT_CODES[program]
     out, err = capsys.readouterr()
     assert out == ""
     assert hint in err
     assert "required" not in err
 
 
-@pytest.mark.parametrize("unbuffered", [(), ("-u",)])
+@pytest.fixture(params=[(), ("-u",)], ids=["buffered", "unbuffered"])
+def python(request: pytest.FixtureRequest) -> list[str]:
+    return [sys.executable, *request.param]
+
+
+def run_with_closed_stdout(*command: str) -> tuple[int, str]:
+    """Return the command's exit code and stderr."""
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        assert process.stdout is not None
+        assert process.stderr is not None
+        process.stdout.close()
+        err = process.stderr.read()
+    return process.returncode, err
+
+
 @pytest.mark.parametrize(
     ("module", "arguments", "code"),
     [
         ("kafkaproto.tools.kafka.kafka_features", "--version", 0),
         ("kafkaproto.tools.kafka.kafka_features", "--help", 0),
         ("kafkaproto.tools.kafka.kafka_features", "version-mapping", 0),
-        ("kafkaproto.tools.kafka.kafka_features", "feature-dependencies --feature share.version=1 --feature no=1", 1),
         ("kafkaproto.tools.inspect.kafkaproto_command", "schemas list", SIGPIPE_EXIT_CODE),
         ("mockcontroller", "--help", 0),
-        ("mockcontroller", "explain-upgrade --from DIRECTORY --release-version 4.2", SIGPIPE_EXIT_CODE),
     ],
 )
-def test_closed_pipe_prints_no_traceback(
-    tmp_path: Path, unbuffered: tuple[str, ...], module: str, arguments: str, code: int
-) -> None:
-    """Kafka's tools keep their usual exit code. The other programs exit as if killed by SIGPIPE."""
-    if "DIRECTORY" in arguments:
-        with running(data_dir=tmp_path, metadata_version="3.9", register="9990=4.0"):
-            pass
-    argv = arguments.replace("DIRECTORY", str(tmp_path)).split()
-    with subprocess.Popen(
-        [sys.executable, *unbuffered, "-m", module, *argv], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
-    ) as process:
-        assert process.stdout is not None
-        assert process.stderr is not None
-        process.stdout.close()
-        err = process.stderr.read()
-    assert process.returncode == code
-    assert err == ("kafka-features: unknown feature 'no'\n" if code == 1 else "")
+def test_closed_pipe_prints_no_traceback(python: list[str], module: str, arguments: str, code: int) -> None:
+    """Kafka's tools and ``--help`` keep their usual exit code. Other commands exit as if killed by SIGPIPE."""
+    assert run_with_closed_stdout(*python, "-m", module, *arguments.split()) == (code, "")
+
+
+def test_closed_pipe_does_not_hide_an_error(python: list[str]) -> None:
+    arguments = ["feature-dependencies", "--feature", "share.version=1", "--feature", "no=1"]
+    code, err = run_with_closed_stdout(*python, "-m", kafka_features.__name__, *arguments)
+    assert code == 1
+    assert err == "kafka-features: unknown feature 'no'\n"
+
+
+def test_closed_pipe_ends_an_upgrade_report_quietly(python: list[str], tmp_path: Path) -> None:
+    with running(data_dir=tmp_path, metadata_version="3.9", register="9990=4.0"):
+        pass
+    arguments = ["explain-upgrade", "--from", str(tmp_path), "--release-version", "4.2"]
+    assert run_with_closed_stdout(*python, "-m", "mockcontroller", *arguments) == (SIGPIPE_EXIT_CODE, "")

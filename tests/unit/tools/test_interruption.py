@@ -3,6 +3,7 @@
 import signal
 import subprocess
 import sys
+from contextlib import contextmanager
 
 import pytest
 
@@ -19,40 +20,69 @@ sys.exit(main())
 """
 REMOVE = "metadata_quorum {connection} remove-controller -i 9 -d MvDxzVmcRsaTz33bUuRU6A"
 REREGISTER = "cluster decommission-controller {connection} --id 9 --reregister"
+ALTER = "configs {connection} --alter --broker-defaults --add-config log.retention.ms=1"
+NOT_SENT = "the request was not sent"
+
+
+@pytest.fixture
+def mock():
+    with running(release="4.2", behaviour="vanilla", register="9=4.2") as controller:
+        yield controller
+
+
+@contextmanager
+def start_until_held(mock, command, *, held_api):
+    """Start the command, and yield its process once the mock holds its request of this API."""
+    fault = mock.fault(f"{held_api} hold")
+    tool, *arguments = command.format(connection=f"--bootstrap-controller {mock.bootstrap}").split()
+    argv = [sys.executable, "-c", PROGRAM.format(tool=tool), *arguments]
+    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        fault.wait(timeout=60)
+        yield process
+
+
+def check_interruption(process, message):
+    """Send SIGINT, and check that the process exits with this message."""
+    process.send_signal(signal.SIGINT)
+    _, err = process.communicate()
+    assert process.returncode == 128 + signal.SIGINT
+    assert message in err
 
 
 @pytest.mark.parametrize(
-    ("command", "held_api", "was_sent"),
+    ("command", "held_api"),
     [
-        (REREGISTER, "DescribeConfigs", False),
-        (REREGISTER, "ControllerRegistration", True),
-        ("cluster unregister {connection} --id 1", "UnregisterBroker", True),
-        ("features {connection} upgrade --feature metadata.version=29", "UpdateFeatures", True),
-        # With kraft.version, the first request only validates.
-        ("features {connection} upgrade --release-version 4.2", "UpdateFeatures", False),
-        (REMOVE, "DescribeQuorum", False),
-        (REMOVE, "RemoveRaftVoter", True),
-        (
-            "configs {connection} --alter --broker-defaults --add-config log.retention.ms=1",
-            "IncrementalAlterConfigs",
-            True,
-        ),
+        ("cluster unregister {connection} --id 1", "UnregisterBroker"),
+        ("features {connection} upgrade --feature metadata.version=29", "UpdateFeatures"),
+        (REMOVE, "RemoveRaftVoter"),
+        (ALTER, "IncrementalAlterConfigs"),
     ],
 )
-def test_interrupted_command_says_whether_it_sent_its_request(command, held_api, was_sent):
-    with running(release="4.2", behaviour="vanilla", register="9=4.2") as mock:
-        fault = mock.fault(f"{held_api} hold")
-        tool, *arguments = command.format(connection=f"--bootstrap-controller {mock.bootstrap}").split()
-        argv = [sys.executable, "-c", PROGRAM.format(tool=tool), *arguments]
-        with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
-            fault.wait(timeout=60)
-            if command == REREGISTER:
-                # The checks reach a pipe while the command is still running.
-                lines = [process.stdout.readline() for _ in range(4)]
-                assert lines[0] == f"Cluster ID: {mock.cluster_id}\n"
-                assert lines[3] == "  ok: registered\n"
-            process.send_signal(signal.SIGINT)
-            _, err = process.communicate()
-    assert process.returncode == 128 + signal.SIGINT
-    expected = f"the request was sent ({held_api})" if was_sent else "the request was not sent"
-    assert expected in err
+def test_command_interrupted_during_its_change_reports_it_as_sent(mock, command, held_api):
+    with start_until_held(mock, command, held_api=held_api) as process:
+        check_interruption(process, f"the request was sent ({held_api})")
+
+
+@pytest.mark.parametrize(
+    ("command", "held_api"),
+    [
+        # With kraft.version, the first request only validates.
+        ("features {connection} upgrade --release-version 4.2", "UpdateFeatures"),
+        (REMOVE, "DescribeQuorum"),
+    ],
+)
+def test_command_interrupted_before_its_change_reports_it_as_not_sent(mock, command, held_api):
+    with start_until_held(mock, command, held_api=held_api) as process:
+        check_interruption(process, NOT_SENT)
+
+
+@pytest.mark.parametrize(
+    ("held_api", "message"),
+    [("DescribeConfigs", NOT_SENT), ("ControllerRegistration", "the request was sent (ControllerRegistration)")],
+)
+def test_interrupted_reregistration_has_already_printed_its_checks(mock, held_api, message):
+    with start_until_held(mock, REREGISTER, held_api=held_api) as process:
+        heading, _, _, check_line = (process.stdout.readline() for _ in range(4))
+        assert heading == f"Cluster ID: {mock.cluster_id}\n"
+        assert check_line == "  ok: registered\n"
+        check_interruption(process, message)

@@ -28,14 +28,15 @@ def capture_with_encoding(encoding, run):
     return stdout.buffer.getvalue()
 
 
-@pytest.mark.parametrize("encoding", ["ascii", "cp1252", "UTF8"])
+@pytest.mark.parametrize(("encoding", "is_ascii"), [("ascii", True), ("cp1252", True), ("UTF8", False)])
 @pytest.mark.parametrize("command", [["explain", "--json"], ["decode"]], ids=" ".join)
-def test_json_is_valid_in_any_encoding(command, encoding):
+def test_json_is_escaped_unless_stdout_is_utf_8(command, encoding, is_ascii):
     name = TEXT.encode()
+    # The number of topics, and the only topic's name with its length.
     request = (1).to_bytes(4) + len(name).to_bytes(2) + name
     printed = capture_with_encoding(encoding, lambda: main([*command, "MetadataRequest", "1", request.hex()]))
     assert TEXT in json.dumps(json.loads(printed), ensure_ascii=False)
-    assert printed.isascii() == (encoding != "UTF8")
+    assert printed.isascii() == is_ascii
 
 
 def test_json_of_kafkas_tools_is_valid_in_any_encoding():

@@ -18,6 +18,9 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 CLUSTER = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0", "metadata_version": "4.0", "topic": ["t"]}
 STALE_ADDRESS = "127.0.0.1:1"
 DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
+# One id in 64 begins with a dash, and must not be taken for an option.
+WRONG_PIN = "--expect-cluster-id -vDxzVmcRsaTz33bUuRU6A"
+MARKER_EPOCH = 987654321
 COMMANDS = [
     "explain-upgrade {connection} --release-version 4.4 --plan",
     "kafka-upgrade ok-to-stop {connection} --node-id 3",
@@ -72,6 +75,24 @@ def list_addresses(cluster):
     return addresses | {f"broker {node_id}": cluster.node(node_id).bootstrap_server for node_id in (1, 2, 3)}
 
 
+def list_command_lines(entry_point, options):
+    """Return every command twice: through the entry point's controller listener and through its broker listener."""
+    bootstraps = (
+        f"--bootstrap-controller {entry_point.bootstrap}",
+        f"--bootstrap-server {entry_point.bootstrap_server}",
+    )
+    return [command.format(connection=f"{bootstrap} {options}") for bootstrap in bootstraps for command in COMMANDS]
+
+
+def check_command_ignores(other_cluster, command):
+    """Check that the command prints nothing from the other cluster, except its id in a rejection."""
+    out = run_line(command).out
+    assert_only_asked_for_its_id(other_cluster, command)
+    assert str(MARKER_EPOCH) not in out
+    rejection = f"belongs to cluster {other_cluster.cluster_id}"
+    assert other_cluster.cluster_id not in out.replace(rejection, "")
+
+
 @pytest.mark.parametrize("taken_over", ["controller 1", "controller 3", "broker 1", "broker 3", "stale"])
 @pytest.mark.parametrize("other_level", ["4.0", "3.6"])
 def test_no_command_uses_a_second_cluster_at_a_discovered_address(settings, taken_over, other_level):
@@ -82,55 +103,58 @@ def test_no_command_uses_a_second_cluster_at_a_discovered_address(settings, take
         advertised = list_addresses(own_cluster).get(taken_over, STALE_ADDRESS)
         target = list_addresses(other_cluster).get(taken_over, other_cluster.active.bootstrap)
         mapping = f"{advertised}={target}"
-        # Its ApiVersions response is the only one that a command gets to see.
-        other_cluster.fault("ApiVersions", edit={"finalizedFeaturesEpoch": 987654321}, times="always")
+        # Commands do see the other cluster's ApiVersions response. The marker shows whether they print it.
+        other_cluster.fault("ApiVersions", edit={"finalizedFeaturesEpoch": MARKER_EPOCH}, times="always")
         record_count = len(other_cluster.records)
         follower = own_cluster.node(2)
-        for bootstrap in (f"controller {follower.bootstrap}", f"server {follower.bootstrap_server}"):
-            for command in COMMANDS:
-                _, out, _ = run_line(
-                    command.format(connection=f"--bootstrap-{bootstrap} --connect-to {mapping} {settings}")
-                )
-                assert_only_asked_for_its_id(other_cluster, command)
-                assert "987654321" not in out
-                assert other_cluster.cluster_id not in out.replace(f"belongs to cluster {other_cluster.cluster_id}", "")
+        for command in list_command_lines(follower, f"--connect-to {mapping} {settings}"):
+            check_command_ignores(other_cluster, command)
 
         try:
             with running(from_controller=follower.bootstrap, connect_to=mapping) as copy:
                 assert copy.cluster_id == own_cluster.cluster_id
         except ClusterIdError:
-            assert taken_over == "controller 1"
+            assert taken_over == "controller 1", "a copy may fail only if the leader's address is taken over"
         assert_only_asked_for_its_id(other_cluster, "--from-controller")
         assert other_cluster.received, "the address was never discovered"
         assert len(other_cluster.records) == record_count
 
 
-@pytest.mark.parametrize("level", ["4.0", "3.6"])
-def test_every_command_fails_on_another_id_than_the_expected_one(settings, level):
-    # One id in 64 begins with a dash.
-    pin = ["--expect-cluster-id", "-" + DIRECTORY_ID[1:]]
-    with running_cluster(**CLUSTER | {"metadata_version": level}) as cluster:
-        for bootstrap in (f"controller {cluster.bootstrap}", f"server {cluster.bootstrap_server}"):
-            for command in COMMANDS:
-                code, out, err = run_line(
-                    command.format(connection=f"--bootstrap-{bootstrap} {' '.join(pin)} {settings}")
-                )
-                assert code != 0, command
-                needs_other_role = "requires --bootstrap-controller" in err or "require --bootstrap-server" in err
-                assert "the expected cluster -vDxz" in out + err or needs_other_role, command
+@pytest.fixture(params=["4.0", "3.6"])
+def cluster(request):
+    """A cluster whose controllers report its id, and one that is too old for that."""
+    with running_cluster(**CLUSTER | {"metadata_version": request.param}) as started_cluster:
+        yield started_cluster
 
-        address = cluster.active.bootstrap
-        for main, *arguments in (
-            (mock_broker.main, "-C", address, "--id", 7),
-            (real_kafka.main, "4.4.0", "broker", "-C", address),
-            (kafkaproto_command.main, "tap", "--listen", "127.0.0.1:0", "--to", address),
-        ):
-            code, _, err = run(main, *arguments, *pin)
-            assert code == 1, err
-            assert "the expected cluster" in err, err
-        with pytest.raises(ClientError, match="the expected cluster"), ExitStack() as stack:
-            stack.enter_context(running(from_controller=address, expect_cluster_id="another"))
-        assert_only_asked_for_its_id(cluster, "any")
+
+def test_every_command_rejects_an_unexpected_cluster_id(settings, cluster):
+    for command in list_command_lines(cluster, f"{WRONG_PIN} {settings}"):
+        code, out, err = run_line(command)
+        assert code != 0, command
+        needs_other_role = "requires --bootstrap-controller" in err or "require --bootstrap-server" in err
+        assert "the expected cluster -vDxz" in out + err or needs_other_role, command
+        assert_only_asked_for_its_id(cluster, command)
+
+
+@pytest.mark.parametrize(
+    ("main", "arguments"),
+    [
+        pytest.param(mock_broker.main, "--id 7 -C", id="mock-broker"),
+        pytest.param(real_kafka.main, "4.4.0 broker -C", id="real-kafka"),
+        pytest.param(kafkaproto_command.main, "tap --listen 127.0.0.1:0 --to", id="tap"),
+    ],
+)
+def test_server_program_rejects_an_unexpected_cluster_id(cluster, main, arguments):
+    code, _, err = run(main, *arguments.split(), cluster.active.bootstrap, *WRONG_PIN.split())
+    assert code == 1, err
+    assert "the expected cluster" in err
+    assert_only_asked_for_its_id(cluster, arguments)
+
+
+def test_cluster_with_an_unexpected_id_is_not_copied(cluster):
+    with pytest.raises(ClientError, match="the expected cluster"), ExitStack() as stack:
+        stack.enter_context(running(from_controller=cluster.active.bootstrap, expect_cluster_id="another"))
+    assert_only_asked_for_its_id(cluster, "--from-controller")
 
 
 @pytest.mark.parametrize("same_id", [False, True])
@@ -169,9 +193,8 @@ def test_report_is_unverified_unless_a_known_id_is_confirmed_by_fetch():
         report = json.loads(run_line(f"{command} --format json").out)
         assert report["clusterId"] is None
         assert report["complete"] is False
-        assert (
-            f"Cluster ID: {cluster.cluster_id}" in run_line(f"{command} --expect-cluster-id {cluster.cluster_id}").out
-        )
+        pinned = run_line(f"{command} --expect-cluster-id {cluster.cluster_id}")
+        assert f"Cluster ID: {cluster.cluster_id}" in pinned.out
 
 
 def test_bootstrap_node_without_an_id_still_denies_that_of_another_cluster():

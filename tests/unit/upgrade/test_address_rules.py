@@ -73,13 +73,21 @@ def test_stored_ids_must_match_the_node_and_cluster(identity, exit_code):
     assert check_cluster(replace(build_cluster(), identities=(identity,))).exit_code == exit_code
 
 
-def test_static_quorum_behind_a_port_mapping_only_gets_a_warning():
+def build_cluster_behind_port_mapping():
     facts = build_cluster(dynamic=False)
     for node_id in (1, 2, 3):
         facts = configure(facts, node_id, {VOTERS: "1@host:19091,2@host:19092,3@host:19093"})
-    assessment = check_cluster(facts)
+    return facts
+
+
+def test_static_quorum_behind_a_port_mapping_only_gets_a_warning():
+    assessment = check_cluster(build_cluster_behind_port_mapping())
     assert assessment.exit_code == PASSED
     assert len(assessment.warnings) == 3
+
+
+def test_edited_port_blocks_even_behind_a_port_mapping():
+    facts = build_cluster_behind_port_mapping()
     assert check_cluster(edit_file(facts, node_id=2, values={"listeners": "CONTROLLER://c2:9999"})).exit_code == BLOCKED
 
 
@@ -99,7 +107,11 @@ def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
     assert check_stop(facts, node_id=2).exit_code == PASSED
 
 
-@pytest.mark.parametrize(("owner_id", "exit_code"), [(1, INCOMPLETE), (7, INCOMPLETE), (2, PASSED)])
+@pytest.mark.parametrize(
+    ("owner_id", "exit_code"),
+    [(1, INCOMPLETE), (7, INCOMPLETE), (2, PASSED)],
+    ids=["leader", "stopped broker", "follower"],
+)
 def test_only_a_followers_list_shows_that_the_leaders_port_is_forwarded(owner_id, exit_code):
     facts = move_to_other_port(stop(build_cluster(brokers=(7,), dynamic=False), 7), 2, 3)
     facts = configure(facts, owner_id, {VOTERS: "1@c1:9095,2@c2:9093,3@c3:9093"})

@@ -58,7 +58,7 @@ def build_report(context: FeatureContext, updates: list[Update] = TO_4_2, behavi
     return find_blockers(context, updates, upgrade_context)
 
 
-def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
+def test_every_blocking_node_is_listed_with_its_role() -> None:
     report = build_report(build_blocked_cluster())
     assert [(obstacle.node_id, obstacle.role) for obstacle in report.obstacles] == [
         (1, Role.BROKER),
@@ -69,13 +69,20 @@ def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
         (7, Role.STATIC),
     ]
     assert report.skipped == (9992,)
+
+
+def test_each_node_gets_the_remedy_for_its_role() -> None:
+    report = build_report(build_blocked_cluster())
     remedies = {obstacle.node_id: obstacle.remedy for obstacle in report.obstacles}
     assert "kafka-cluster unregister --id 2" in remedies[2]
     assert remedies[3001].endswith(f"if it is gone: {REMOVE_3001}, then: {remedies[9990].replace('9990', '3001')}")
     assert remedies[9990] == "kafka-cluster decommission-controller --controller-id 9990"
     assert "stop it" in remedies[9991]
     assert "controller.quorum.voters" in remedies[7]
-    lines = list(report.lines())
+
+
+def test_text_has_the_obstacle_count_the_ranges_and_the_skipped_nodes() -> None:
+    lines = list(build_report(build_blocked_cluster()).lines())
     assert "blocked by 6 obstacles" in lines[0]
     assert any("controller 9990 supports only level 7 to 25 [stale registration]" in line for line in lines)
     assert "9992" in lines[-1]
@@ -243,6 +250,10 @@ def test_c5_invalid_configs_are_listed_with_owner_and_remedy() -> None:
         (7, None, "broker 7, dynamic num.io.threads=4",
          "start a broker with the id 7, as no such node is registered, then: " + delete),
     ]  # fmt: skip
+
+
+def test_c5_text_ends_with_the_configs_that_were_not_audited() -> None:
+    report = build_audited_report(build_misconfigured_cluster())
     assert [*report.lines()][-2:] == [
         (
             "broker 1 did not report the values of ssl.key.password, which are sensitive: "

@@ -74,17 +74,17 @@ def test_jwks_endpoint_requires_an_audience_in_4_4():
 
 
 @pytest.mark.parametrize(
-    ("setting", "is_hazard"),
+    ("setting", "hazard_count"),
     [
-        ({AUDIENCE: "kafka"}, False),
-        ({AUDIENCE_WAIVER: "TRUE"}, False),
-        ({AUDIENCE_WAIVER: "false"}, True),
-        ({f"listener.name.other.{AUDIENCE}": "kafka"}, True),
+        pytest.param({AUDIENCE: "kafka"}, 0, id="inherited"),
+        pytest.param({AUDIENCE_WAIVER: "TRUE"}, 0, id="waived"),
+        pytest.param({AUDIENCE_WAIVER: "false"}, 1, id="not waived"),
+        pytest.param({f"listener.name.other.{AUDIENCE}": "kafka"}, 1, id="set for another listener"),
     ],
 )
-def test_audience_may_be_inherited_or_waived(setting, is_hazard):
+def test_audience_may_be_inherited_or_waived(setting, hazard_count):
     facts = configure(CLUSTER, node_id=2, values=OAUTH_WITHOUT_AUDIENCE | setting)
-    assert bool(find_hazards(facts, "4.4")) == is_hazard
+    assert len(find_hazards(facts, "4.4")) == hazard_count
 
 
 def test_plan_asks_for_the_audience_before_the_restart():
@@ -153,20 +153,25 @@ def test_removed_topic_config_is_deleted_only_for_targets_before_4_3(target, fix
     assert not hazard.finding.static
 
 
-def test_removed_static_value_moves_to_its_successors():
-    [hazard] = find_hazards(configure(CLUSTER, node_id=4, values={f"log.{TIMESTAMP_DIFFERENCE}": "1000"}), "4.0")
-    assert hazard.fix == {
-        f"log.{TIMESTAMP_DIFFERENCE}": None,
-        "log.message.timestamp.before.max.ms": "1000",
-        "log.message.timestamp.after.max.ms": "1000",
+def build_move(value, *, prefix=""):
+    """Build the fix that deletes the removed timestamp config and gives its value to both successors."""
+    return {
+        prefix + TIMESTAMP_DIFFERENCE: None,
+        f"{prefix}message.timestamp.before.max.ms": value,
+        f"{prefix}message.timestamp.after.max.ms": value,
     }
 
 
-@pytest.mark.parametrize(("release", "is_moved"), [("3.5", False), ("3.6", True)])
-def test_removed_dynamic_value_moves_only_if_the_old_binaries_know_its_successors(release, is_moved):
+def test_removed_static_value_moves_to_its_successors():
+    [hazard] = find_hazards(configure(CLUSTER, node_id=4, values={f"log.{TIMESTAMP_DIFFERENCE}": "1000"}), "4.0")
+    assert hazard.fix == build_move("1000", prefix="log.")
+
+
+@pytest.mark.parametrize(("release", "fix"), [("3.5", {}), ("3.6", build_move("1000", prefix="log."))])
+def test_removed_dynamic_value_moves_only_if_the_old_binaries_know_its_successors(release, fix):
     facts = with_broker_configs(build_cluster(release, brokers=(4,)), BROKER_4, {f"log.{TIMESTAMP_DIFFERENCE}": "1000"})
     [hazard] = config_hazards.find_dynamic_hazards(build_situation(facts, "4.0"))
-    assert bool(hazard.fix) == is_moved
+    assert hazard.fix == fix
 
 
 @pytest.mark.parametrize(
@@ -185,17 +190,17 @@ def test_topic_value_stays_if_a_broker_sets_its_successor(facts):
 
 
 @pytest.mark.parametrize(
-    ("release", "voter_list", "is_hazard"),
+    ("release", "voter_list", "severities"),
     [
-        ("3.7", format_voter_list([1, 2]), True),
-        ("3.8", format_voter_list([1, 2]), False),
-        ("3.7", None, False),
-        ("3.7", UNOBSERVABLE, False),
+        pytest.param("3.7", format_voter_list([1, 2]), [Severity.HAZARD], id="changed in 3.7"),
+        pytest.param("3.8", format_voter_list([1, 2]), [], id="changed in 3.8"),
+        pytest.param("3.7", None, [], id="omitted"),
+        pytest.param("3.7", UNOBSERVABLE, [], id="unknown"),
     ],
 )
-def test_known_change_of_the_voter_list_is_a_hazard_before_3_8(release, voter_list, is_hazard):
+def test_known_change_of_the_voter_list_is_a_hazard_before_3_8(release, voter_list, severities):
     facts = edit_file(build_cluster(release, dynamic=False), node_id=2, values={VOTERS: voter_list})
-    assert bool(apply_rule(configs.voter_list_may_change, facts)) == is_hazard
+    assert list_severities(apply_rule(configs.voter_list_may_change, facts)) == severities
 
 
 def test_kafka_3_7_can_restart_with_an_unchanged_list_of_gone_voters():
@@ -236,8 +241,8 @@ def test_file_without_listeners_is_an_excerpt_only_for_a_controller(role, is_who
     assert is_whole_file({"process.roles": role, "controller.listener.names": "CONTROLLER"}) == is_whole
 
 
-@pytest.mark.parametrize(("value", "is_moved"), [(2**63 - 1, True), (2**63, False)])
-def test_topic_value_moves_only_if_it_is_a_valid_long(value, is_moved):
+@pytest.mark.parametrize(("value", "fix"), [(2**63 - 1, build_move(str(2**63 - 1))), (2**63, {})])
+def test_topic_value_moves_only_if_it_is_a_valid_long(value, fix):
     facts = with_topic_configs(take_configs_from_file(CLUSTER, node_id=4), orders={TIMESTAMP_DIFFERENCE: str(value)})
     [hazard] = config_hazards.find_dynamic_hazards(build_situation(facts, "4.0"))
-    assert bool(hazard.fix) == is_moved
+    assert hazard.fix == fix

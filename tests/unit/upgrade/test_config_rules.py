@@ -79,29 +79,39 @@ def test_value_that_no_release_accepts_is_left_to_the_operator(name, value):
     assert summarize(plan(read_from_file(CLUSTER, node_id=2, values={name: value}))) == ["operator"]
 
 
-@pytest.mark.parametrize(("name", "is_corrected"), [("num.io.threads", False), ("num.replica.fetchers", True)])
-def test_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_corrected):
+def list_commands_with(assessment, text):
+    return [step.command for step in assessment.steps if text in step.command]
+
+
+@pytest.mark.parametrize(
+    ("name", "fix_count"),
+    [
+        pytest.param("num.io.threads", 0, id="never valid"),
+        pytest.param("num.replica.fetchers", 1, id="valid before 4.2"),
+    ],
+)
+def test_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, fix_count):
     assessment = plan(replace(CLUSTER, dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: "0"}})))
     assert any(name in warning.text for warning in assessment.warnings)
-    assert any(name in step.command for step in assessment.steps) == is_corrected
+    assert len(list_commands_with(assessment, name)) == fix_count
 
 
 @pytest.mark.parametrize(
     ("name", "value"), [("log.segment.bytes", "1000"), ("log.message.timestamp.difference.max.ms", "5")]
 )
-@pytest.mark.parametrize(("release", "is_in_effect"), [("3.9", True), ("4.1", False)])
-def test_dynamic_value_that_the_brokers_already_ignore_is_not_put_into_effect(name, value, release, is_in_effect):
+@pytest.mark.parametrize(("release", "fix_count"), [("3.9", 1), ("4.1", 0)], ids=["in effect", "ignored"])
+def test_dynamic_value_that_the_brokers_already_ignore_is_not_put_into_effect(name, value, release, fix_count):
     facts = replace(build_cluster(release, brokers=(4,)), dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: value}}))
     assessment = plan(facts, "4.3")
     assert any(name in warning.text for warning in assessment.warnings)
-    assert any("--add-config" in step.command for step in assessment.steps) == is_in_effect
+    assert len(list_commands_with(assessment, "--add-config")) == fix_count
 
 
-@pytest.mark.parametrize(("node_id", "is_removed"), [(2, True), (4, False)])
-def test_empty_advertised_listeners_are_removed_only_from_a_controller(node_id, is_removed):
+@pytest.mark.parametrize(("node_id", "removal_count"), [(2, 1), (4, 0)], ids=["controller", "broker"])
+def test_empty_advertised_listeners_are_removed_only_from_a_controller(node_id, removal_count):
     steps = plan(configure(CLUSTER, node_id, {"advertised.listeners": ""})).steps
     edits = [restart.properties for step in steps for restart in step.restarts]
-    assert ({"advertised.listeners": None} in edits) == is_removed
+    assert edits.count({"advertised.listeners": None}) == removal_count
 
 
 def test_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_release():
@@ -165,24 +175,19 @@ def test_file_without_the_node_id_is_not_checked():
     assert check_cluster(read_from_file(CLUSTER, node_id=2, values={"node.id": None})).exit_code == INCOMPLETE
 
 
-@pytest.mark.parametrize(
-    ("values", "steps"),
-    [
-        ({"segment.bytes": "1000"}, ["--alter", [2, 3, 1, 4]]),
-        ({"cleanup.policy": "forever"}, ["operator"]),
-        ({"delete.retention.ms": "-1"}, ["operator"]),
-    ],
-)
-def test_rejected_topic_config_is_corrected_if_its_intent_is_clear(values, steps):
-    assessment = plan(with_topic_configs(CLUSTER, orders=values))
-    kinds = []
-    for step in assessment.steps:
-        if "--alter" in step.command:
-            kinds.append("--alter")
-        else:
-            kinds.append([restart.node_id for restart in step.restarts] or step.kind)
+def test_topic_value_below_a_raised_minimum_is_corrected_before_the_restarts():
+    assessment = plan(with_topic_configs(CLUSTER, orders={"segment.bytes": "1000"}))
+    correction, rolling_restart, *_ = assessment.steps
     assert "topic_configs_are_accepted" in list_failed_rules(assessment)
-    assert kinds[:2] == steps
+    assert "--alter" in correction.command
+    assert [restart.node_id for restart in rolling_restart.restarts] == [2, 3, 1, 4]
+
+
+@pytest.mark.parametrize("values", [{"cleanup.policy": "forever"}, {"delete.retention.ms": "-1"}])
+def test_rejected_topic_value_of_unclear_intent_is_left_to_the_operator(values):
+    assessment = plan(with_topic_configs(CLUSTER, orders=values))
+    assert "topic_configs_are_accepted" in list_failed_rules(assessment)
+    assert summarize(assessment) == ["operator"]
 
 
 @pytest.mark.parametrize(("facts", "count"), [(CLUSTER, 1), (with_verdicts(CLUSTER), 0)])

@@ -31,10 +31,10 @@ def check_conversion(facts):
     return apply_rule(conversion.conversion_is_safe, facts, dynamic_quorum=True)
 
 
-@pytest.mark.parametrize("is_requested", [True, False])
-def test_kraft_version_is_raised_only_on_request(is_requested):
-    updates = finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=is_requested))
-    assert (Update(KRAFT_VERSION, level=1) in updates) == is_requested
+def test_kraft_version_is_raised_only_on_request():
+    update = Update(KRAFT_VERSION, level=1)
+    assert update in finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=True))
+    assert update not in finalization.select_updates(build_situation(STATIC, "4.1", dynamic_quorum=False))
 
 
 def test_verified_endpoints_have_no_findings():
@@ -94,9 +94,18 @@ def test_voter_that_has_not_reported_blocks_the_conversion():
     assert finding.node_ids == (2,)
 
 
-@pytest.mark.parametrize(("voters", "pause_s"), [((1,), 0), ((1, 2), 10)])
-def test_restart_pauses_for_reports_only_if_the_leader_has_followers(voters, pause_s):
+def plan_restart_before_conversion(voters):
     situation = build_situation(build_cluster(voters=voters, dynamic=False), "4.2", dynamic_quorum=True)
-    step = restart_steps.plan_rolling_restart(situation, edits={})
-    assert step.pause_s == pause_s
-    assert ("to report to the leader" in step.about) == bool(pause_s)
+    return restart_steps.plan_rolling_restart(situation, edits={})
+
+
+def test_restart_pauses_for_the_followers_reports():
+    step = plan_restart_before_conversion(voters=(1, 2))
+    assert step.pause_s == 10
+    assert "to report to the leader" in step.about
+
+
+def test_restart_of_a_single_voter_has_no_pause():
+    step = plan_restart_before_conversion(voters=(1,))
+    assert step.pause_s == 0
+    assert "to report to the leader" not in step.about

@@ -55,11 +55,15 @@ def test_outdated_broker_that_is_down_may_be_declared_gone():
     assert finding.advice.text == "start with Kafka 4.2 or, if permanently gone, pass --gone 4"
 
 
-@pytest.mark.parametrize(("voters", "suggests_gone"), [((1,), False), ((1, 2), True)])
-def test_voter_of_unknown_state_may_be_gone_unless_it_is_the_only_voter(voters, suggests_gone):
+def advise_on_outdated_voter_of_unknown_state(voters):
     facts = build_cluster(TARGET, level="4.1", voters=voters)
     [finding] = check_target(change_controller(facts, node_id=1, registered=OLD_RANGES, running=UNREADABLE))
-    assert ("--gone 1" in finding.advice.text) == suggests_gone
+    return finding.advice.text
+
+
+def test_voter_of_unknown_state_may_be_gone_unless_it_is_the_only_voter():
+    assert "--gone 1" in advise_on_outdated_voter_of_unknown_state(voters=(1, 2))
+    assert "--gone 1" not in advise_on_outdated_voter_of_unknown_state(voters=(1,))
 
 
 @pytest.mark.parametrize(
@@ -156,10 +160,14 @@ def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum(
     assert "pass the --server-properties" in effect.warning
 
 
-@pytest.mark.parametrize(("release", "is_blocked"), [("3.9", True), ("4.0", False)])
-def test_only_a_leader_before_4_0_rejects_an_update_during_a_migration(release, is_blocked):
+def find_obstacles_during_migration(release):
     situation = build_situation(change_log(build_cluster(release, level="3.8"), migration_state=MIGRATION), "3.9")
-    assert bool(finalization.find_obstacles(situation, finalization.select_updates(situation))) == is_blocked
+    return finalization.find_obstacles(situation, finalization.select_updates(situation))
+
+
+def test_only_a_leader_before_4_0_rejects_an_update_during_a_migration():
+    assert find_obstacles_during_migration("3.9")
+    assert not find_obstacles_during_migration("4.0")
 
 
 def test_prediction_judges_the_levels_that_a_plan_leaves_out():

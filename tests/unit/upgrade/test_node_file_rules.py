@@ -24,21 +24,22 @@ from tests.unit.upgrade.clusters import (
 )
 
 IS_SAFE_BY_EXIT_CODE = {PASSED: True, BLOCKED: False, INCOMPLETE: None}
+BOOTSTRAP_INSTEAD_OF_VOTERS = {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}
 
 
 @pytest.mark.parametrize(
     ("node_id", "values", "exit_code"),
     [
-        (2, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, BLOCKED),
-        (4, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, BLOCKED),
-        (2, {VOTERS: format_voter_list([2])}, BLOCKED),
-        (2, {VOTERS: format_voter_list([1, 3])}, BLOCKED),
-        (2, {"process.roles": "broker"}, BLOCKED),
-        (4, {"process.roles": "controller"}, BLOCKED),
-        (2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, INCOMPLETE),
-        (2, {VOTERS: None}, INCOMPLETE),
-        (2, {"process.roles": None}, INCOMPLETE),
-        (2, {VOTERS: format_voter_list([3, 2, 1])}, PASSED),
+        pytest.param(2, BOOTSTRAP_INSTEAD_OF_VOTERS, BLOCKED, id="voter configured for a dynamic quorum"),
+        pytest.param(4, BOOTSTRAP_INSTEAD_OF_VOTERS, BLOCKED, id="broker configured for a dynamic quorum"),
+        pytest.param(2, {VOTERS: format_voter_list([2])}, BLOCKED, id="lists only itself"),
+        pytest.param(2, {VOTERS: format_voter_list([1, 3])}, BLOCKED, id="omits itself"),
+        pytest.param(2, {"process.roles": "broker"}, BLOCKED, id="voter becomes a broker"),
+        pytest.param(4, {"process.roles": "controller"}, BLOCKED, id="broker becomes a controller"),
+        pytest.param(2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, INCOMPLETE, id="other host"),
+        pytest.param(2, {VOTERS: None}, INCOMPLETE, id="no voters"),
+        pytest.param(2, {"process.roles": None}, INCOMPLETE, id="no roles"),
+        pytest.param(2, {VOTERS: format_voter_list([3, 2, 1])}, PASSED, id="reordered"),
     ],
 )
 def test_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, exit_code):

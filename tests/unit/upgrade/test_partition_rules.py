@@ -33,21 +33,33 @@ def describe_stop(facts, node_id):
 
 
 @pytest.mark.parametrize(
-    ("topic", "kind", "unavoidable"),
+    ("topic", "kind"),
     [
-        (Topic((4,), min_isr=1), "offline", UNAVOIDABLE),
-        (Topic((4, 5, 6), min_isr=3), "under-min-isr", UNAVOIDABLE),
-        (Topic((4, 5), min_isr=5), "under-min-isr", UNAVOIDABLE),
-        (Topic((4, 5, 6), min_isr=2, isr=(4, 5)), "under-min-isr", AVOIDABLE),
-        (Topic((4, 5), min_isr=1, isr=(4,)), "offline", AVOIDABLE),
-        (Topic((4, 5), min_isr=2, isr=(4,)), "offline", AVOIDABLE),
+        (Topic((4,), min_isr=1), "offline"),
+        (Topic((4, 5, 6), min_isr=3), "under-min-isr"),
+        (Topic((4, 5), min_isr=5), "under-min-isr"),
     ],
 )
-def test_outage_is_unavoidable_only_if_it_occurs_with_all_replicas_in_sync(topic, kind, unavoidable):
+def test_outage_with_all_replicas_in_sync_is_unavoidable(topic, kind):
     facts = with_topics(SEPARATE, orders=topic)
-    assert describe_stop(facts, node_id=4) == {(kind, unavoidable)}
+    assert describe_stop(facts, node_id=4) == {(kind, UNAVOIDABLE)}
     assert check_stop(facts, node_id=4).exit_code == BLOCKED
-    assert check_stop(facts, node_id=4, accept_unavoidable=True).exit_code == (PASSED if unavoidable else BLOCKED)
+    assert check_stop(facts, node_id=4, accept_unavoidable=True).exit_code == PASSED
+
+
+@pytest.mark.parametrize(
+    ("topic", "kind"),
+    [
+        (Topic((4, 5, 6), min_isr=2, isr=(4, 5)), "under-min-isr"),
+        (Topic((4, 5), min_isr=1, isr=(4,)), "offline"),
+        (Topic((4, 5), min_isr=2, isr=(4,)), "offline"),
+    ],
+)
+def test_outage_due_to_a_lagging_replica_is_avoidable(topic, kind):
+    facts = with_topics(SEPARATE, orders=topic)
+    assert describe_stop(facts, node_id=4) == {(kind, AVOIDABLE)}
+    assert check_stop(facts, node_id=4).exit_code == BLOCKED
+    assert check_stop(facts, node_id=4, accept_unavoidable=True).exit_code == BLOCKED
 
 
 @pytest.mark.parametrize(
@@ -88,6 +100,9 @@ def test_default_of_any_possible_leader_applies():
     assert describe_stop(strict, node_id=4) == {("under-min-isr", UNAVOIDABLE)}
     assert describe_stop(strict, node_id=5) == set()
 
+
+def test_unknown_default_affects_only_the_stop_of_another_replica():
+    facts = with_topics(SEPARATE, orders=Topic((4, 5, 6), min_isr=None))
     hidden = configure(facts, node_id=5, values={MIN_ISR: Unknown("a placeholder", inherent=True)})
     assert check_stop(hidden, node_id=4).exit_code == INCOMPLETE
     assert check_stop(hidden, node_id=5).exit_code == PASSED
@@ -134,6 +149,9 @@ def test_broker_without_an_only_copy_is_unregistered_after_the_reassignment():
 def test_last_in_sync_replica_is_an_only_copy_although_others_exist():
     facts = with_topics(stop(COMBINED, 100), stale=Topic((1, 2, 100), min_isr=1, isr=(100,)))
     assert "no_only_copy_is_given_up" in list_failed_rules(plan(facts, gone={100}))
+
+
+def test_eligible_replica_is_started_before_a_gone_brokers_replicas_are_reassigned():
     eligible = Layout(frozenset({1, 100}), frozenset(), has_leader=False, eligible=frozenset({1, 100}))
     facts = replace(stop(COMBINED, 1, 100), partitions=Partitions({eligible: ["orders"]}))
     assert summarize(plan(facts, gone={100}))[:2] == [[1], "reassign"]

@@ -1,6 +1,5 @@
 """Tests upgrade plans: the order of steps, removals only on request, and min.insync.replicas."""
 
-import shlex
 from dataclasses import replace
 
 import pytest
@@ -58,13 +57,18 @@ def test_healthy_cluster_needs_one_step():
     assert list_actions(build_report()) == ["kafka-features upgrade --release-version 4.4"]
 
 
-def test_silent_voters_and_brokers_are_removed_only_when_named():
-    nodes = build_controller(3001, RANGES_4_0), build_controller(3002, RANGES_4_0), build_broker(1, RANGES_4_0)
-    restart, finalize = list_actions(build_report(*nodes, voters=(3000, 3001, 3002)))
+OUTDATED_NODES = build_controller(3001, RANGES_4_0), build_controller(3002, RANGES_4_0), build_broker(1, RANGES_4_0)
+"""Of these, only controller 3001 is running."""
+
+
+def test_silent_voters_and_brokers_are_restarted_by_default():
+    restart, finalize = list_actions(build_report(*OUTDATED_NODES, voters=(3000, 3001, 3002)))
     assert restart == [3002, 1, 3001]
     assert finalize.split()[0] == "kafka-features"
 
-    report = build_report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
+
+def test_nodes_that_are_declared_gone_are_removed():
+    report = build_report(*OUTDATED_NODES, voters=(3000, 3001, 3002), gone=frozenset({1, 3002}))
     removal, restart, *commands = list_actions(report)
     assert restart == [3001]
     assert [command.split()[1] for command in (removal, *commands)] == [
@@ -95,35 +99,63 @@ def test_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
     assert not any("decommission" in step["command"] for step in commands)
 
 
-@pytest.mark.parametrize(
-    ("dynamic", "static", "pinned_value", "enabled"),
-    [
-        ({}, {1: "1", 2: "1", 3000: "1"}, None, True),
-        ({}, {1: "2", 2: "2", 3000: "1"}, 2, True),
-        ({}, {1: "1", 2: "1", 3000: "2"}, 1, True),
-        ({}, {1: "2", 2: "2"}, 2, True),
-        ({"": "2"}, {}, None, True),
-        ({"": "2", "1": "3", "2": "3"}, {}, 3, True),
-        ({"": "2", "1": "3"}, {}, None, False),
-        ({}, {1: "2", 3000: "2"}, None, False),
-        ({}, {1: None, 2: "1", 3000: "1"}, None, False),
-    ],
-)
-def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, static, pinned_value, enabled):
+def build_min_isr_report(*, dynamic, static):
+    """Plan an upgrade of brokers 1 and 2 and controller 3000 with these values of min.insync.replicas.
+
+    ``dynamic`` is keyed by resource name, where "" is the cluster default. ``static`` is keyed by node id.
+    """
     brokers = (build_broker(node, RANGES_4_4, fenced=False) for node in (1, 2))
     configs = (build_config(BROKER, owner, MIN_ISR, value) for owner, value in dynamic.items())
-    report = build_report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
+    return build_report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
 
-    *preparations, finalization = report.steps
-    assignments = [shlex.split(step.command)[-1] for step in preparations]
-    if pinned_value is None:
-        assert assignments == []
-    else:
-        assert assignments == [f"{MIN_ISR}={pinned_value}"]
-    assert (Update(ELR, level=1) in finalization.updates) == enabled
-    assert ("--release-version" in finalization.command) == enabled
-    expects_warning = pinned_value is not None or not enabled
-    assert bool(report.warnings) == expects_warning
+
+@pytest.mark.parametrize(
+    ("dynamic", "static"),
+    [
+        pytest.param({}, {1: "1", 2: "1", 3000: "1"}, id="all nodes agree"),
+        pytest.param({"": "2"}, {}, id="cluster default is set"),
+    ],
+)
+def test_elr_is_enabled_directly_if_that_keeps_the_minimum(dynamic, static):
+    report = build_min_isr_report(dynamic=dynamic, static=static)
+    (finalization,) = report.steps
+    assert Update(ELR, level=1) in finalization.updates
+    assert "--release-version" in finalization.command
+    assert not report.warnings
+
+
+@pytest.mark.parametrize(
+    ("dynamic", "static", "minimum"),
+    [
+        pytest.param({}, {1: "2", 2: "2", 3000: "1"}, 2, id="controller is lower"),
+        pytest.param({}, {1: "1", 2: "1", 3000: "2"}, 1, id="controller is higher"),
+        pytest.param({}, {1: "2", 2: "2"}, 2, id="controller is unknown"),
+        pytest.param({"": "2", "1": "3", "2": "3"}, {}, 3, id="brokers override the default"),
+    ],
+)
+def test_brokers_common_minimum_is_pinned_before_elr_is_enabled(dynamic, static, minimum):
+    report = build_min_isr_report(dynamic=dynamic, static=static)
+    preparation, finalization = report.steps
+    assert preparation.command.endswith(f" {MIN_ISR}={minimum}")
+    assert Update(ELR, level=1) in finalization.updates
+    assert "--release-version" in finalization.command
+    assert report.warnings
+
+
+@pytest.mark.parametrize(
+    ("dynamic", "static"),
+    [
+        pytest.param({"": "2", "1": "3"}, {}, id="brokers differ"),
+        pytest.param({}, {1: "2", 3000: "2"}, id="unknown file"),
+        pytest.param({}, {1: None, 2: "1", 3000: "1"}, id="unknown value"),
+    ],
+)
+def test_elr_is_left_out_without_a_common_minimum(dynamic, static):
+    report = build_min_isr_report(dynamic=dynamic, static=static)
+    (finalization,) = report.steps
+    assert Update(ELR, level=1) not in finalization.updates
+    assert "--release-version" not in finalization.command
+    assert report.warnings
 
 
 @pytest.mark.parametrize(("version", "steps"), [("4.0", 2), ("4.1", 3)])
@@ -148,13 +180,24 @@ def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     assert "12345" not in str(report.as_json())
 
 
-def test_plan_upgrade_lists_only_commands():
-    def plan(level, *records):
-        context = UpgradeContext(frozenset({3000, 3001}))
-        return plan_upgrade(build_context(build_image(*records)), [Update("metadata.version", level)], context)
+def plan_from_level_21(*records, level):
+    context = UpgradeContext(frozenset({3000, 3001}))
+    return plan_upgrade(build_context(build_image(*records)), [Update("metadata.version", level)], context)
 
-    assert plan(21).steps == ()
-    assert plan(22).loses_metadata is None
-    assert plan(25).as_json()["losesMetadataFromStep"] == 1
-    assert plan(20).steps[0].obstacles
-    assert "STILL BLOCKED: controller 3001" in "".join(plan(26, build_controller(3001, RANGES_4_0)).markdown())
+
+def test_present_level_needs_no_step():
+    assert plan_from_level_21(level=21).steps == ()
+
+
+def test_plan_names_the_step_after_which_a_downgrade_loses_metadata():
+    assert plan_from_level_21(level=22).loses_metadata is None
+    assert plan_from_level_21(level=25).as_json()["losesMetadataFromStep"] == 1
+
+
+def test_upgrade_to_a_lower_level_is_blocked():
+    assert plan_from_level_21(level=20).steps[0].obstacles
+
+
+def test_outdated_voter_still_blocks_a_plan_of_only_commands():
+    plan = plan_from_level_21(build_controller(3001, RANGES_4_0), level=26)
+    assert "STILL BLOCKED: controller 3001" in "".join(plan.markdown())

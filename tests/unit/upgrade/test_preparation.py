@@ -64,10 +64,14 @@ def test_reassignment_states_its_limits(replicas, caution):
     assert caution in reassignment.about
 
 
-@pytest.mark.parametrize(("voters", "has_caution"), [((1, 2, 3), True), ((1, 2, 3, 4), False)])
-def test_voter_removal_warns_if_fewer_than_three_remain(voters, has_caution):
-    removal, _ = plan(stop(build_cluster(voters=voters), 3), "4.1", gone={3}).steps
-    assert ("Too few voters remain" in removal.about) == has_caution
+def test_voter_removal_warns_if_fewer_than_three_remain():
+    removal, _ = plan(stop(build_cluster(voters=(1, 2, 3)), 3), "4.1", gone={3}).steps
+    assert "Too few voters remain" in removal.about
+
+
+def test_voter_removal_does_not_warn_if_three_remain():
+    removal, _ = plan(stop(build_cluster(voters=(1, 2, 3, 4)), 3), "4.1", gone={3}).steps
+    assert "Too few voters remain" not in removal.about
 
 
 def test_gone_static_voter_leaves_the_lists_instead_of_the_voter_set():

@@ -36,14 +36,25 @@ def list_features(assessment):
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-@pytest.mark.parametrize(("count", "has_outage"), [(1, True), (2, True), (3, False), (4, False), (5, False)])
-def test_only_a_quorum_below_three_loses_its_leader_in_a_restart(dynamic, count, has_outage):
+@pytest.mark.parametrize("count", [1, 2])
+def test_quorum_below_three_loses_its_leader_in_each_restart(dynamic, count):
     assessment = plan(build_cluster(voters=range(1, count + 1), dynamic=dynamic))
     step, _ = assessment.steps
     expected = {(node_id, "quorum", UNAVOIDABLE) for node_id in range(1, count + 1)}
-    assert list_outages(assessment) == (expected if has_outage else set())
+    assert list_outages(assessment) == expected
     assert step.is_safe
-    assert {"--accept-unavoidable" in restart.ok_to_stop for restart in step.restarts} == {has_outage}
+    assert all("--accept-unavoidable" in restart.ok_to_stop for restart in step.restarts)
+    assert step.restarts[-1].node_id == 1
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize("count", [3, 4, 5])
+def test_quorum_of_three_or_more_restarts_without_an_outage(dynamic, count):
+    assessment = plan(build_cluster(voters=range(1, count + 1), dynamic=dynamic))
+    step, _ = assessment.steps
+    assert list_outages(assessment) == set()
+    assert step.is_safe
+    assert not any("--accept-unavoidable" in restart.ok_to_stop for restart in step.restarts)
     assert step.restarts[-1].node_id == 1
 
 
@@ -82,9 +93,17 @@ def test_replaced_disk_is_repaired_before_any_restart():
     assert summarize(assessment) == ["repair-voter", [2, 3, 1], "upgrade"]
     assert assessment.steps[0].repair == (3, uuid.UUID(int=3), uuid.UUID(int=99))
     assert list_outages(assessment) == set()
+
+
+def test_only_the_voter_with_a_replaced_disk_may_be_stopped():
+    facts = change_controller(build_cluster(), node_id=3, new_directory_id=uuid.UUID(int=99))
     assert check_stop(facts, node_id=1).exit_code == BLOCKED
     assert check_stop(facts, node_id=2).exit_code == BLOCKED
     assert check_stop(facts, node_id=3).exit_code == PASSED
+
+
+def test_voter_with_a_replaced_disk_cannot_be_declared_gone():
+    facts = change_controller(build_cluster(), node_id=3, new_directory_id=uuid.UUID(int=99))
     with pytest.raises(GoalError, match="new directory"):
         plan(facts, gone={3})
 
@@ -109,13 +128,11 @@ def test_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_co
     assert check_stop(change_controller(facts, node_id=4, caught_up=caught_up), node_id=3).exit_code == exit_code
 
 
-def test_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
-    hidden = {"running": Unknown("hidden"), "caught_up": Unknown("hidden")}
-    assert check_stop(change_controller(build_cluster(), node_id=3, **hidden), node_id=1).exit_code == INCOMPLETE
-    assert (
-        check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), node_id=3, **hidden), node_id=1).exit_code
-        == PASSED
-    )
+@pytest.mark.parametrize(("voters", "exit_code"), [((1, 2, 3), INCOMPLETE), ((1, 2, 3, 4, 5), PASSED)])
+def test_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed(voters, exit_code):
+    hidden = Unknown("hidden")
+    facts = change_controller(build_cluster(voters=voters), node_id=3, running=hidden, caught_up=hidden)
+    assert check_stop(facts, node_id=1).exit_code == exit_code
 
 
 def test_node_that_fetched_a_moment_ago_is_not_gone():
@@ -248,11 +265,11 @@ def test_voter_whose_list_is_unknown_drops_what_the_others_do():
     assert plan(facts).steps[-1].is_safe is None
 
 
-@pytest.mark.parametrize(("roles", "is_decommissioned"), [("broker,controller", False), ("broker", True)])
-def test_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
+@pytest.mark.parametrize(("roles", "decommission_count"), [("broker,controller", 0), ("broker", 1)])
+def test_stopped_observer_is_decommissioned_only_if_it_has_lost_the_controller_role(roles, decommission_count):
     facts = stop(build_cluster(brokers=(7,)).with_controllers(build_controller(7, "4.1")), 7)
     assessment = plan(configure(facts, node_id=7, values={"process.roles": roles}))
-    assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
+    assert summarize(assessment).count("decommission-controller") == decommission_count
     assert not assessment.steps[-1].obstacles
 
 

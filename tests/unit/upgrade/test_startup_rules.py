@@ -60,10 +60,15 @@ def test_unknown_fact_has_no_truth_value():
         bool(Unknown("hidden"))
 
 
-@pytest.mark.parametrize(("value", "is_fatal"), [("0", True), ("1", False)])
-def test_config_at_its_minimum_is_accepted(value, is_fatal):
-    assessment = plan(configure(HEALTHY, node_id=4, values={"num.replica.fetchers": value}))
-    assert ("static_configs_are_accepted" in list_failed_rules(assessment)) == is_fatal
+def test_config_at_its_minimum_is_accepted():
+    assessment = plan(configure(HEALTHY, node_id=4, values={"num.replica.fetchers": "1"}))
+    assert "static_configs_are_accepted" not in list_failed_rules(assessment)
+    assert all(step.is_safe for step in assessment.steps)
+
+
+def test_config_below_its_minimum_is_a_blocker_that_the_plan_corrects():
+    assessment = plan(configure(HEALTHY, node_id=4, values={"num.replica.fetchers": "0"}))
+    assert "static_configs_are_accepted" in list_failed_rules(assessment)
     assert all(step.is_safe for step in assessment.steps)
 
 
@@ -75,18 +80,22 @@ def test_invalid_file_of_a_running_node_blocks_its_next_start():
 
 
 @pytest.mark.parametrize(
-    ("node_id", "name", "is_relevant"),
+    ("node_id", "name"),
     [
-        (4, "num.replica.fetchers", True),
-        (4, "listener.name.a.oauthbearer.sasl.server.callback.handler.class", True),
-        (2, "controller.quorum.voters", True),
-        (2, "listeners", True),
-        (4, "ssl.key.password", False),
+        (4, "num.replica.fetchers"),
+        (4, "listener.name.a.oauthbearer.sasl.server.callback.handler.class"),
+        (2, "controller.quorum.voters"),
+        (2, "listeners"),
     ],
 )
-def test_placeholder_is_not_checked_where_a_rule_needs_its_value(node_id, name, is_relevant):
+def test_placeholder_that_a_rule_needs_makes_the_report_incomplete(node_id, name):
     report = render_json(plan(configure(HEALTHY, node_id, {name: PLACEHOLDER})))
-    assert report["complete"] != is_relevant
+    assert report["complete"] is False
+
+
+def test_placeholder_that_no_rule_needs_leaves_the_report_complete():
+    facts = configure(HEALTHY, node_id=4, values={"ssl.key.password": PLACEHOLDER})
+    assert render_json(plan(facts))["complete"] is True
 
 
 def test_configs_that_the_source_cannot_show_are_assumed_until_the_node_restarts():
@@ -100,7 +109,12 @@ def test_configs_that_the_source_cannot_show_are_assumed_until_the_node_restarts
 
 
 @pytest.mark.parametrize(
-    ("dynamic", "has_snapshot", "is_complete"), [(False, True, False), (False, False, True), (True, True, True)]
+    ("dynamic", "has_snapshot", "is_complete"),
+    [
+        pytest.param(False, True, False, id="static quorum with a snapshot"),
+        pytest.param(False, False, True, id="whole log is visible"),
+        pytest.param(True, True, True, id="dynamic quorum"),
+    ],
 )
 def test_other_nodes_snapshots_are_not_checked_when_crossing_4_0(dynamic, has_snapshot, is_complete):
     facts = change_log(build_cluster("3.9", dynamic=dynamic), begins_with_snapshot=has_snapshot)
@@ -133,10 +147,11 @@ def test_plan_names_the_lowest_suitable_patch_release(target, lowest):
     assert f"Kafka {lowest} or a later" in step.about
 
 
-@pytest.mark.parametrize(("target", "is_deleted"), [("4.2", True), ("4.3", False)])
-def test_removed_topic_config_is_deleted_for_every_release_that_may_reject_it(target, is_deleted):
+def test_removed_topic_config_is_deleted_only_for_targets_before_4_3():
     facts = with_topic_configs(build_cluster("3.9"), legacy={"message.format.version": "2.8"})
-    assert ("--delete-config message.format.version" in plan(facts, target).steps[0].command) == is_deleted
+    deletion = "--delete-config message.format.version"
+    assert deletion in plan(facts, "4.2").steps[0].command
+    assert deletion not in plan(facts, "4.3").steps[0].command
 
 
 def test_downgrade_gets_its_command_only_on_request():

@@ -101,9 +101,9 @@ def test_new_binaries_come_with_cautions(facts, caution):
     assert caution in plan_restart(facts, "4.2").about
 
 
-@pytest.mark.parametrize(("facts", "names_field"), [(STRIMZI, True), (CLUSTER, False)])
-def test_finalization_names_the_kafka_resource_only_under_strimzi(facts, names_field):
-    assert ("spec.kafka.metadataVersion" in plan_raise(facts, LEVEL_4_2).about) == names_field
+def test_finalization_names_the_kafka_resource_only_under_strimzi():
+    assert "spec.kafka.metadataVersion" in plan_raise(STRIMZI, LEVEL_4_2).about
+    assert "spec.kafka.metadataVersion" not in plan_raise(CLUSTER, LEVEL_4_2).about
 
 
 def test_enabling_a_reversible_feature_states_its_effect():
@@ -122,18 +122,24 @@ def test_level_that_changes_the_metadata_format_is_irreversible():
     assert step.effects[0].endswith("cannot be downgraded to 21 (3.9-IV0)")
 
 
-@pytest.mark.parametrize(("release", "has_dry_run"), [("4.1", True), ("4.2", False)])
-def test_only_a_finalization_after_restarts_has_a_dry_run(release, has_dry_run):
-    *_, last_step = plan(build_cluster(release, level="4.1")).steps
-    assert last_step.update == LEVEL_4_2
-    assert (last_step.dry_run is not None) == has_dry_run
+def test_only_a_finalization_after_restarts_has_a_dry_run():
+    *_, after_restarts = plan(build_cluster("4.1")).steps
+    *_, without_restarts = plan(build_cluster("4.2", level="4.1")).steps
+    assert after_restarts.update == without_restarts.update == LEVEL_4_2
+    assert after_restarts.dry_run is not None
+    assert without_restarts.dry_run is None
 
 
-@pytest.mark.parametrize(("predicts_kafka", "pins_all_commands"), [(False, True), (True, False)])
-def test_prediction_pins_the_cluster_id_only_for_the_planner(predicts_kafka, pins_all_commands):
-    connection = build_situation(CLUSTER, predicts_kafka=predicts_kafka).connection
+def test_plan_pins_the_cluster_id_for_all_commands():
+    connection = build_situation(CLUSTER, predicts_kafka=False).connection
     assert CLUSTER_ID in connection.planner_options
-    assert (CLUSTER_ID in connection.options) == pins_all_commands
+    assert CLUSTER_ID in connection.options
+
+
+def test_prediction_pins_the_cluster_id_only_for_the_planner():
+    connection = build_situation(CLUSTER, predicts_kafka=True).connection
+    assert CLUSTER_ID in connection.planner_options
+    assert CLUSTER_ID not in connection.options
 
 
 @pytest.mark.parametrize(("voters", "accepts_outage"), [((1, 2), True), ((1, 2, 3), False)])

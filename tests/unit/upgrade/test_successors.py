@@ -28,8 +28,10 @@ def describe_changes(facts):
     """Return the commands and file edits of a plan to 4.1 as one string. Check that it warns of the removal."""
     assessment = plan(facts, "4.1")
     assert any(REMOVED in warning.text for warning in assessment.warnings)
-    edits = [restart.properties for step in assessment.steps for restart in step.restarts]
-    return str([*(step.command for step in assessment.steps), *map(dict, edits)])
+    commands = [step.command for step in assessment.steps]
+    restarts = [restart for step in assessment.steps for restart in step.restarts]
+    edits = [f"{name}={value}" for restart in restarts for name, value in restart.properties.items()]
+    return "\n".join(commands + edits)
 
 
 def test_topics_value_moves_if_the_brokers_set_none():
@@ -43,19 +45,16 @@ def test_topic_is_unchanged_if_an_inherited_value_may_take_precedence(level, nam
     assert TOPIC.name not in describe_changes(facts)
 
 
-@pytest.mark.parametrize(
-    ("owner", "successor_level", "moves"),
-    [
-        (BROKER, ALL_BROKERS, False),
-        (BROKER, FILE, False),
-        (ALL_BROKERS, FILE, False),
-        (ALL_BROKERS, BROKER, True),
-        (FILE, ALL_BROKERS, True),
-    ],
-)
-def test_brokers_value_moves_unless_it_inherits_a_successor(owner, successor_level, moves):
+@pytest.mark.parametrize(("owner", "successor_level"), [(BROKER, ALL_BROKERS), (BROKER, FILE), (ALL_BROKERS, FILE)])
+def test_brokers_value_stays_if_it_inherits_a_successor(owner, successor_level):
     facts = set_configs(CLUSTER, {owner: {f"log.{REMOVED}": "5000"}, successor_level: {f"log.{BEFORE}": "9"}})
-    assert (BEFORE in describe_changes(facts)) == moves
+    assert BEFORE not in describe_changes(facts)
+
+
+@pytest.mark.parametrize(("owner", "successor_level"), [(ALL_BROKERS, BROKER), (FILE, ALL_BROKERS)])
+def test_brokers_value_moves_if_the_successor_is_set_with_higher_precedence(owner, successor_level):
+    facts = set_configs(CLUSTER, {owner: {f"log.{REMOVED}": "5000"}, successor_level: {f"log.{BEFORE}": "9"}})
+    assert BEFORE in describe_changes(facts)
 
 
 @pytest.mark.parametrize("levels", [{TOPIC: {REMOVED: "-5"}}, {ALL_BROKERS: {f"log.{REMOVED}": "-5"}}])

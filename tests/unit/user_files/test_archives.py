@@ -35,12 +35,19 @@ def load_cluster_id(source, **options):
     return store.config.cluster_id
 
 
-@pytest.mark.parametrize("archive_format", ["zip", "tar", "gztar", "bztar", "xztar"])
-def test_archive_is_loaded_unless_truncated(data_directory, tmp_path, archive_format):
+every_format = pytest.mark.parametrize("archive_format", ["zip", "tar", "gztar", "bztar", "xztar"])
+
+
+@every_format
+def test_data_directory_is_found_at_any_depth_of_an_archive(data_directory, tmp_path, archive_format):
     for archive_root in (tmp_path / "tree", data_directory):
         archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, archive_root))
         assert load_cluster_id(archive) == CLUSTER_ID
 
+
+@every_format
+def test_truncated_archive_is_rejected(data_directory, tmp_path, archive_format):
+    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
     save(archive, archive.read_bytes()[: archive.stat().st_size // 3])
     with pytest.raises(DirectoryError, match="archive"):
         load_cluster_id(archive)
@@ -56,10 +63,13 @@ def test_snapshot_gets_a_generated_cluster_id_only_outside_its_directory(data_di
     assert f"{generated_id} was generated" in caplog.text
 
 
-def test_paths_and_links_in_an_archive_are_not_followed(data_directory, tmp_path):
+def test_parent_path_in_an_archive_is_not_followed(data_directory, tmp_path):
     with tarfile.open(tmp_path / "copy.tar", "w") as tar:
         tar.add(data_directory, "../outside")
     assert load_cluster_id(tmp_path / "copy.tar") == CLUSTER_ID
+
+
+def test_symbolic_link_in_an_archive_is_rejected(data_directory, tmp_path):
     (data_directory / METADATA_PARTITION / f"{9:020}.log").symlink_to(data_directory / "meta.properties")
     with pytest.raises(DirectoryError, match="is a link"):
         load_cluster_id(shutil.make_archive(tmp_path / "link", "tar", data_directory))

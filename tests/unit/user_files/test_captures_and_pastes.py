@@ -59,12 +59,14 @@ def test_unsupported_or_oversized_compressed_input_reports_the_cause(tmp_path, c
         assert cause in run_failing(capsys, 1, "explain", "--file", str(save(tmp_path / "x", data)))
 
 
-def test_request_with_trailing_bytes_is_recognized_without_a_handshake():
+def test_capture_that_begins_mid_stream_is_recognized():
     ((connection, exchange),) = read_input(BUNDLED, [(DATA / "mid-stream.pcap").read_bytes()]).exchanges
     assert connection.client.port == 22900
     assert exchange.api_key == ApiKey.API_VERSIONS
     assert exchange.answer is not None
 
+
+def test_request_with_trailing_bytes_is_recognized_without_a_handshake():
     # ApiVersions v0 with a null client id and two trailing bytes, and its empty response.
     request = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102")
     response = bytes.fromhex("0000000a 00000009 0000 00000000")

@@ -22,6 +22,7 @@ from tests.unit.user_files.samples import DATA, save
 BUNDLED = SchemaSet.bundled()
 SEGMENT = (DATA / "every-format.segment").read_bytes()
 SEGMENT_NAME = f"{0:020}.log"
+EXPLAIN_CAPTURE = ("explain", "--file", DATA / "kafka-3.9.pcap")
 
 
 def test_every_message_format_and_codec_is_decoded():
@@ -69,27 +70,44 @@ def test_offsets_decoder_shows_commits_and_tombstones(tmp_path, capsys):
 
 
 def test_capture_lists_the_outdated_clients(capsys):
-    command = "explain", "--file", DATA / "kafka-3.9.pcap"
-    lines = run(capsys, *command).splitlines()
+    lines = run(capsys, *EXPLAIN_CAPTURE).splitlines()
     assert f"Produce 0 ({LABEL}) topic_data readings (0 (1 record)), acks 1 → responses readings (0)" in lines[1]
     assert lines[-1].startswith("  client id 'meter' at 127.0.0.1: Produce 0 (1×), Produce 2 (1×), Fetch 2 (1×), List")
-    assert '"second"' in run(capsys, *command, "--open", 3)
-    json_lines = run(capsys, *command, "--json").splitlines()
+
+
+def test_opened_exchange_of_a_removed_version_shows_its_records(capsys):
+    assert '"second"' in run(capsys, *EXPLAIN_CAPTURE, "--open", 3)
+
+
+def test_json_names_the_release_that_removed_each_version(capsys):
+    json_lines = run(capsys, *EXPLAIN_CAPTURE, "--json").splitlines()
     assert [json.loads(line)["removedIn"] for line in json_lines] == ["4.0"] * 4
 
 
-def test_each_removed_version_is_explained_but_not_served():
+def encode_removed_requests():
+    """Yield a frame for each removed version of each request."""
     removed = removed_schemas()
     request_names = [name for name in removed.names if name.endswith("Request")]
     for name in request_names:
         for version in removed.schema(name).valid_versions:
-            frame = removed.encode_request(removed.message(name)(), version, client_id="old")
-            explanation = explain_request(BUNDLED, frame)
-            assert explanation.fault is None
-            assert explanation.rest == b""
-            assert LABEL in explanation.subject
-            with pytest.raises(DecodeError):
-                BUNDLED.decode_request(frame)
+            yield removed.encode_request(removed.message(name)(), version, client_id="old")
+
+
+def test_each_removed_version_is_explained():
+    for frame in encode_removed_requests():
+        explanation = explain_request(BUNDLED, frame)
+        assert explanation.fault is None
+        assert explanation.rest == b""
+        assert LABEL in explanation.subject
+
+
+def test_bundled_definitions_reject_each_removed_version():
+    for frame in encode_removed_requests():
+        with pytest.raises(DecodeError):
+            BUNDLED.decode_request(frame)
+
+
+def test_oldest_supported_version_is_not_removed():
     assert not is_removed(ApiKey.PRODUCE, version=3)
 
 
@@ -103,7 +121,11 @@ def test_request_whose_header_has_no_client_id_is_decoded(capsys):
 
 def test_secrets_have_the_same_names_in_removed_versions():
     removed = removed_schemas()
-    for secret in SECRETS:
-        if secret.message in removed.names and secret.struct not in ("CreatableTopicConfigs", "DescribeConfigsSynonym"):
-            struct = removed.schema(secret.message).struct(secret.struct)
-            assert secret.field in [field.attribute for field in struct.fields]
+    structs_added_later = ("CreatableTopicConfigs", "DescribeConfigsSynonym")
+    secrets = [
+        secret for secret in SECRETS if secret.message in removed.names and secret.struct not in structs_added_later
+    ]
+    assert secrets
+    for secret in secrets:
+        struct = removed.schema(secret.message).struct(secret.struct)
+        assert secret.field in [field.attribute for field in struct.fields]

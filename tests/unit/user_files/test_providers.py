@@ -17,32 +17,48 @@ OVERRIDES = [f"{name}={value}" for name, value in PROVIDERS.items()]
 
 
 def test_placeholders_resolve_as_in_kafka(tmp_path, monkeypatch):
-    for extra, value, expected in set_up_provider_cases(tmp_path, monkeypatch):
-        properties = ResolvedProperties(PROVIDERS | extra | {"name": value})
-        if expected is not None:
-            assert properties["name"] == expected
-            continue
+    cases = [case for case in set_up_provider_cases(tmp_path, monkeypatch) if case.resolved is not None]
+    for case in cases:
+        properties = ResolvedProperties(PROVIDERS | case.extra_settings | {"name": case.value})
+        assert properties["name"] == case.resolved
+
+
+def test_placeholder_that_kafka_cannot_resolve_is_an_error(tmp_path, monkeypatch):
+    cases = [case for case in set_up_provider_cases(tmp_path, monkeypatch) if case.resolved is None]
+    for case in cases:
+        properties = ResolvedProperties(PROVIDERS | case.extra_settings | {"name": case.value})
         with pytest.raises(ConfigError) as raised:
             properties["name"]
-        assert str(raised.value).startswith(f"name: cannot resolve {value}: ")
+        assert str(raised.value).startswith(f"name: cannot resolve {case.value}: ")
 
 
-@pytest.mark.parametrize(
-    ("file", "variable", "value", "directory", "node"),
-    [("env-logdirs", "DATA_DIR", "resolved", "resolved", 1), ("env-nodeid", "NODE_ID", "7", "data", 7)],
-)
-def test_format_resolves_variables_and_reports_missing_ones(
-    tmp_path, monkeypatch, capsys, file, variable, value, directory, node
-):
+def format_storage(sample):
+    return kafka_storage.main(["format", "-t", CLUSTER_ID, "-s", "-c", str(DATA / f"{sample}.properties")])
+
+
+@pytest.mark.parametrize(("sample", "variable"), [("env-logdirs", "DATA_DIR"), ("env-nodeid", "NODE_ID")])
+def test_format_reports_a_missing_variable(tmp_path, monkeypatch, capsys, sample, variable):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv(variable, raising=False)
-    command = ["format", "-t", CLUSTER_ID, "-s", "-c", str(DATA / f"{file}.properties")]
-    assert kafka_storage.main(command) == 1
+    assert format_storage(sample) == 1
     assert f"${{env:{variable}}}" in capsys.readouterr().err
-    monkeypatch.setenv(variable, value)
-    assert kafka_storage.main(command) == 0
-    assert [path.name for path in tmp_path.iterdir()] == [directory]
-    assert f"node.id={node}\n" in (tmp_path / directory / "meta.properties").read_text()
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_format_resolves_the_log_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("DATA_DIR", "resolved")
+    assert format_storage("env-logdirs") == 0
+    assert [path.name for path in tmp_path.iterdir()] == ["resolved"]
+    assert "node.id=1\n" in (tmp_path / "resolved/meta.properties").read_text()
+
+
+def test_format_resolves_the_node_id(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("NODE_ID", "7")
+    assert format_storage("env-nodeid") == 0
+    assert [path.name for path in tmp_path.iterdir()] == ["data"]
+    assert "node.id=7\n" in (tmp_path / "data/meta.properties").read_text()
 
 
 def test_passwords_resolve_on_server_and_client(monkeypatch, capsys):
@@ -52,20 +68,25 @@ def test_passwords_resolve_on_server_and_client(monkeypatch, capsys):
         for client in ("bob-client", "env-password-client"):
             assert kafka_cluster.main([*command, str(DATA / f"{client}.properties")]) == 0
         assert capsys.readouterr().err == ""
+
+        # A client that sends the placeholder's text as its password is rejected.
         monkeypatch.setenv("PW", "${env:PW}")
         assert kafka_cluster.main([*command, str(DATA / "env-password-client.properties")]) == 1
 
 
-def test_only_used_values_must_resolve(tmp_path, monkeypatch):
+def test_broker_resolves_its_rack_without_the_key_store_password(monkeypatch):
+    monkeypatch.setenv("RACK", "r1")
+    assert BrokerSettings.of(bootstrap_controller="127.0.0.1:1", config=DATA / "strimzi.properties").rack == "r1"
+
+
+def test_controller_requires_only_the_variables_of_its_own_listener(tmp_path, monkeypatch):
     config = DATA / "strimzi.properties"
     store = Certificates(tmp_path, trustme.CA()).write_key_store("localhost")["ssl.keystore.location"]
     unused = "listener.name.plain-9092.ssl.key.password=${strimzienv:UNSET}"
     options = {"config": config, "override": [f"listener.name.controlplane-9090.ssl.keystore.location={store}", unused]}
-    monkeypatch.setenv("RACK", "r1")
-    assert BrokerSettings.of(bootstrap_controller="127.0.0.1:1", config=config).rack == "r1"
+    monkeypatch.delenv("RACK", raising=False)
     with pytest.raises(ValueError, match=r"keystore\.password: cannot resolve .*CERTS_STORE_PASSWORD is not set"):
         Plan.of(options)
-    monkeypatch.delenv("RACK")
     monkeypatch.setenv("CERTS_STORE_PASSWORD", PASSWORD)
     assert Plan.of(options).security.access["CONTROLPLANE-9090"].tls is not None
 

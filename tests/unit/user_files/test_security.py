@@ -30,24 +30,34 @@ def list_listener_protocols(**options):
     return [(listener.name, listener.protocol) for listener in Plan.of(options).listeners]
 
 
-@pytest.mark.parametrize("name", ["bitnami", "broker-listen", "env-password-server"])
-def test_broker_listen_keeps_the_security(name, monkeypatch):
+CONTROLLER_LISTENER = f"CONTROLLER://{ANY_PORT}"
+ALL_LISTENERS = f"{CONTROLLER_LISTENER},CLIENT://127.0.0.1:1,INTERNAL://{ANY_PORT}"
+
+
+@pytest.mark.parametrize(
+    ("name", "listeners"),
+    [("bitnami", ALL_LISTENERS), ("broker-listen", ALL_LISTENERS), ("env-password-server", CONTROLLER_LISTENER)],
+)
+def test_broker_listen_keeps_the_security(name, listeners, monkeypatch):
     monkeypatch.setenv("PW", "builder")
     config = DATA / f"{name}.properties"
-    broker_listeners = "" if name.startswith("env") else f",CLIENT://127.0.0.1:1,INTERNAL://{ANY_PORT}"
-    with running(
-        config=config, override=f"listeners=CONTROLLER://{ANY_PORT}{broker_listeners}", broker_listen=ANY_PORT
-    ) as mock:
+    with running(config=config, override=f"listeners={listeners}", broker_listen=ANY_PORT) as mock:
         command = ["cluster-id", "-b", mock.bootstrap_server]
         assert kafka_cluster.main([*command, "--command-config", str(DATA / "bob-client.properties")]) == 0
         assert kafka_cluster.main(command) == 1
 
 
-def test_prefix_selects_a_listener_but_must_match_its_protocol():
+def test_prefix_selects_a_configured_listener():
     protocols = list_listener_protocols(config=DATA / "bitnami.properties", broker_listen=f"INTERNAL://{ANY_PORT}")
     assert protocols == [(name, "SASL_PLAINTEXT") for name in ("CONTROLLER", "INTERNAL", "CLIENT")]
+
+
+def test_prefix_may_name_a_default_listener():
     protocols = list_listener_protocols(listen=f"CONTROLLER://{ANY_PORT}", broker_listen=f"PLAINTEXT://{ANY_PORT}")
     assert protocols == [("CONTROLLER", "PLAINTEXT"), ("PLAINTEXT", "PLAINTEXT")]
+
+
+def test_prefix_with_another_protocol_is_rejected():
     with pytest.raises(ValueError, match="the prefix is SASL_SSL://, but it uses PLAINTEXT"):
         list_listener_protocols(broker_listen=f"SASL_SSL://{ANY_PORT}")
 
@@ -67,17 +77,18 @@ def test_listener_without_host_advertises_loopback():
     [
         ("bitnami", {}, "add --authorizer standard --super-users User:admin"),
         ("bitnami", {"authorizer": "standard"}, "add --super-users User:admin"),
-        ("bitnami", {"authorizer": "standard", "super_users": "User:bob"}, ""),
         ("stray-client-key", {}, "ignoring sasl.mechanism"),
         ("leftover-listener", {}, "there is no listener EXTERNAL"),
     ],
 )
 def test_ignored_security_settings_get_a_warning(name, options, warning, caplog):
     list_listener_protocols(config=DATA / f"{name}.properties", **options)
-    if warning:
-        assert warning in caplog.text
-    else:
-        assert not caplog.text
+    assert warning in caplog.text
+
+
+def test_explicit_authorizer_and_super_users_get_no_warning(caplog):
+    list_listener_protocols(config=DATA / "bitnami.properties", authorizer="standard", super_users="User:bob")
+    assert not caplog.text
 
 
 def test_jks_stores_and_a_jaas_file_work_on_server_and_client(tmp_path, monkeypatch):
@@ -90,6 +101,11 @@ def test_jks_stores_and_a_jaas_file_work_on_server_and_client(tmp_path, monkeypa
         file = save(tmp_path / "client", client)
         assert kafka_cluster.main(["cluster-id", "-C", mock.bootstrap, "--command-config", str(file)]) == 0
         assert mock.received[-1].principal == "User:bob"
+
+
+def test_missing_jaas_section_is_reported(tmp_path, monkeypatch):
+    jaas_file = save(tmp_path / "jaas.conf", JAAS)
+    monkeypatch.setenv("KAFKA_OPTS", f"-Dwho=bob -Djava.security.auth.login.config={jaas_file}")
     with pytest.raises(ConfigError, match="has no section Other"):
         jaas_from_environment(["Other"], "PLAIN")
 

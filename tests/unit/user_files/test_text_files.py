@@ -1,5 +1,7 @@
 """Text files give the same result however they were saved, and values are accepted as people type them."""
 
+import contextlib
+
 import pytest
 import trustme
 
@@ -49,25 +51,35 @@ def test_properties_without_a_bom_are_latin_1(tmp_path):
     assert read_properties(save(tmp_path / "p", "a=é".encode("utf-8-sig"))) == {"a": "é"}
 
 
-@pytest.mark.parametrize(
-    ("first_line", "encoding", "cause"),
-    [("", "utf-8-sig", "(BOM)"), ("# comment\n", "utf-16", "UTF-16"), ("# comment\n", "utf-8-sig", "")],
-)
-def test_format_rejects_what_kafka_would_misread(first_line, encoding, cause, tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
+def format_storage(directory, *, first_line, encoding):
+    """Save a valid config with this first line and encoding, and return the exit code of formatting with it."""
     properties = first_line + (DATA / "leftover-listener.properties").read_text()
-    save(tmp_path / "p", properties.encode(encoding))
+    path = save(directory / "server.properties", properties.encode(encoding))
+    with contextlib.chdir(directory):
+        return kafka_storage.main(["format", "-t", CLUSTER_ID, "-s", "-c", path.name])
 
-    exit_code = kafka_storage.main(["format", "-t", CLUSTER_ID, "-s", "-c", "p"])
 
-    assert exit_code == (1 if cause else 0)
+@pytest.mark.parametrize(
+    ("first_line", "encoding", "cause"), [("", "utf-8-sig", "(BOM)"), ("# comment\n", "utf-16", "UTF-16")]
+)
+def test_format_rejects_what_kafka_would_misread(first_line, encoding, cause, tmp_path, capsys):
+    assert format_storage(tmp_path, first_line=first_line, encoding=encoding) == 1
     assert cause in capsys.readouterr().err
-    assert (tmp_path / "data").exists() == (not cause)
+    assert not (tmp_path / "data").exists()
 
 
-def test_patch_release_and_voter_list_with_spaces_are_accepted():
-    (node,) = Plan.of({"metadata_version": "3.9.1", "static_voters": "3000@127.0.0.1:9093, 1@[::1]:9093"}).nodes
+def test_format_accepts_a_bom_before_a_comment(tmp_path):
+    assert format_storage(tmp_path, first_line="# comment\n", encoding="utf-8-sig") == 0
+    assert (tmp_path / "data").exists()
+
+
+def test_patch_release_is_accepted_as_a_metadata_version():
+    (node,) = Plan.of({"metadata_version": "3.9.1"}).nodes
     assert node.metadata_version == 21
+
+
+def test_voter_list_may_contain_spaces():
+    (node,) = Plan.of({"static_voters": "3000@127.0.0.1:9093, 1@[::1]:9093"}).nodes
     assert node.static_voters == (3000, 1)
 
 

@@ -17,9 +17,12 @@ from tests.unit.tools.in_process import run
 FORK = {"release": "4.2", "metadata_version": "4.0"}
 THREE_FORKS = {"nodes": "1=4.2,2=4.2,3=4.2", "metadata_version": "4.0"}
 STATUS_WIDTH = 12
+"""Each line of the report but the last is a status padded to this width, a space, and ``name: detail``."""
 
 
 class CheckResult(NamedTuple):
+    """The result of one check. Its status is "ok", "FAILED", "not checked" or "interrupted"."""
+
     status: str
     detail: str
 
@@ -86,21 +89,29 @@ def test_upgrade_is_not_checked_where_no_feature_can_be_raised():
 
 
 @pytest.mark.parametrize(
-    ("options", "status", "detail"),
+    ("quorum", "guards", "detail"),
     [
-        ({"quorum": "static", "guards": "static"}, "ok", "INVALID_REQUEST (42) for 2"),
-        ({"quorum": "dynamic", "guards": "live"}, "ok", "INVALID_REQUEST (42) for 2"),
-        ({"quorum": "dynamic", "guards": "static"}, "ok", "2 was accepted, as in the fork's published change"),
-        ({"quorum": "static", "guards": "none"}, "FAILED", "although it is in controller.quorum.voters"),
+        ("static", "static", "INVALID_REQUEST (42) for 2"),
+        ("dynamic", "live", "INVALID_REQUEST (42) for 2"),
+        ("dynamic", "static", "2 was accepted, as in the fork's published change"),
     ],
 )
-def test_voter_guard_is_judged_by_the_kind_of_quorum(options, status, detail):
-    with running_cluster(**THREE_FORKS, **options) as cluster:
+def test_server_that_guards_at_least_its_static_voters_passes(quorum, guards, detail):
+    with running_cluster(**THREE_FORKS, quorum=quorum, guards=guards) as cluster:
         code, results = check_fork(cluster)
     assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
-    assert results["voter"].status == status
+    assert results["voter"].status == "ok"
     assert detail in results["voter"].detail
-    assert code == (1 if status == "FAILED" else 0)
+    assert code == 0
+
+
+def test_server_that_removes_a_static_voter_fails():
+    with running_cluster(**THREE_FORKS, quorum="static", guards="none") as cluster:
+        code, results = check_fork(cluster)
+    assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
+    assert results["voter"].status == "FAILED"
+    assert "although it is in controller.quorum.voters" in results["voter"].detail
+    assert code == 1
 
 
 @pytest.mark.parametrize(("super_users", "status"), [("User:admin", "ok"), ("User:admin;User:guest", "FAILED")])
@@ -207,6 +218,7 @@ def widen_by_one_level(registration):
     return registration._replace(features=(*features, decommission.MARKER))
 
 
+# The text that the report must contain, and a function that builds the record with that defect.
 DEFECTIVE_RECORDS = {
     "nothing was written": lambda registration, facts: None,
     "without __decommissioned_controller": lambda registration, facts: registration.record(),

@@ -55,9 +55,8 @@ def test_lone_response_lists_a_command_for_each_matching_api(capsys: Capture) ->
 def test_suggested_commands_omit_long_or_secret_data(capsys: Capture) -> None:
     long_frame = kafkaproto.encode_response(MetadataResponse(cluster_id="c" * 60), version=12, correlation_id=7).hex()
     assert "explain --response-frame Metadata 12 DATA\n" in run(capsys, "explain", long_frame)
-    secret_frame = kafkaproto.encode_response(
-        SaslAuthenticateResponse(auth_bytes=b"v=x"), version=1, correlation_id=7
-    ).hex()
+    secret_response = SaslAuthenticateResponse(auth_bytes=b"v=x")
+    secret_frame = kafkaproto.encode_response(secret_response, version=1, correlation_id=7).hex()
     assert "explain --response-frame SaslAuthenticate 1 DATA\n" in run(capsys, "explain", secret_frame)
 
 
@@ -65,6 +64,10 @@ def test_capture_has_a_line_for_each_request(capsys: Capture, programs_pcap: Pat
     lines = run(capsys, "explain", "--file", programs_pcap).splitlines()
     request_lines = [line for line in lines if not line.startswith("connection ")]
     assert len(request_lines) == 1458
+
+
+def test_open_option_shows_the_exchange_with_that_number(capsys: Capture, programs_pcap: Path) -> None:
+    request_lines = run(capsys, "explain", "--file", programs_pcap).splitlines()
     line = next(line for line in request_lines if "RemoveRaftVoter" in line and "→ done" in line)
     assert "voter_id 9990, voter_directory_id" in line
     number = line.split()[0]
@@ -85,6 +88,7 @@ def test_json_output_of_a_capture_has_a_line_for_each_request(capsys: Capture, p
 
 def test_command_suggested_for_a_captured_response_works(capsys: Capture, tmp_path: Path) -> None:
     dump = (DUMPS / "tcpdump-x.txt").read_text("utf-8")
+    # The request's packet has 22 bytes. The next packet begins with a timestamp, whose first digit is 0.
     after_request_heading = dump.split("length 22\n")[1]
     _, _, response_dump = after_request_heading.partition("\n0")
     path = tmp_path / "response.txt"

@@ -51,6 +51,7 @@ def full_export(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def generated(full_export):
+    """The documents by path, except the key-94 files, which are committed rather than generated."""
     return {path: document for path, document in read_documents(full_export).items() if not path.startswith("key-94")}
 
 
@@ -77,8 +78,13 @@ def test_every_file_follows_the_json_schema(full_export):
     documents = read_documents(full_export)
     for document in documents.values():
         validator.validate(document)
-    del documents["requests/MetadataRequest.json"]["valid"][0]["header"]
-    assert not validator.is_valid(documents["requests/MetadataRequest.json"])
+
+
+def test_json_schema_rejects_a_request_vector_without_a_header(full_export):
+    schema = json.loads((full_export / JSON_SCHEMA.name).read_text("ascii"))
+    document = json.loads((full_export / "requests/MetadataRequest.json").read_text("ascii"))
+    del document["valid"][0]["header"]
+    assert not jsonschema.Draft202012Validator(schema).is_valid(document)
 
 
 def test_json_schema_lists_every_category(full_export):

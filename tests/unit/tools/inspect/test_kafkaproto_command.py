@@ -149,11 +149,17 @@ def test_decode_warns_that_it_omits_unknown_tags(capsys: Capture) -> None:
     )
 
 
-def test_explain_exits_with_1_only_for_invalid_bytes(capsys: Capture) -> None:
-    assert main(["explain", NAME, "0", BODY]) == 0
-    assert main(["explain", NAME, "0", BODY[:-2]]) == 1
-    assert main(["explain", NAME, "0", f"{BODY}00"]) == 1
-    assert main(["explain", "--request-frame", FRAME.replace("00000012", "00000013"), "ff"]) == 0
+@pytest.mark.parametrize(
+    ("arguments", "exit_code"),
+    [
+        pytest.param([NAME, "0", BODY], 0, id="valid body"),
+        pytest.param([NAME, "0", BODY[:-2]], FAILURE, id="truncated body"),
+        pytest.param([NAME, "0", f"{BODY}00"], FAILURE, id="extra byte after a body"),
+        pytest.param(["--request-frame", FRAME.replace("00000012", "00000013"), "ff"], 0, id="extra byte in a frame"),
+    ],
+)
+def test_explain_exits_with_1_only_for_invalid_bytes(capsys: Capture, arguments: list[str], exit_code: int) -> None:
+    assert main(["explain", *arguments]) == exit_code
     assert capsys.readouterr().err == ""
 
 
@@ -240,14 +246,19 @@ def test_error_escapes_control_characters_of_the_input(capsys: Capture) -> None:
 @pytest.mark.parametrize(
     "arguments", [[], ["explain"], ["decode"], ["encode"], ["schemas"], ["schemas", "diff"], ["dump-log"]]
 )
-def test_help_shows_usage_and_examples(capsys: Capture, arguments: list[str]) -> None:
+def test_help_shows_usage(capsys: Capture, arguments: list[str]) -> None:
     with pytest.raises(SystemExit) as caught:
         main([*arguments, "--help"])
     assert caught.value.code == 0
     output = capsys.readouterr().out
     assert "usage: kafkaproto" in output
-    if arguments in (["explain"], ["decode"], ["encode"], ["schemas"]):
-        assert f"\n  kafkaproto {arguments[0]} " in output
+
+
+@pytest.mark.parametrize("command", ["explain", "decode", "encode", "schemas"])
+def test_help_of_a_command_shows_examples(capsys: Capture, command: str) -> None:
+    with pytest.raises(SystemExit):
+        main([command, "--help"])
+    assert f"\n  kafkaproto {command} " in capsys.readouterr().out
 
 
 def test_dump_log_receives_its_arguments_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -298,13 +309,18 @@ def test_colours_are_used_only_on_a_capable_terminal(capsys: Capture) -> None:
 
 
 def test_long_output_goes_through_the_pager(capsys: Capture) -> None:
-    """The pager may exit before it has read everything. Short or redirected output is printed directly."""
+    """This pager marks and prints the third line, and exits before it has read the rest."""
     main(["schemas", "list"])
     lines = capsys.readouterr().out.splitlines()
     output = run_on_terminal("schemas", "list", PAGER="sed -n 's/^/| /;3{p;q}'", NO_COLOR="1")
     assert output.splitlines() == [f"| {lines[2]}"]
+
+
+def test_short_output_bypasses_the_pager() -> None:
     assert "|" not in run_on_terminal("explain", NAME, "0", BODY, PAGER="sed 's/^/| /'", NO_COLOR="1")
-    # A missing pager is ignored.
+
+
+def test_missing_pager_is_ignored() -> None:
     assert run_on_terminal("schemas", "show", NAME, LINES="3", PAGER="no-such-pager").count("\n") > 3
 
 

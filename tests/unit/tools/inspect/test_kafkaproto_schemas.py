@@ -106,7 +106,9 @@ def test_diff_lists_the_additions_of_an_overlay(capsys: Capture) -> None:
     ]
 
 
-def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture, tmp_path: Path) -> None:
+@pytest.fixture
+def revisions(tmp_path: Path) -> tuple[Path, Path]:
+    """Two directories of definitions. The second changes the fields of Sample, and adds the message More."""
     before = tmp_path / "a"
     after = tmp_path / "b"
     old_fields = [
@@ -125,6 +127,11 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
         directory.mkdir()
         (directory / "Sample.json").write_text(dump_definition(build_definition(*fields)))
     (after / "More.json").write_text(dump_definition({**build_definition(), "name": "More"}))
+    return before, after
+
+
+def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture, revisions: tuple[Path, Path]) -> None:
+    before, after = revisions
     assert main(["schemas", "diff", str(before), str(after)]) == 1
     assert capsys.readouterr().out.splitlines() == [
         "+ More  data, versions 0-2",
@@ -134,18 +141,21 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
         "    ~ order of fields: first, second, kind → second, first, kind  (versions 0-2)",
         "    + new: bool, default true  (versions 1-2)",
     ]
+
+
+def test_json_diff_reports_removed_messages_and_added_fields(capsys: Capture, revisions: tuple[Path, Path]) -> None:
+    before, after = revisions
     assert main(["schemas", "diff", str(after), str(before), "--format", "json"]) == 1
     output = json.loads(capsys.readouterr().out)
     assert [entry["name"] for entry in output["removed"]] == ["More"]
-    assert {"path": "gone", "before": None, "after": "compact string", "versions": [0, 1, 2], "newVersions": False} in (
-        output["changed"][0]["fields"]
-    )
+    added = {"path": "gone", "before": None, "after": "compact string", "versions": [0, 1, 2], "newVersions": False}
+    (sample,) = output["changed"]
+    assert added in sample["fields"]
 
 
 def test_diff_of_an_unknown_source_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
-    assert 'a path, or "bundled"' in run_failing(
-        capsys, USAGE_ERROR, "schemas", "diff", "bundled", str(tmp_path / "none")
-    )
+    missing_path = str(tmp_path / "none")
+    assert 'a path, or "bundled"' in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", missing_path)
     assert "no overlay 'none'" in run_failing(capsys, USAGE_ERROR, "schemas", "diff", "bundled", "bundled+none")
 
 

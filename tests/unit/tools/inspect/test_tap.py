@@ -29,6 +29,8 @@ from tests.unit.tools.inspect.command_runs import Capture, run_failing
 
 BUNDLED = SchemaSet.bundled()
 HOST = "127.0.0.1"
+METADATA_REQUEST = encode_request(MetadataRequest(), version=12, correlation_id=7)
+EMPTY_METADATA_RESPONSE = kafkaproto.encode_response(MetadataResponse(), version=12, correlation_id=7)
 
 Handler = Callable[[trio.SocketStream], Awaitable[None]]
 
@@ -75,14 +77,13 @@ class RecordingTap:
             yield stream
 
 
-async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nursery) -> None:
-    """The node given by ``--to`` gets the tap's own address, and any other node gets a new port."""
-    empty_response = kafkaproto.encode_response(MetadataResponse(), version=12, correlation_id=7)
+async def start_two_nodes(nursery: trio.Nursery) -> tuple[Address, Address]:
+    """Start a node whose Metadata response lists both nodes and arrives bytewise, and one that lists none."""
 
     async def serve_second(stream: trio.SocketStream) -> None:
         async with stream:
             await receive_frame(stream)
-            await stream.send_all(empty_response)
+            await stream.send_all(EMPTY_METADATA_RESPONSE)
 
     async def serve_first(stream: trio.SocketStream) -> None:
         await receive_frame(stream)
@@ -96,28 +97,46 @@ async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nurse
             await stream.send_all(response[position : position + 1])
 
     second_address = await start_node(nursery, serve_second)
+    return await start_node(nursery, serve_first), second_address
+
+
+def list_broker_addresses(metadata_response: bytes) -> list[Address]:
+    body = kafkaproto.decode_response(metadata_response, ApiKey.METADATA, version=12).body
+    assert isinstance(body, MetadataResponse)
+    return [Address(broker.host, broker.port) for broker in body.brokers]
+
+
+async def request_metadata(client: trio.SocketStream) -> bytes:
+    await client.send_all(METADATA_REQUEST)
+    return await receive_frame(client)
+
+
+async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nursery) -> None:
+    """The node given by ``--to`` gets the tap's own address, and any other node gets a new port."""
+    first_address, second_address = await start_two_nodes(nursery)
     tapped = RecordingTap(nursery)
-    request_frame = encode_request(MetadataRequest(), version=12, correlation_id=7)
-    async with tapped.connect(await start_node(nursery, serve_first)) as client:
-        await client.send_all(request_frame)
-        body = kafkaproto.decode_response(await receive_frame(client), ApiKey.METADATA, version=12).body
-        assert isinstance(body, MetadataResponse)
-        first_proxy, second_proxy = (Address(broker.host, broker.port) for broker in body.brokers)
+    async with tapped.connect(first_address) as client:
+        first_proxy, second_proxy = list_broker_addresses(await request_metadata(client))
         assert first_proxy == Address(*client.socket.getpeername())
     assert second_proxy != second_address
     assert tapped.notes == [f"listening on {second_proxy} for {second_address}"]
     assert tapped.exchanges == ["1 METADATA with response"]
 
-    async with await trio.open_tcp_stream(*second_proxy) as client:
-        await client.send_all(request_frame)
-        assert await receive_frame(client) == empty_response
 
-    # The capture keeps the original addresses.
-    (saved_request, response), second_exchange = list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
-    assert saved_request == request_frame
+async def test_capture_has_the_traffic_of_both_nodes_with_the_original_addresses(nursery: trio.Nursery) -> None:
+    first_address, second_address = await start_two_nodes(nursery)
+    tapped = RecordingTap(nursery)
+    async with tapped.connect(first_address) as client:
+        _, second_proxy = list_broker_addresses(await request_metadata(client))
+    async with await trio.open_tcp_stream(*second_proxy) as client:
+        assert await request_metadata(client) == EMPTY_METADATA_RESPONSE
+
+    first_exchange, second_exchange = list_frame_pairs(read_input(BUNDLED, [tapped.file.getvalue()]))
+    request, response = first_exchange
+    assert request == METADATA_REQUEST
     assert response is not None
-    assert str(second_address.port) in str(kafkaproto.decode_response(response, ApiKey.METADATA, version=12).body)
-    assert second_exchange == (request_frame, empty_response)
+    assert second_address in list_broker_addresses(response)
+    assert second_exchange == (METADATA_REQUEST, EMPTY_METADATA_RESPONSE)
 
 
 async def test_requests_without_a_response_are_reported(nursery: trio.Nursery) -> None:
@@ -203,7 +222,14 @@ def test_invalid_argument_reports_reason(capsys: Capture, code: int, arguments: 
     assert text in run_failing(capsys, code, "tap", *arguments)
 
 
-async def test_nothing_is_kept_of_finished_requests(nursery):
+def list_live_conversations():
+    """Find the conversations through the garbage collector, because a tap does not expose them."""
+    return [tracked for tracked in gc.get_objects() if type(tracked) is Conversation]
+
+
+async def test_finished_requests_do_not_stay_pending(nursery):
+    """The client sends 50 pairs of a Produce request without a response and a Heartbeat request with one."""
+
     async def respond(stream):
         for _ in range(50):
             await receive_frame(stream)
@@ -214,7 +240,7 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
         await trio.sleep_forever()
 
     tapped = RecordingTap(nursery)
-    earlier = [tracked for tracked in gc.get_objects() if type(tracked) is Conversation]
+    earlier = list_live_conversations()
     async with tapped.connect(await start_node(nursery, respond)) as client:
         for correlation_id in range(0, 100, 2):
             await client.send_all(
@@ -223,9 +249,7 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
             )
             await receive_frame(client)
         await trio.testing.wait_all_tasks_blocked()
-        (conversation,) = [
-            tracked for tracked in gc.get_objects() if type(tracked) is Conversation and tracked not in earlier
-        ]
+        (conversation,) = [live for live in list_live_conversations() if live not in earlier]
         assert len(tapped.exchanges) == 100
         assert conversation._pending == {}
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 
 from kafkaproto.client import Address, ApiRange, Node, NodeApiVersions, NodeUnreachableError
@@ -43,6 +44,11 @@ def format_api_versions(apis: Mapping[int, tuple[int, int]]) -> list[str]:
     return list(api_versions_lines(Node(id=1, host="h", port=9, rack="r", is_fenced=True), versions))
 
 
+def list_api_keys(lines: list[str]) -> list[int]:
+    """Return the key of each ``Name(key): versions`` line."""
+    return [int(key) for key in re.findall(r"\((\d+)\):", "\n".join(lines))]
+
+
 def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
     known_apis = {
         ApiKey.UNREGISTER_CONTROLLER: (0, 0),
@@ -71,10 +77,13 @@ def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
     ):
         assert line in lines
     assert lines[-2] == "\tUNKNOWN(201): 3"
-    keys = [int(line.split("(")[1].split(")")[0]) for line in lines[1:-1]]
+    keys = list_api_keys(lines)
     assert keys == sorted(keys)
 
-    # These are omitted instead of being listed as unsupported.
+
+def test_controller_only_and_removed_apis_are_not_listed_as_unsupported() -> None:
+    keys = list_api_keys(format_api_versions({ApiKey.VOTE: (0, 2)}))
+    assert ApiKey.FETCH in keys
     controller_only = {
         ApiKey.BEGIN_QUORUM_EPOCH,
         ApiKey.END_QUORUM_EPOCH,

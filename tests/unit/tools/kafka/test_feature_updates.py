@@ -37,13 +37,11 @@ def test_levels_are_read_back_after_a_lost_response(tmp_path, drop, code, line):
     "quorum", [STATIC_QUORUM, DescribeQuorumResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED)]
 )
 @pytest.mark.parametrize(("option", "code"), [("--feature=kraft.version=1", 1), ("--release-version=4.0", 0)])
-def test_accepted_kraft_version_is_checked(quorum, option, code):
+def test_accepted_kraft_version_is_not_reported_as_upgraded_without_a_dynamic_quorum(quorum, option, code):
+    """The command fails only if it names kraft.version explicitly."""
     apis = {**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2), ApiKey.UPDATE_FEATURES: (0, 2)}
-    with serve_over_tcp(
-        ScriptedNode(
-            apis=apis, handlers={ApiKey.DESCRIBE_QUORUM: quorum, ApiKey.UPDATE_FEATURES: UpdateFeaturesResponse()}
-        )
-    ) as (address,):
+    handlers = {ApiKey.DESCRIBE_QUORUM: quorum, ApiKey.UPDATE_FEATURES: UpdateFeaturesResponse()}
+    with serve_over_tcp(ScriptedNode(apis=apis, handlers=handlers)) as (address,):
         result = run(main, "--bootstrap-server", address, "upgrade", option)
     assert result.code == code
     assert "kraft.version was upgraded" not in result.out

@@ -28,6 +28,8 @@ from tests.unit.client.scripted import (
 
 Capture = pytest.CaptureFixture[str]
 
+ACTIVE_REASON = "controller 9990 is the active one, and can't decommission itself"
+
 
 class ServedNode:
     """A scripted node on a TCP port, which describes itself as the only node of its cluster."""
@@ -199,8 +201,11 @@ def test_rejected_unregistration_exits_with_1(
     assert name in read_error_line(capsys)
 
 
-def test_unsupported_unregistration_exits_with_0(controller: ServedNode, capsys: Capture) -> None:
-    """As in Kafka 4.4.0's tool, both for UNSUPPORTED_VERSION and for an API that is not advertised."""
+@pytest.mark.parametrize(("command", "role"), [("unregister-controller", "controllers"), ("unregister", "brokers")])
+def test_unsupported_unregistration_exits_with_0(
+    controller: ServedNode, capsys: Capture, command: str, role: str
+) -> None:
+    """Kafka 4.4.0's tool has the same exit code."""
     controller.node.handlers.update(
         {
             ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
@@ -209,12 +214,14 @@ def test_unsupported_unregistration_exits_with_0(controller: ServedNode, capsys:
             ApiKey.UNREGISTER_BROKER: build_unregister_broker_response(ErrorCode.UNSUPPORTED_VERSION, "too old"),
         }
     )
-    for command, role in (("unregister-controller", "controllers"), ("unregister", "brokers")):
-        assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 0
-        out, err = capsys.readouterr()
-        assert out.startswith(f"The target cluster does not support unregistering {role}: UNSUPPORTED_VERSION")
-        assert out.count("\n") == 1
-        assert err == ""
+    assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 0
+    out, err = capsys.readouterr()
+    assert out.startswith(f"The target cluster does not support unregistering {role}: UNSUPPORTED_VERSION")
+    assert out.count("\n") == 1
+    assert err == ""
+
+
+def test_unregistration_without_key_94_exits_with_0_as_in_kafka(controller: ServedNode, capsys: Capture) -> None:
     controller.node.apis = {
         key: versions for key, versions in CONTROLLER_APIS.items() if key != ApiKey.UNREGISTER_CONTROLLER
     }
@@ -225,20 +232,27 @@ def test_unsupported_unregistration_exits_with_0(controller: ServedNode, capsys:
     assert "does not list API key 94" in out
 
 
-def test_exit_code_below_metadata_version_15_depends_on_the_command(controller: ServedNode, capsys: Capture) -> None:
-    """At those levels a controller rejects DescribeCluster. The exit codes are those of Kafka 4.4.0's tool."""
+@pytest.fixture
+def old_controller(controller: ServedNode) -> ServedNode:
+    """A controller below metadata.version 15, which rejects DescribeCluster."""
     rejection = build_cluster_response(-1)
     rejection.error_code = ErrorCode.UNSUPPORTED_VERSION
     rejection.error_message = "metadata.version is too low"
     controller.node.handlers[ApiKey.DESCRIBE_CLUSTER] = rejection
-    for command in (["list-endpoints"], ["unregister-controller", "-i", "5"]):
-        assert main([*command, "-C", controller.bootstrap]) == 0
-        out, err = capsys.readouterr()
-        assert "does not support" in out
-        assert err == ""
-    assert main(["cluster-id", "-C", controller.bootstrap]) == 1
-    assert "UNSUPPORTED_VERSION (35)" in read_error_line(capsys)
-    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "5"]) == 1
+    return controller
+
+
+@pytest.mark.parametrize("command", ["list-endpoints", "unregister-controller -i 5"])
+def test_command_reports_missing_support_and_exits_with_0_as_in_kafka(old_controller, capsys, command):
+    assert main([*command.split(), "-C", old_controller.bootstrap]) == 0
+    out, err = capsys.readouterr()
+    assert "does not support" in out
+    assert err == ""
+
+
+@pytest.mark.parametrize("command", ["cluster-id", "decommission-controller -i 5"])
+def test_command_fails_below_metadata_version_15(old_controller, capsys, command):
+    assert main([*command.split(), "-C", old_controller.bootstrap]) == 1
     assert "UNSUPPORTED_VERSION (35)" in read_error_line(capsys)
 
 
@@ -275,11 +289,6 @@ def test_decommissioning_through_a_broker_takes_one_request(broker: ServedNode, 
             "--reregister",
         ),
         (
-            build_unregister_controller_response(ErrorCode.NOT_CONTROLLER, "not me"),
-            "NOT_CONTROLLER (41)",
-            "outcome is unknown",
-        ),
-        (
             build_unregister_controller_response(ErrorCode.INVALID_REQUEST, "it is a voter."),
             "INVALID_REQUEST (42): it is a voter;",
             "nor a voter",
@@ -289,11 +298,6 @@ def test_decommissioning_through_a_broker_takes_one_request(broker: ServedNode, 
             "CONTROLLER_ID_NOT_REGISTERED (136): a b [0m;",
             "list-endpoints",
         ),
-        (
-            build_unregister_controller_response(ErrorCode.UNKNOWN_SERVER_ERROR, "x"),
-            "UNKNOWN_SERVER_ERROR (-1)",
-            "outcome is unknown",
-        ),
     ],
 )
 def test_rejection_prints_error_reason_and_advice_in_one_line(
@@ -302,22 +306,33 @@ def test_rejection_prints_error_reason_and_advice_in_one_line(
     controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = response
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
     line = read_error_line(capsys)
-    assert ("controller 9990 is not decommissioned: " in line) == ("unknown" not in advice)
+    assert "controller 9990 is not decommissioned: " in line
     assert name in line
     assert advice in line
 
 
 @pytest.mark.parametrize(
-    ("reason", "advised"),
+    ("error", "name"),
+    [(ErrorCode.NOT_CONTROLLER, "NOT_CONTROLLER (41)"), (ErrorCode.UNKNOWN_SERVER_ERROR, "UNKNOWN_SERVER_ERROR (-1)")],
+)
+def test_error_that_may_follow_a_write_reports_an_unknown_outcome(controller, capsys, one_retry, error, name):
+    controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = build_unregister_controller_response(error, "a reason")
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    line = read_error_line(capsys)
+    assert name in line
+    assert "outcome is unknown" in line
+    assert "is not decommissioned" not in line
+
+
+@pytest.mark.parametrize(
+    "reason",
     [
-        ("controller 9990 is in controller.quorum.voters of the active controller; stop the node", False),
-        ("it is a voter; remove it with 'kafka-metadata-quorum remove-controller', then retry.", False),
-        ("controller 9990 is the active one, and can't decommission itself", True),
-        (None, True),
+        "controller 9990 is in controller.quorum.voters of the active controller; stop the node",
+        "it is a voter; remove it with 'kafka-metadata-quorum remove-controller', then retry.",
     ],
 )
 def test_advice_is_omitted_if_the_server_gives_it(
-    controller: ServedNode, capsys: Capture, one_retry: list[str], reason: str | None, advised: bool
+    controller: ServedNode, capsys: Capture, one_retry: list[str], reason: str
 ) -> None:
     """D9, D10: a reason that names the setting or the command counts as advice."""
     controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = build_unregister_controller_response(
@@ -325,8 +340,18 @@ def test_advice_is_omitted_if_the_server_gives_it(
     )
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
     line = read_error_line(capsys)
-    assert (reason or "no reason given").rstrip(".") in line
-    assert ("make sure that it is neither active nor a voter" in line) == advised
+    assert reason.rstrip(".") in line
+    assert "make sure that it is neither active nor a voter" not in line
+
+
+@pytest.mark.parametrize(("reason", "printed_reason"), [(ACTIVE_REASON, ACTIVE_REASON), (None, "no reason given")])
+def test_advice_is_added_if_the_server_gives_none(controller, capsys, one_retry, reason, printed_reason):
+    response = build_unregister_controller_response(ErrorCode.INVALID_REQUEST, reason)
+    controller.node.handlers[ApiKey.UNREGISTER_CONTROLLER] = response
+    assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *one_retry]) == 1
+    line = read_error_line(capsys)
+    assert printed_reason in line
+    assert "make sure that it is neither active nor a voter" in line
 
 
 def test_decommissioning_fails_without_an_active_controller(
@@ -395,9 +420,7 @@ def test_address_without_a_port_is_reported(capsys: Capture) -> None:
     assert "bootstrap.controllers: '127.0.0.1' has no port" in read_error_line(capsys)
 
 
-def test_deprecated_config_option_warns_and_excludes_the_new_one(
-    controller: ServedNode, capsys: Capture, tmp_path: Path
-) -> None:
+def test_deprecated_config_option_works_with_a_warning(controller: ServedNode, capsys: Capture, tmp_path: Path) -> None:
     file = tmp_path / "client.properties"
     file.write_text("nonsense=1\n")
     assert main(["cluster-id", "-C", controller.bootstrap, "--config", str(file)]) == 0
@@ -406,6 +429,11 @@ def test_deprecated_config_option_warns_and_excludes_the_new_one(
     assert "--config is deprecated" in warning_line
     assert id_line == f"Cluster ID: {CLUSTER_ID}"
     assert "nonsense" in err
+
+
+def test_deprecated_config_option_excludes_the_new_one(controller: ServedNode, capsys: Capture, tmp_path: Path) -> None:
+    file = tmp_path / "client.properties"
+    file.touch()
     assert main(["cluster-id", "-C", controller.bootstrap, "--config", str(file), "-c", str(file)]) == 1
     assert "two names of one option" in read_error_line(capsys)
 

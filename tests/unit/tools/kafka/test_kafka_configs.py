@@ -132,6 +132,9 @@ def test_broker_configs_are_altered_at_that_broker(nodes: Cluster) -> None:
     assert run(*nodes.at_broker, "--broker", "2", "--alter", "--add-config", "a=1").code == 0
     assert list_changes(nodes.first_broker) == []
     assert list_changes(nodes.second_broker) == [(ConfigResourceType.BROKER, "2", [("a", SET, "1")])]
+
+
+def test_broker_defaults_are_altered_at_the_bootstrap_broker(nodes: Cluster) -> None:
     assert run(*nodes.at_broker, "--broker-defaults", "--alter", "--add-config", "a=1").code == 0
     assert list_changes(nodes.first_broker) == [(ConfigResourceType.BROKER, "", [("a", SET, "1")])]
 
@@ -238,28 +241,39 @@ def test_describing_an_unknown_entity_succeeds_as_in_kafka(nodes: Cluster, optio
     assert run(*nodes.at_broker, option, "99", "--describe") == (0, line, "")
 
 
-def test_controller_describes_itself_but_cannot_list_other_entities(nodes: Cluster) -> None:
+def test_controller_describes_itself(nodes: Cluster) -> None:
     code, out, _ = run(*nodes.at_controller, "--broker", "3000", "--describe")
     assert code == 0
     assert out == "Dynamic configs for broker 3000 are:\n"
+
+
+def test_controller_reports_a_broker_as_unknown(nodes: Cluster) -> None:
     code, out, _ = run(*nodes.at_controller, "--broker", "1", "--describe")
     assert code == 0
     assert out == "The broker '1' doesn't exist and doesn't have dynamic config.\n"
-    for entity_type in ("topics", "groups", "client-metrics"):
-        code, out, err = run(*nodes.at_controller, "--entity-type", entity_type, "--describe")
-        assert code == 1
-        assert out == ""
-        assert err.count("\n") == 1
-        assert f"can't list {entity_type}" in err
+
+
+@pytest.mark.parametrize("entity_type", ["topics", "groups", "client-metrics"])
+def test_controller_cannot_list_entities(nodes: Cluster, entity_type: str) -> None:
+    code, out, err = run(*nodes.at_controller, "--entity-type", entity_type, "--describe")
+    assert code == 1
+    assert out == ""
+    assert err.count("\n") == 1
+    assert f"can't list {entity_type}" in err
+
+
+def test_controller_describes_all_configs_of_a_named_topic(nodes: Cluster) -> None:
     code, out, _ = run(*nodes.at_controller, "--topic", "a", "--describe", "--all")
     assert code == 0
     assert out == "All configs for topic a are:\n"
 
 
-def test_loggers_are_altered_and_described_at_their_own_node(nodes: Cluster) -> None:
-    """A value that is not a log level is hidden (C8)."""
+def test_loggers_are_altered_at_their_own_node(nodes: Cluster) -> None:
     assert run(*nodes.at_broker, "--alter", "--broker-logger", "2", "--add-config", "root=WARN").code == 0
     assert list_changes(nodes.second_broker) == [(ConfigResourceType.BROKER_LOGGER, "2", [("root", SET, "WARN")])]
+
+
+def test_c8_described_loggers_show_only_values_that_are_log_levels(nodes: Cluster) -> None:
     nodes.second_broker.handlers[ApiKey.DESCRIBE_CONFIGS] = make_describe_handler(
         build_config("root", "WARN", ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG),
         build_config("x", CANARY, ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG),
@@ -308,14 +322,18 @@ def test_describe_client_metrics_shows_a_subscription(nodes: Cluster) -> None:
 
 
 @pytest.mark.usefixtures("_listed_resources")
-def test_unlisted_group_or_subscription_is_described_only_with_all(nodes: Cluster) -> None:
-    for option, noun in (("--group", "group"), ("--client-metrics", "client-metric")):
-        line = f"The {noun} 'no' doesn't exist and doesn't have dynamic config.\n"
-        assert run(*nodes.at_broker, "--describe", option, "no") == (0, line, "")
-        assert run(*nodes.at_broker, "--describe", option, "no", "--all").out.startswith(f"All configs for {noun} no")
-        code, _, err = run(*nodes.at_controller, "--describe", option, "no")
-        assert code == 1
-        assert "use --bootstrap-server" in err
+@pytest.mark.parametrize(("option", "noun"), [("--group", "group"), ("--client-metrics", "client-metric")])
+def test_unlisted_group_or_subscription_is_described_only_with_all(nodes: Cluster, option: str, noun: str) -> None:
+    line = f"The {noun} 'no' doesn't exist and doesn't have dynamic config.\n"
+    assert run(*nodes.at_broker, "--describe", option, "no") == (0, line, "")
+    assert run(*nodes.at_broker, "--describe", option, "no", "--all").out.startswith(f"All configs for {noun} no")
+
+
+@pytest.mark.parametrize("option", ["--group", "--client-metrics"])
+def test_describing_a_group_or_subscription_requires_a_broker(nodes: Cluster, option: str) -> None:
+    code, _, err = run(*nodes.at_controller, "--describe", option, "no")
+    assert code == 1
+    assert "use --bootstrap-server" in err
 
 
 def test_describe_works_at_brokers_that_list_only_subscriptions(nodes: Cluster) -> None:

@@ -37,7 +37,7 @@ def run_at(mock: MockController, *arguments: str) -> in_process.RunResult:
     return run("--bootstrap-controller", mock.bootstrap, *arguments)
 
 
-def test_version_mapping_lists_the_default_levels_of_a_release() -> None:
+def test_version_mapping_defaults_to_the_latest_release() -> None:
     code, out, err = run("version-mapping")
     assert code == 0
     assert err == ""
@@ -50,6 +50,9 @@ def test_version_mapping_lists_the_default_levels_of_a_release() -> None:
         "share.version=2",
         "streams.version=1",
     ]
+
+
+def test_version_mapping_lists_the_default_levels_of_a_release() -> None:
     code, out, _ = run("version-mapping", "--release-version", "3.9")
     assert code == 0
     assert out.splitlines()[:3] == ["metadata.version=21 (3.9)", "kraft.version=1", "transaction.version=0"]
@@ -119,6 +122,10 @@ def test_describe_lists_the_features_by_name(mock: MockController) -> None:
         "SupportedMaxVersion: 4.2-IV1          FinalizedVersionLevel: 3.9-IV0          "
         f"Epoch: {line.split()[-1]}"
     )
+
+
+def test_describe_with_the_only_nodes_id_prints_the_same(mock: MockController) -> None:
+    out = run_at(mock, "describe").out
     assert run_at(mock, "describe", "--node-id", "3000") == (0, out, "")
 
 
@@ -138,23 +145,25 @@ def test_unknown_levels_are_shown_by_number() -> None:
     assert line.endswith("FinalizedVersionLevel: UNKNOWN 0        Epoch: -")
 
 
-def test_d2_blocked_upgrade_succeeds_after_decommissioning(mock: MockController) -> None:
-    # The rejection names the stale controller and its range, also in a dry run.
-    for options, verb in ((["--dry-run"], "Can not"), ([], "Could not")):
-        code, out, err = run_at(mock, "upgrade", "--release-version", "4.2", *options)
-        assert code == 1
-        assert err == "7 out of 7 operation(s) failed.\n"
-        *lines, reason = out.splitlines()
-        names = [line.split()[3] for line in lines]
-        assert names == sorted(names)
-        assert lines[3] == f"{verb} upgrade metadata.version to 29."
-        assert "controller 9990 supports only level 7 to 25" in reason
-        assert "kafka-cluster decommission-controller --controller-id 9990" in reason
+@pytest.mark.parametrize(("options", "verb"), [(["--dry-run"], "Can not"), ([], "Could not")])
+def test_d2_blocked_upgrade_names_the_stale_controller(mock: MockController, options: list[str], verb: str) -> None:
+    code, out, err = run_at(mock, "upgrade", "--release-version", "4.2", *options)
+    assert code == 1
+    assert err == "7 out of 7 operation(s) failed.\n"
+    *feature_lines, reason = out.splitlines()
+    assert feature_lines == sorted(feature_lines)
+    assert f"{verb} upgrade metadata.version to 29." in feature_lines
+    assert "controller 9990 supports only level 7 to 25" in reason
+    assert "kafka-cluster decommission-controller --controller-id 9990" in reason
 
-    decommission = ["decommission-controller", "--bootstrap-controller", mock.bootstrap, "--controller-id", "9990"]
-    assert kafka_cluster.main(decommission) == 0
 
-    # A dry run now succeeds, and writes nothing.
+def decommission_stale_controller(mock: MockController) -> None:
+    arguments = ["decommission-controller", "--bootstrap-controller", mock.bootstrap, "--controller-id", "9990"]
+    assert kafka_cluster.main(arguments) == 0
+
+
+def test_successful_dry_run_writes_nothing(mock: MockController) -> None:
+    decommission_stale_controller(mock)
     before = mock.records
     code, out, err = run_at(mock, "upgrade", "--release-version", "4.2", "--dry-run")
     assert code == 0
@@ -162,6 +171,10 @@ def test_d2_blocked_upgrade_succeeds_after_decommissioning(mock: MockController)
     assert "metadata.version can be upgraded to 29." in out.splitlines()
     assert mock.records == before
 
+
+def test_d2_blocked_upgrade_succeeds_after_decommissioning(mock: MockController) -> None:
+    assert run_at(mock, "upgrade", "--release-version", "4.2").code == 1
+    decommission_stale_controller(mock)
     code, out, err = run_at(mock, "upgrade", "--release-version", "4.2")
     assert code == 0
     assert err == ""

@@ -57,7 +57,7 @@ def _get_error_line(result: in_process.RunResult) -> str:
     return stderr
 
 
-def test_describe_shows_status_and_replication(make_mock_cluster: MakeMockCluster) -> None:
+def test_describe_status_shows_the_cluster_and_its_observers(make_mock_cluster: MakeMockCluster) -> None:
     """The status is requested through a follower. tests/interop compares the output with Kafka's own tool."""
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001")
     code, out, err = run_at(cluster.nodes[3001], "describe", "--status")
@@ -76,6 +76,10 @@ def test_describe_shows_status_and_replication(make_mock_cluster: MakeMockCluste
     ]
     assert lines["ClusterId"].strip() == cluster.cluster_id
     assert lines["CurrentObservers"].strip().startswith('[{"id": 3002, "directoryId": "')
+
+
+def test_describe_replication_has_a_row_for_each_node(make_mock_cluster: MakeMockCluster) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001")
     code, out, _ = run_at(cluster, "describe", "--replication", "--human-readable")
     assert code == 0
     assert [line.split()[0] for line in out.splitlines()] == ["NodeId", "3000", "3001", "3002"]
@@ -119,12 +123,14 @@ def test_usage_error_exits_with_1(arguments: list[str]) -> None:
     assert err.startswith("usage: kafka-metadata-quorum")
 
 
-def test_help_succeeds_and_explains_both_steps_of_a_removal() -> None:
-    """U4, D18. Kafka's tool of this name also exits with 0, unlike some of its others."""
+def test_help_exits_with_0_as_in_kafka() -> None:
     code, out, err = in_process.run(main, "--help")
     assert code == 0
     assert err == ""
     assert "remove-controller" in out
+
+
+def test_d18_help_explains_both_steps_of_a_removal() -> None:
     code, out, _ = in_process.run(main, "--bootstrap-controller", "a:1", "remove-controller", "--help")
     assert code == 0
     text = " ".join(out.split())
@@ -170,21 +176,20 @@ def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
     assert [record.NAME for record in cluster.records[-2:]] == ["VotersRecord", "UnregisterControllerRecord"]
 
 
-def test_failed_removal_skips_the_unregistration_and_gives_a_hint(make_mock_cluster: MakeMockCluster) -> None:
-    cluster = make_mock_cluster(nodes=THREE_NODES, register=["9990=4.4"])
-    text = _get_error_line(
-        run_at(cluster, "remove-controller", "-i", "9990", "-d", uuid_to_text(DIRECTORY_A), "--unregister")
-    )
-    assert "VOTER_NOT_FOUND (127)" in text
-    assert f"{UNREGISTER_HINT} 9990" in text
-
-    static = make_mock_cluster(nodes=THREE_NODES, quorum="static")
-    text = _get_error_line(
-        run_at(static, "remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_A), "--unregister")
-    )
-    assert "UNSUPPORTED_VERSION (35)" in text
-    assert f"{UNREGISTER_HINT} 3001" in text
-    assert ApiKey.UNREGISTER_CONTROLLER not in _list_received_keys(cluster) + _list_received_keys(static)
+@pytest.mark.parametrize(
+    ("options", "node_id", "error"),
+    [
+        pytest.param({"register": ["9990=4.4"]}, "9990", "VOTER_NOT_FOUND (127)", id="not a voter"),
+        pytest.param({"quorum": "static"}, "3001", "UNSUPPORTED_VERSION (35)", id="static quorum"),
+    ],
+)
+def test_failed_removal_skips_the_unregistration_and_gives_a_hint(make_mock_cluster, options, node_id, error):
+    cluster = make_mock_cluster(nodes=THREE_NODES, **options)
+    result = run_at(cluster, "remove-controller", "-i", node_id, "-d", uuid_to_text(DIRECTORY_A), "--unregister")
+    line = _get_error_line(result)
+    assert error in line
+    assert f"{UNREGISTER_HINT} {node_id}" in line
+    assert ApiKey.UNREGISTER_CONTROLLER not in _list_received_keys(cluster)
 
 
 def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMockCluster) -> None:
@@ -202,24 +207,22 @@ def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMoc
     assert [voter.voter_id for voter in _find_last_voters(cluster).voters] == [3000, 3001]
 
 
-def test_voter_stays_removed_if_unregistration_is_unsupported(make_mock_cluster: MakeMockCluster) -> None:
-    for nodes, options, phrase in (
-        (THREE_NODES, {"metadata_version": 32}, "UNSUPPORTED_VERSION (35)"),
-        (THREE_NODES.replace("4.4", "4.2"), {}, "does not support UnregisterController"),
-    ):
-        old_cluster = make_mock_cluster(nodes=nodes, **options)  # type: ignore[arg-type]
-        result = run_at(
-            old_cluster,
-            "remove-controller",
-            "-i",
-            "3001",
-            "-d",
-            _find_directory_id(old_cluster, voter_id=3001),
-            "--unregister",
-        )
-        assert phrase in _get_error_line(result)
-        assert result.out.startswith("Removed KRaft controller 3001")
-        assert 3001 in old_cluster.registrations
+@pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        pytest.param({"nodes": THREE_NODES, "metadata_version": 32}, "UNSUPPORTED_VERSION (35)", id="old level"),
+        pytest.param(
+            {"nodes": THREE_NODES.replace("4.4", "4.2")}, "does not support UnregisterController", id="old release"
+        ),
+    ],
+)
+def test_voter_stays_removed_if_unregistration_is_unsupported(make_mock_cluster, options, error):
+    cluster = make_mock_cluster(**options)
+    directory = _find_directory_id(cluster, voter_id=3001)
+    result = run_at(cluster, "remove-controller", "-i", "3001", "-d", directory, "--unregister")
+    assert error in _get_error_line(result)
+    assert result.out.startswith("Removed KRaft controller 3001")
+    assert 3001 in cluster.registrations
 
 
 def _find_last_voters(mock: MockCluster) -> VotersRecord:
@@ -260,14 +263,18 @@ def test_add_controller_adds_a_reachable_observer_once(make_mock_cluster: MakeMo
     assert [voter.voter_id for voter in _find_last_voters(cluster).voters] == [3000, 3002, 3001]
     assert _list_received_keys(cluster, node_id=3001) == [ApiKey.API_VERSIONS] * 2
     assert "DUPLICATE_VOTER (126)" in _get_error_line(run_at(cluster, *add))
+    assert _list_received_keys(cluster).count(ApiKey.ADD_RAFT_VOTER) == 2, "the dry run sends no request"
 
-    # An unreachable controller cannot be added.
+
+def test_adding_an_unreachable_controller_times_out(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> None:
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
     _write_controller_files(tmp_path, node_id=3005, listener="CONTROLLER://127.0.0.1:1", directory_id=DIRECTORY_B)
     code, _, err = run_at(cluster, *add)
     assert code == 1
     assert err.count("REQUEST_TIMED_OUT (7)") == 2
     assert "outcome is unknown" in err
-    assert _list_received_keys(cluster).count(ApiKey.ADD_RAFT_VOTER) == 4, "a timeout is retried once"
+    assert _list_received_keys(cluster).count(ApiKey.ADD_RAFT_VOTER) == 2, "a timeout is retried once"
 
 
 def test_add_controller_fails_in_a_static_quorum(make_mock_controller: MakeMockController, tmp_path: Path) -> None:
@@ -315,6 +322,9 @@ def test_add_controller_rejects_invalid_files(
     path.write_text(text.replace(line, replacement))
     add = ("--command-config", str(tmp_path / "server.properties"), "add-controller")
     assert reason in _get_error_line(run_at(mock_controller, *add))
+
+
+def test_add_controller_reports_a_missing_file(mock_controller: MockController) -> None:
     assert "No such file" in _get_error_line(run_at(mock_controller, "--command-config", "/nowhere", "add-controller"))
 
 

@@ -21,7 +21,13 @@ def get_feature_levels(records: list[Message]) -> dict[str, int]:
     return {record.name: record.feature_level for record in records if isinstance(record, FeatureLevelRecord)}
 
 
-def test_standalone_format_makes_the_node_the_only_voter(node: Node) -> None:
+@pytest.fixture
+def formatted_node(node: Node) -> Node:
+    assert run(*node.format("--standalone")).code == 0
+    return node
+
+
+def test_format_prints_the_bootstrap_metadata_and_each_directory(node: Node) -> None:
     code, out, err = run(*node.format("--standalone", "--release-version", "4.1"))
     assert code == 0
     assert err == ""
@@ -39,26 +45,36 @@ def test_standalone_format_makes_the_node_the_only_voter(node: Node) -> None:
         f"Formatting data directory {node.second_log_dir} with metadata.version 4.1-IV1.",
     ]
 
+
+def test_directories_differ_only_in_their_directory_id(node: Node) -> None:
+    assert run(*node.format("--standalone", "--release-version", "4.1")).code == 0
     first = read_meta_properties(node.first_log_dir / "meta.properties")
     second = read_meta_properties(node.second_log_dir / "meta.properties")
     assert first.cluster_id == second.cluster_id == CLUSTER_ID
     assert first.node_id == second.node_id == 1
     assert first.directory_id != second.directory_id
 
-    _, version, voters, *rest = node.read_snapshot()
+
+def test_standalone_format_makes_the_node_the_only_voter(node: Node) -> None:
+    assert run(*node.format("--standalone", "--release-version", "4.1")).code == 0
+    _header, version, voters, *_ = node.read_snapshot()
     assert isinstance(version, KRaftVersionRecord)
     assert isinstance(voters, VotersRecord)
     (voter,) = voters.voters
     assert voter.voter_id == 1
-    assert voter.voter_directory_id == first.directory_id
+    assert voter.voter_directory_id == read_meta_properties(node.first_log_dir / "meta.properties").directory_id
     assert [(endpoint.name, endpoint.host, endpoint.port) for endpoint in voter.endpoints] == [
         ("CONTROLLER", "127.0.0.1", 19093)
     ]
-    # Controllers before 4.4 would never copy levels from this snapshot into their log.
-    assert not get_feature_levels(rest)
+
+
+def test_levels_before_4_4_are_only_in_the_metadata_directorys_bootstrap_checkpoint(node: Node) -> None:
+    """Controllers before 4.4 would never copy levels from the snapshot into their log."""
+    assert run(*node.format("--standalone", "--release-version", "4.1")).code == 0
+    assert not get_feature_levels(node.read_snapshot())
     with SnapshotReader(node.first_log_dir / "bootstrap.checkpoint") as reader:
-        rest = [entry.message for entry in reader]
-    assert list(get_feature_levels(rest).items()) == [
+        records = [entry.message for entry in reader]
+    assert list(get_feature_levels(records).items()) == [
         ("metadata.version", 27),
         ("eligible.leader.replicas.version", 1),
         ("group.version", 1),
@@ -138,7 +154,7 @@ def test_metadata_log_dir_holds_the_snapshot(node: Node) -> None:
     assert not (node.first_log_dir / "__cluster_metadata-0").exists()
 
 
-def test_formatted_directory_is_an_error_unless_ignored_and_never_changes(node: Node) -> None:
+def test_formatted_directory_is_rejected_unchanged(node: Node) -> None:
     assert run(*node.format("-s")).code == 0
     before = node.hash_files()
     code, _, err = run(*node.format("-s"))
@@ -146,18 +162,27 @@ def test_formatted_directory_is_an_error_unless_ignored_and_never_changes(node: 
     assert f"{node.first_log_dir} is already formatted" in err
     assert node.hash_files() == before
 
-    assert run(*node.format("-s", "-g")) == (0, "All of the log directories are already formatted.\n", "")
-    assert node.hash_files() == before
+
+def test_ignore_formatted_leaves_formatted_directories_unchanged(formatted_node: Node) -> None:
+    before = formatted_node.hash_files()
+    assert run(*formatted_node.format("-s", "-g")) == (0, "All of the log directories are already formatted.\n", "")
+    assert formatted_node.hash_files() == before
+
+
+def hash_first_log_dir(node: Node) -> dict[str, str]:
+    return {name: digest for name, digest in node.hash_files().items() if name.startswith(node.first_log_dir.name)}
+
+
+def test_ignore_formatted_formats_only_the_unformatted_directory(node: Node) -> None:
+    assert run(*node.format("-s")).code == 0
+    before = hash_first_log_dir(node)
 
     (node.second_log_dir / "meta.properties").unlink()
     code, out, _ = run(*node.format("-s", "-g"))
     assert code == 0
     assert f"data directory {node.second_log_dir} " in out
     assert str(node.first_log_dir) not in out
-    after = node.hash_files()
-    for name in before.keys() | after.keys():
-        if name.startswith(node.first_log_dir.name):
-            assert after[name] == before[name]
+    assert hash_first_log_dir(node) == before
 
 
 def test_directory_of_another_cluster_or_node_is_rejected_despite_ignore_formatted(node: Node) -> None:
@@ -244,8 +269,7 @@ def test_missing_config_file_is_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("suffix", ["", "/below", "/far/below"])
-def test_file_in_place_of_a_directory_is_an_error_or_is_skipped(node: Node, suffix: str) -> None:
-    """As in Kafka, this is fatal only for the metadata directory."""
+def test_file_in_place_of_the_metadata_directory_is_an_error(node: Node, suffix: str) -> None:
     node.write(log_dirs=f"{node.file}{suffix},{node.first_log_dir}")
     before = node.hash_files()
     code, out, err = run(*node.format("-s"))
@@ -254,6 +278,10 @@ def test_file_in_place_of_a_directory_is_an_error_or_is_skipped(node: Node, suff
     assert err.count("\n") == 1
     assert node.hash_files() == before
     assert "Not a directory" in err
+
+
+@pytest.mark.parametrize("suffix", ["", "/below", "/far/below"])
+def test_file_in_place_of_a_data_directory_is_skipped_as_in_kafka(node: Node, suffix: str) -> None:
     node.write(log_dirs=f"{node.first_log_dir},{node.file}{suffix}")
     code, out, _ = run(*node.format("-s"))
     assert code == 0
@@ -261,20 +289,30 @@ def test_file_in_place_of_a_directory_is_an_error_or_is_skipped(node: Node, suff
     assert out.count("Formatting") == 1
 
 
-def test_argument_file_is_expanded_but_must_not_include_itself(tmp_path: Path) -> None:
+def test_argument_file_with_bom_and_crlf_is_expanded(tmp_path: Path) -> None:
     file = tmp_path / "arguments"
     file.write_bytes(b"\xef\xbb\xbf-r\r\n4.0\r\n")
     assert run("version-mapping", f"@{file}") == run("version-mapping", "-r", "4.0")
+
+
+def test_argument_file_must_not_include_itself(tmp_path: Path) -> None:
+    file = tmp_path / "arguments"
     file.write_text(f"@{file}")
     assert "name itself" in run(f"@{file}").err
 
 
-@pytest.mark.parametrize(("fields", "code"), [("name=a,password=canary", 0), ("name=a,password=x,canary", 1)])
-def test_scram_secrets_are_not_printed(node: Node, fields: str, code: int) -> None:
-    result = run(*node.format("-s", "-S", f"SCRAM-SHA-256=[{fields}]"))
-    assert result.code == code
-    assert "canary" not in str(result)
-    assert ("storedKey=[hidden]" in result.out) == (not code)
+def test_scram_secrets_are_not_printed(node: Node) -> None:
+    code, out, err = run(*node.format("-s", "-S", "SCRAM-SHA-256=[name=a,password=canary]"))
+    assert code == 0
+    assert "canary" not in out + err
+    assert "storedKey=[hidden]" in out
+
+
+def test_malformed_scram_credential_is_rejected_without_being_printed(node: Node) -> None:
+    code, out, err = run(*node.format("-s", "-S", "SCRAM-SHA-256=[name=a,password=x,canary]"))
+    assert code == 1
+    assert "canary" not in out + err
+    assert "storedKey" not in out
 
 
 def test_empty_initial_controller_entries_are_ignored_as_in_kafka(node: Node) -> None:
@@ -308,20 +346,25 @@ def test_info_shows_the_metadata_of_formatted_directories(node: Node) -> None:
     )
 
 
-def test_info_reports_an_unformatted_foreign_or_invalid_directory(node: Node) -> None:
+def test_info_reports_an_unformatted_directory(node: Node) -> None:
     assert run(*node.format("-s")).code == 0
     (node.second_log_dir / "meta.properties").unlink()
     code, out, _ = run("info", "-c", node.file)
     assert code == 1
     assert out.endswith(f"Found problem:\n  {node.second_log_dir} is not formatted.\n\n")
 
-    (node.second_log_dir / "meta.properties").write_text(f"version=1\ncluster.id={OTHER_DIRECTORY}\nnode.id=1\n")
-    code, out, _ = run("info", "-c", node.file)
+
+def test_info_reports_a_directory_of_another_cluster(formatted_node: Node) -> None:
+    properties = f"version=1\ncluster.id={OTHER_DIRECTORY}\nnode.id=1\n"
+    (formatted_node.second_log_dir / "meta.properties").write_text(properties)
+    code, out, _ = run("info", "-c", formatted_node.file)
     assert code == 1
     assert f"cluster.id={OTHER_DIRECTORY}, node.id=1, version=1}}, and other directories" in out
 
-    (node.second_log_dir / "meta.properties").write_text("version=7\n")
-    code, out, _ = run("info", "-c", node.file)
+
+def test_info_reports_an_unknown_version_of_meta_properties(formatted_node: Node) -> None:
+    (formatted_node.second_log_dir / "meta.properties").write_text("version=7\n")
+    code, out, _ = run("info", "-c", formatted_node.file)
     assert code == 1
     assert "version 7, not 1" in out
 

@@ -49,7 +49,7 @@ def test_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
 
 
 def test_c6_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
-    """Kafka's own rule and the one of the level."""
+    """The value violates both Kafka's own minimum and that of the constraints file."""
     node.write(num_io_threads="0")
     code, _, err = run(*node.format("-s", "--dry-run", *write_constraints(node)))
     (violation,) = [line for line in err.splitlines() if "num.io.threads" in line]
@@ -57,10 +57,16 @@ def test_c6_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
     assert violation == "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16"
 
 
+def test_c6_constraints_of_later_levels_do_not_apply(node: Node) -> None:
+    node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
+    code, _, err = run(*node.format("-s", "--dry-run", *write_constraints(node), "-r", "4.1"))
+    assert code == 0
+    assert err == ""
+
+
 @pytest.mark.parametrize(
     ("level", "invalid_configs"),
     [
-        (("-r", "4.1"), []),
         (("-r", "4.2"), ["ssl.key.password"]),
         (("-f", "metadata.version=30"), ["log.segment.bytes", "ssl.key.password"]),
         (("-f", "metadata.version=29"), ["ssl.key.password"]),
@@ -73,8 +79,9 @@ def test_c6_constraints_apply_at_the_initial_metadata_version(
     """That is --release-version, or --feature metadata.version=N, or else the latest production level."""
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
     code, _, err = run(*node.format("-s", "--dry-run", *write_constraints(node), *level))
-    reported_configs = [line.split(": ")[1].partition("=")[0] for line in err.splitlines()[:-1]]
-    assert code == (1 if invalid_configs else 0)
+    *violations, _summary = err.splitlines()
+    reported_configs = [line.removeprefix("kafka-storage: ").partition("=")[0] for line in violations]
+    assert code == 1
     assert reported_configs == invalid_configs
 
 
@@ -106,6 +113,9 @@ def test_c8_secret_is_in_no_output(node: Node) -> None:
         assert code == 1
         assert "listener.name.x.ssl.key.password=[hidden]" in err
         assert CANARY not in out + err
+
+
+def test_c8_line_with_an_invalid_escape_is_not_shown(node: Node) -> None:
     node.file.write_text(f"acme={CANARY}\\u12\n")
     code, out, err = run(*node.format("-s"))
     assert code == 1
