@@ -22,16 +22,19 @@ from tests.unit.docs.console import PATH, ROOT
 _CONTAINERFILE = (ROOT / "Containerfile").read_text("utf-8")
 
 
+def _copy(source: Path, *, destination: Path) -> None:
+    """Copy a file or the contents of a directory, as COPY does, but without build products."""
+    if source.is_dir():
+        shutil.copytree(source, destination, ignore=shutil.ignore_patterns("__pycache__", "*.so"))
+    else:
+        shutil.copy(source, destination)
+
+
 def test_copied_files_suffice_to_build_the_wheel(tmp_path: Path) -> None:
     for arguments in re.findall(r"^COPY (?!--)(.*)$", _CONTAINERFILE, re.MULTILINE):
         *names, destination = arguments.split()
         for name in names:
-            if (ROOT / name).is_dir():
-                shutil.copytree(
-                    ROOT / name, tmp_path / destination, ignore=shutil.ignore_patterns("__pycache__", "*.so")
-                )
-            else:
-                shutil.copy(ROOT / name, tmp_path / destination)
+            _copy(ROOT / name, destination=tmp_path / destination)
     build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel"]
     subprocess.run(build, cwd=tmp_path, env=os.environ | {"KAFKAPROTO_PURE": "1"}, check=True)
     (wheel,) = (tmp_path / "dist").iterdir()
@@ -52,6 +55,7 @@ def _check_health(port: int) -> int:
     "options", ["", "--sasl-user alice=secret", "--tls auto", "--tls auto --sasl-user alice=secret"]
 )
 def test_the_health_check_passes_without_a_request_or_a_warning(options: str) -> None:
+    """The fault detects requests: at its exit, the mock warns that none has triggered it."""
     port = free_port()
     start = [*_read_command("ENTRYPOINT", port), *options.split(), "--fault", "ApiVersions drop=before"]
     environment = os.environ | {"PATH": PATH}

@@ -130,13 +130,14 @@ def test_fields_that_are_not_a_list_are_rejected() -> None:
 
 
 def test_definitions_are_found_by_jar_name_and_directory(tmp_path: Path) -> None:
-    for jar, members in {
+    members_by_jar = {
         "kafka-clients-4.4.0.jar": ["common/message/A.json", "common/other/B.json", "common/message/A.class"],
         "kafka-metadata-4.4.0.jar": ["common/metadata/C.json"],
         "kafka-storage-4.4.0.jar": ["message/D.json"],
         "kafka-raft-4.3.1.jar": ["common/message/E.json"],
         "other-4.4.0.jar": ["common/message/F.json"],
-    }.items():
+    }
+    for jar, members in members_by_jar.items():
         with zipfile.ZipFile(tmp_path / jar, "w") as archive:
             for member in members:
                 archive.writestr(member, member)
@@ -238,10 +239,10 @@ def test_writing_deletes_the_definitions_that_the_release_removed(tmp_path: Path
     write_release(tmp_path, "4.9.0", "ours")
     imported = release.Import(
         tmp_path,
-        "4.9.0",
-        {"raft/Other.json": parse_sample()},
-        build_facts(build_api(key=1, max_version=0), version="4.9.0"),
-        "4.9.0",
+        release="4.9.0",
+        definitions={"raft/Other.json": parse_sample()},
+        facts=build_facts(build_api(key=1, max_version=0), version="4.9.0"),
+        base="4.9.0",
     )
     assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: as below",

@@ -88,7 +88,7 @@ def checkout(tmp_path: Path) -> Checkout:
     return checkout
 
 
-def test_a_changed_source_is_built_again(checkout: Checkout) -> None:
+def test_extension_is_rebuilt_only_after_a_source_changes(checkout: Checkout) -> None:
     assert checkout.make("setup").returncode == 0
     build_time = checkout.binary.stat().st_mtime_ns
     assert checkout.read_compiled_constant() == "41\n"
@@ -99,9 +99,12 @@ def test_a_changed_source_is_built_again(checkout: Checkout) -> None:
     assert checkout.read_compiled_constant() == "42\n"
 
 
-@pytest.mark.parametrize("environment", [{"CC": "no-such-compiler"}, {"CC": "false"}, {"PATH": "/nowhere"}])
+WITHOUT_COMPILER = [{"CC": "no-such-compiler"}, {"CC": "false"}, {"PATH": "/nowhere"}]
+
+
+@pytest.mark.parametrize("environment", WITHOUT_COMPILER)
 def test_missing_compiler_is_reported_in_one_line(checkout: Checkout, environment: dict[str, str]) -> None:
-    """An outdated binary is removed. In CI, the missing compiler is an error."""
+    """An outdated binary is removed."""
     checkout.binary.touch()
     build = [sys.executable, "-m", "scripts.native"]
     result = checkout.run(*build, **environment)
@@ -110,7 +113,11 @@ def test_missing_compiler_is_reported_in_one_line(checkout: Checkout, environmen
     reason = f"{environment.get('CC', 'cc')} can't compile C (on Debian: apt-get install gcc python3-dev)"
     assert result.stderr == f"make: the codec is the pure Python one: {reason}\n"
     assert not checkout.binary.exists()
-    assert checkout.run(*build, **environment, CI="true").returncode == 1
+
+
+@pytest.mark.parametrize("environment", WITHOUT_COMPILER)
+def test_missing_compiler_is_an_error_in_ci(checkout: Checkout, environment: dict[str, str]) -> None:
+    assert checkout.run(sys.executable, "-m", "scripts.native", **environment, CI="true").returncode == 1
 
 
 def test_make_continues_without_a_compiler_except_in_ci(checkout: Checkout) -> None:

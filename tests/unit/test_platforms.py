@@ -42,16 +42,19 @@ def test_the_code_type_checks(platform: str) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+def list_top_level_imports(path) -> set[str]:
+    modules = set()
+    for statement in ast.parse(path.read_bytes()).body:
+        if isinstance(statement, ast.Import):
+            modules.update(alias.name for alias in statement.names)
+        elif isinstance(statement, ast.ImportFrom):
+            modules.add(statement.module)
+    return modules
+
+
 def test_no_module_always_imports_a_posix_module() -> None:
     """mypy has stubs of these modules for Windows too, and rejects only the use of their members."""
-    imports = set()
-    for name, path in SOURCES.items():
-        for statement in ast.parse(path.read_bytes()).body:
-            if isinstance(statement, ast.Import):
-                imports.update((name, alias.name) for alias in statement.names)
-            elif isinstance(statement, ast.ImportFrom):
-                imports.add((name, statement.module))
-    assert {(name, module) for name, module in imports if module in POSIX_MODULES} == set()
+    assert [name for name, path in SOURCES.items() if list_top_level_imports(path) & POSIX_MODULES] == []
 
 
 def test_calls_that_differ_on_windows_are_reviewed() -> None:

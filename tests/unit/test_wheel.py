@@ -75,12 +75,16 @@ def _run(installed: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=installed, env=env, capture_output=True, text=True, timeout=60, check=False)
 
 
-def test_the_codec_runs_from_the_wheel(backend: str, wheel: Path, installed: Path) -> None:
-    """Definitions come from inside the package, and so does the codec in C, which ties the wheel to a platform."""
+def test_the_codec_runs_from_the_wheel(backend: str, installed: Path) -> None:
+    """Definitions come from inside the package, and so does the codec in C."""
     result = _run(installed, "-c", _CODEC_PROGRAM, str(installed))
     assert result.returncode == 0, result.stderr
     assert result.stdout.split() == ["9990", "0000270600", str(_DEFINITION_COUNT), backend], result.stderr
-    assert wheel.name.endswith("-py3-none-any.whl") == (backend == "pure")
+
+
+def test_only_the_native_wheel_is_tied_to_a_platform(backend: str, wheel: Path) -> None:
+    tag_patterns = {"pure": r"-py3-none-any\.whl$", "native": r"-abi3-(?!any)\w+\.whl$"}
+    assert re.search(tag_patterns[backend], wheel.name)
 
 
 def test_the_commands_are_in_the_wheel(installed: Path) -> None:

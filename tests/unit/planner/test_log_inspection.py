@@ -74,12 +74,19 @@ async def test_controller_that_fetches_as_an_observer_is_dialled(cluster):
     assert FORWARD in cluster.attempts
 
 
-@pytest.mark.parametrize(("roles", "is_dialled"), [("broker,controller", True), ("broker", False), (None, False)])
-async def test_controller_with_the_id_of_a_broker_is_dialled_only_if_known_to_be_combined(cluster, roles, is_dialled):
+async def test_controller_of_a_combined_node_is_dialled(cluster):
+    cluster.register_broker()
+    cluster.settings = {VOTERS: f"{BROKER_ID}@{FORWARD}", "process.roles": "broker,controller"}
+    await cluster.inspect(LEADER)
+    assert FORWARD in cluster.attempts
+
+
+@pytest.mark.parametrize("roles", ["broker", None])
+async def test_controller_with_the_id_of_a_possibly_separate_broker_is_not_dialled(cluster, roles):
     cluster.register_broker()
     cluster.settings = {VOTERS: f"{BROKER_ID}@{FORWARD}", "process.roles": roles}
     await cluster.inspect(LEADER)
-    assert (FORWARD in cluster.attempts) is is_dialled
+    assert FORWARD not in cluster.attempts
 
 
 async def test_unreachable_node_causes_a_warning(cluster):

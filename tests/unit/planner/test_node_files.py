@@ -75,10 +75,12 @@ def test_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> 
 @pytest.mark.parametrize(
     ("name", "value"),
     [
+        # Values that later checks may reject, but that can be read.
         (FETCHERS, "0"),
         ("listeners", "PLAINTEXT://:9092,"),
         ("listeners", ""),
         ("zookeeper.connect", "zk:2181"),
+        # Values that resemble a second setting, a comment or a variable.
         ("listener.name.a.b.plain.sasl.jaas.config", 'acme.Login required password="a";'),
         ("sasl.oauthbearer.jwks.endpoint.url", "https://idp.example.com/keys?api.version=2"),
         ("ssl.key.password", '"a #b$HOME'),
@@ -86,6 +88,7 @@ def test_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> 
         ("ssl.principal.mapping.rules", "RULE:^CN=(.*?)$/$1/L,DEFAULT"),
         ("ssl.principal.mapping.rules", "RULE:^CN=(.*?),OU=acme.com staff$/$1/L,DEFAULT"),
         ("auto.create.topics.enable", "FALSE"),
+        # Listener names, hosts and paths that resemble the name of a secret or a config.
         ("listeners", "A://:1, PASSWORD://a.example.com:2"),
         ("advertised.listeners", "A://vault-secret:9092"),
         ("listener.security.protocol.map", "SASL_PASSWORD:SASL_SSL,SECRET:SSL"),
@@ -104,6 +107,7 @@ def test_value_of_the_right_type_is_kept(name: str, value: str) -> None:
         (FETCHERS, "{{ fetchers }}", "is a template"),
         (FETCHERS, "0 # none", "has a comment"),
         (FETCHERS, '"0"', "has quotes"),
+        # A lost line break has joined a second setting, which may be a secret, to the value.
         (FETCHERS, "1 ssl.key.password=a", "has another setting"),
         (FETCHERS, "1 ssl.key.password a", "has another setting"),
         (FETCHERS, "1 TOKEN=a", "has another setting"),
@@ -118,6 +122,7 @@ def test_value_of_the_right_type_is_kept(name: str, value: str) -> None:
         ("controller.quorum.voters", "1@a:1,acme.credential a", "has another setting"),
         ("controller.quorum.bootstrap.servers", "a:1?acme.credential=a", "has another setting"),
         ("controller.quorum.voters", "1@a:1,ssl.key.password=a", "has another setting"),
+        # Syntax of shells, YAML and templates, which a properties file does not have.
         ("process.roles", "broker # only", "has a comment"),
         ("process.roles", "broker,'controller'", "has quotes"),
         ("process.roles", "[broker]", "has brackets"),
@@ -223,6 +228,7 @@ def test_environment_file_gives_configs_and_the_cluster_id(encoding: str, newlin
 
 
 def test_bitnamis_own_variables_are_not_configs() -> None:
+    """Bitnami's image takes configs from KAFKA_CFG_*, and uses other KAFKA_* variables itself."""
     file = write_and_read(
         "KAFKA_CFG_NODE_ID=0\nKAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=none\nKAFKA_NODE_ID=0\n"
         "KAFKA_KRAFT_CLUSTER_ID=abc\nKAFKA_CLIENT_USERS=a\nKAFKA_LOG_DIR=/opt/bitnami/kafka/logs\n"

@@ -50,7 +50,12 @@ def test_static_configs_come_from_the_role_that_describes_them():
 
 @pytest.mark.parametrize(
     ("reported_ids", "is_dynamic", "has_gap"),
-    [([1, 2, 3], False, False), ([1, 2], False, True), ([1, 2], TIMED_OUT, True), ([1, 2], True, False)],
+    [
+        pytest.param([1, 2, 3], False, False, id="same voters"),
+        pytest.param([1, 2], False, True, id="other voters, static quorum"),
+        pytest.param([1, 2], TIMED_OUT, True, id="other voters, unknown kind of quorum"),
+        pytest.param([1, 2], True, False, id="other voters, dynamic quorum"),
+    ],
 )
 def test_wrongly_declared_voters_cast_doubt_on_stops_unless_the_quorum_is_dynamic(reported_ids, is_dynamic, has_gap):
     facts = build_cluster()

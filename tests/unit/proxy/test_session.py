@@ -160,7 +160,7 @@ async def test_dropped_response_was_handled_by_the_broker(proxy, link, drop, del
 
 
 async def test_throttled_connection_is_muted_for_the_reported_time(proxy, link, autojump_clock):
-    autojump_clock.autojump_threshold = float("inf")
+    autojump_clock.autojump_threshold = float("inf")  # Real sockets need a clock that jumps only on request.
     proxy.mock.fault("Heartbeat throttle_time_ms=5000")
     await link.client.send(build_heartbeat(1) + build_heartbeat(2))
     await link.broker.read()
@@ -280,6 +280,7 @@ async def test_silent_connection_is_evicted_at_the_connection_limit():
     ],
 )
 async def test_error_waits_for_a_request_that_can_carry_it(proxy, link, api, version, error, without_items, with_items):
+    """These errors belong to a topic or partition, so a request without such items cannot carry them."""
     key = api_keys()[api]
     fault = proxy.mock.fault(api, error=error)
     response = CODEC.encode_response(CODEC.response(key)(), version, correlation_id=0)

@@ -4,6 +4,7 @@ import os
 import select
 import subprocess
 import sys
+from contextlib import contextmanager
 
 import pytest
 
@@ -27,6 +28,7 @@ IMPORTS = "from mockcontroller.real_kafka import archive_writer, tools; kafka = 
 
 @pytest.fixture
 def make_tools(tmp_path, monkeypatch):
+    """A factory of tools whose Java runs the shell code ``node``, and reports that classes come from ``source``."""
     monkeypatch.delenv(DISABLING_VARIABLE, raising=False)
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))
@@ -89,16 +91,26 @@ def test_a_tool_starts_the_writer_unless_it_is_disabled(make_tools, monkeypatch,
     assert len(started) == writers
 
 
-@pytest.mark.parametrize("killed", [False, True])
-def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_path, killed):
-    # The node holds this FIFO open, so its end of file shows that the node has exited.
-    fifo = tmp_path / "alive"
+@contextmanager
+def run_unfinished_writer(make_tools, directory):
+    """Yield the tools, a process whose node never gets ready, and a FIFO that becomes readable when the node exits."""
+    fifo = directory / "alive"
     os.mkfifo(fifo)
     tools = make_tools(node=f"exec tail -f /dev/null >{fifo}")
     command = [sys.executable, "-c", f"{IMPORTS}; kafka.storage(); import sys; sys.stdin.read()"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as owner, fifo.open("rb") as alive:
+        yield tools, owner, alive
+
+
+def test_a_second_writer_neither_waits_nor_starts_a_node(make_tools, tmp_path):
+    with run_unfinished_writer(make_tools, tmp_path) as (tools, _, _):
         start_writing(tools).join()
-        assert count_node_starts(tmp_path) == 1, "a second writer neither waits nor starts a node"
+        assert count_node_starts(tmp_path) == 1
+
+
+@pytest.mark.parametrize("killed", [False, True])
+def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_path, killed):
+    with run_unfinished_writer(make_tools, tmp_path) as (tools, owner, alive):
         if killed:
             owner.kill()
         owner.communicate()

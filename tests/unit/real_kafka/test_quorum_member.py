@@ -98,21 +98,32 @@ def test_addresses_and_directories_of_the_original_cluster_are_replaced(tmp_path
     assert properties["log.retention.ms"] == "1000"
     assert properties["log.dirs.of.something.else"] == "kept"
     assert properties["log.dirs"] == str(tmp_path)
-    assert not [name for name, value in properties.items() if "real" in value or "/real" in value]
+    assert not [name for name, value in properties.items() if "real" in value]
 
 
-def test_the_metadata_of_a_copy_are_not_used(tmp_path: Path) -> None:
-    """N4: they name the controllers of the real cluster, where the copy would take the real broker's place."""
-    copies = [tmp_path / "a", tmp_path / "b"]
+@pytest.fixture
+def copied_broker(tmp_path: Path):
+    """A formatted broker with the copied data directories ``a`` and ``b``."""
     with running() as mock:
-        node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), node_id=1, data_dirs=copies)
+        data_dirs = [tmp_path / "a", tmp_path / "b"]
+        node = JoiningNode("4.4.0", "broker", find_quorum(mock.bootstrap), node_id=1, data_dirs=data_dirs)
         node.format()
-        assert node.properties()["log.dirs"] == f"{copies[0]},{copies[1]}"
-        assert Path(node.properties()["metadata.log.dir"]) not in copies
-        (copies[1] / "__cluster_metadata-0").mkdir()
-        with pytest.raises(NodeFailedError, match="If this is a copy, remove that directory from it"):
-            node.format()
+        yield node
         node.end()
+
+
+def test_metadata_log_is_kept_outside_the_copied_directories(copied_broker, tmp_path: Path) -> None:
+    data_dirs = [str(tmp_path / "a"), str(tmp_path / "b")]
+    properties = copied_broker.properties()
+    assert properties["log.dirs"] == ",".join(data_dirs)
+    assert properties["metadata.log.dir"] not in data_dirs
+
+
+def test_copied_metadata_log_is_rejected(copied_broker, tmp_path: Path) -> None:
+    """N4: the log names the controllers of the real cluster, where the copy would take the real broker's place."""
+    (tmp_path / "b" / "__cluster_metadata-0").mkdir()
+    with pytest.raises(NodeFailedError, match="If this is a copy, remove that directory from it"):
+        copied_broker.format()
 
 
 def test_a_broker_can_not_have_the_id_of_a_voter() -> None:
@@ -121,10 +132,10 @@ def test_a_broker_can_not_have_the_id_of_a_voter() -> None:
         join_mock(mock, "broker", "4.4.0", node_id=3000, server_properties={})
 
 
-def test_copied_node_takes_its_id_from_its_directory_and_loads_no_plugins(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """N4: plugins and remote storage could reach the production systems."""
+@pytest.fixture
+def configure_broker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """A function that returns the command's node. The config has id 7 and plugins; the working directory has id 0."""
+    monkeypatch.chdir(tmp_path)
     nodes: list[JoiningNode] = []
     monkeypatch.setattr(command, "_run", nodes.append)
     write_meta_properties(tmp_path / "meta.properties", MetaProperties("cluster", node_id=0))
@@ -133,13 +144,26 @@ def test_copied_node_takes_its_id_from_its_directory_and_loads_no_plugins(
         "node.id=7\nauthorizer.class.name=A\nremote.log.storage.system.enable=true\nmetric.reporters=M\n"
         "background.threads=4\n"
     )
-    with running() as mock:
-        for extra_options in ([], ["--data-dir", str(tmp_path)]):
-            command.main(["4.4.0", "broker", "-C", mock.bootstrap, "--config", str(config), *extra_options])
-    assert [node.node_id for node in nodes] == [7, 0]
-    for properties in (node.properties() for node in nodes):
-        assert properties["background.threads"] == "4"
-        assert not {"authorizer.class.name", "remote.log.storage.system.enable", "metric.reporters"} & properties.keys()
+
+    def configure(*options: str) -> JoiningNode:
+        with running() as mock:
+            command.main(["4.4.0", "broker", "-C", mock.bootstrap, "--config", str(config), *options])
+        return nodes.pop()
+
+    return configure
+
+
+def test_id_of_the_data_directory_overrides_the_configured_id(configure_broker) -> None:
+    assert configure_broker().node_id == 7
+    assert configure_broker("--data-dir", ".").node_id == 0
+
+
+@pytest.mark.parametrize("options", [[], ["--data-dir", "."]])
+def test_copied_config_loads_no_plugins(configure_broker, options: list[str]) -> None:
+    """N4: plugins and remote storage could reach the production systems."""
+    properties = configure_broker(*options).properties()
+    assert properties["background.threads"] == "4"
+    assert not {"authorizer.class.name", "remote.log.storage.system.enable", "metric.reporters"} & properties.keys()
 
 
 @pytest.mark.parametrize(

@@ -48,9 +48,12 @@ def test_a_malformed_version_reaches_neither_path_nor_pom(version: str, tmp_path
     assert list(tmp_path.iterdir()) == []
 
 
-def test_main_class_rejects_an_unknown_tool_or_an_old_release() -> None:
+def test_main_class_rejects_an_unknown_tool() -> None:
     with pytest.raises(ValueError, match="unknown Kafka tool: 'kafka-shell'"):
         main_class("kafka-shell", "4.4.0")
+
+
+def test_main_class_rejects_an_old_release() -> None:
     with pytest.raises(ValueError, match="too old"):
         main_class("kafka-cluster", "3.6.2")
 
@@ -118,6 +121,9 @@ def test_variables_that_change_the_output_are_removed(monkeypatch: pytest.Monkey
     assert "JAVA_TOOL_OPTIONS" not in env
     assert "COLUMNS" not in env
     assert env["MINE"] == "1"
+
+
+def test_explicit_variable_is_kept_even_if_it_changes_the_output() -> None:
     assert java_environment({"COLUMNS": "40"})["COLUMNS"] == "40"
 
 

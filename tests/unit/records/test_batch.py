@@ -163,21 +163,29 @@ def _try_read(read, *arguments):
         return None, (str(error), error.path, error.offset)
 
 
+def encode_mutated(rng: random.Random, records: list[Record]) -> bytes:
+    """Encode records without a batch header, change up to three bytes, and sometimes truncate the result."""
+    body = bytearray(encode_batch(records, base_offset=records[0].offset)[RECORDS_AT:])
+    for _ in range(rng.randrange(4)):
+        position = rng.randrange(len(body))
+        body[position] = rng.choice([rng.randrange(256), body[position] ^ 1, body[position] ^ 128, 0, 255])
+    if rng.random() < 0.2:
+        del body[rng.randrange(len(body)) :]
+    return bytes(body)
+
+
+def _read_fast(data: bytes, count: int) -> tuple[list[Record], int]:
+    return read_records(data, 0, index=0, count=count, base_offset=0, base_timestamp=0)
+
+
 def test_fast_and_field_by_field_readers_agree_on_mutated_records(seed: int) -> None:
     rng = random.Random(seed)
     error_count = 0
     for _ in range(800):
         records = draw_records(rng)
-        body = bytearray(encode_batch(records, base_offset=records[0].offset)[RECORDS_AT:])
-        for _ in range(rng.randrange(4)):
-            position = rng.randrange(len(body))
-            body[position] = rng.choice([rng.randrange(256), body[position] ^ 1, body[position] ^ 128, 0, 255])
-        if rng.random() < 0.2:
-            del body[rng.randrange(len(body)) :]
-        data = bytes(body)
+        data = encode_mutated(rng, records)
         count = len(records)
-        first_index = base_offset = base_timestamp = start = 0
-        result, error = _try_read(read_records, data, start, first_index, count, base_offset, base_timestamp)
+        result, error = _try_read(_read_fast, data, count)
         expected_result, expected_error = _try_read(_read_field_by_field, data, count)
         assert result == expected_result
         assert error == expected_error
@@ -190,6 +198,7 @@ def test_many_short_runs_are_read_in_linear_time() -> None:
     """K5: a hostile batch must not make the search for runs slow. Executed lines are counted instead of seconds."""
 
     def count_executed_lines(count: int) -> int:
+        # The size changes after every second record, which ends a run of similar records.
         records = [Record(b"x" * (30 + number // 2 % 2), offset=2 * number, timestamp=5) for number in range(count)]
         data = encode_batch(records)
         executed = 0
@@ -265,13 +274,16 @@ def test_huge_count_is_rejected_before_any_record_is_read(codec: Compression) ->
         next(iter(batch))
 
 
-def test_count_that_is_off_by_one_is_rejected() -> None:
+def test_count_that_is_one_too_high_is_rejected() -> None:
     overcounted = decode_batch(replace_count(SMALL_BATCH, count=4))
     records = iter(overcounted)
     with pytest.raises(BatchError) as caught:
         list(records)
     assert caught.value.path == "records[3].length"
     assert caught.value.offset == len(SMALL_BATCH)
+
+
+def test_count_that_is_one_too_low_is_rejected() -> None:
     undercounted = decode_batch(replace_count(SMALL_BATCH, count=2))
     with pytest.raises(BatchError, match="left over after 2 records"):
         undercounted.records()
@@ -308,6 +320,7 @@ VALID_BODY = build_record()[1:]
     ],
 )
 def test_invalid_record_reports_path_offset_and_reason(record: bytes, path: str, offset: int, reason: str) -> None:
+    """The invalid record follows a valid one. ``path`` and ``offset`` are relative to the invalid record."""
     valid_record = build_record()
     data = seal(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 2) + valid_record + record)
     batch = decode_batch(data)
@@ -317,7 +330,8 @@ def test_invalid_record_reports_path_offset_and_reason(record: bytes, path: str,
     assert caught.value.offset == RECORDS_AT + len(valid_record) + offset
 
 
-def test_any_negative_length_is_null_and_an_overlong_header_count_is_read() -> None:
+def test_non_canonical_lengths_are_accepted() -> None:
+    """The key has length -2 and the value -3, which both mean null. The header count is 0 in two bytes."""
     record = build_record(key=b"\3", value=b"\5", headers=b"\x80\0")
     data = seal(SMALL_BATCH[:COUNT_AT] + struct.pack(">i", 3) + record * 3)
     fields = [(decoded.key, decoded.value, tuple(decoded.headers)) for decoded in decode_batch(data)]

@@ -22,19 +22,28 @@ XERIAL_HEADER = b"\x82SNAPPY\0\0\0\0\1\0\0\0\1"  # magic, version, minimum compa
 ZSTD_FRAME_HEADER = b"\x28\xb5\x2f\xfd\x00\x38"  # magic, no flags, a window of 128 KiB
 ZSTD_RLE_BLOCK = 0b010
 ZSTD_LAST_BLOCK = 0b001
+SIZES = [1, 1000, 32 * 1024, 32 * 1024 + 1, 300_000]  # A snappy block holds 32 KiB.
+
+
+def build_half_compressible(size: int) -> bytes:
+    return random.Random(size).randbytes(size // 2).ljust(size, b"a")
 
 
 @pytest.mark.parametrize("codec", Compression)
-@pytest.mark.parametrize("size", [0, 1, 1000, 32 * 1024, 32 * 1024 + 1, 300_000])
+@pytest.mark.parametrize("size", [0, *SIZES])
 def test_data_round_trips_up_to_the_limit(codec: Compression, size: int) -> None:
-    data = random.Random(size).randbytes(size // 2) + b"a" * (size - size // 2)
+    data = build_half_compressible(size)
     compressed = compress(codec, data)
     assert decompress(codec, compressed) == data
-    # The limit is exact.
-    assert decompress(codec, compressed, max(size, 1)) == data
-    if size and codec is not Compression.NONE:
-        with pytest.raises(TooLargeError):
-            decompress(codec, compressed, size - 1)
+    assert decompress(codec, compressed, limit=max(size, 1)) == data
+
+
+@pytest.mark.parametrize("codec", CODECS)
+@pytest.mark.parametrize("size", SIZES)
+def test_one_byte_over_the_limit_is_rejected(codec: Compression, size: int) -> None:
+    compressed = compress(codec, build_half_compressible(size))
+    with pytest.raises(TooLargeError):
+        decompress(codec, compressed, limit=size - 1)
 
 
 def test_lz4_blocks_are_independent() -> None:
@@ -70,18 +79,20 @@ def test_corrupt_compressed_data_raises_batch_error(codec: Compression) -> None:
         compressed[:-1],
         compressed[: len(compressed) // 2],
     ):
-        if data or codec not in {Compression.GZIP, Compression.ZSTD}:
-            batch = decode_batch(_build_batch(codec, data))
-            with pytest.raises(BatchError):
-                batch.records()
-    damaged = bytearray(compressed)
+        batch = decode_batch(_build_batch(codec, data))
+        with pytest.raises(BatchError):
+            batch.records()
+
+
+@pytest.mark.parametrize("codec", CODECS)
+def test_flipped_byte_is_not_mistaken_for_excessive_size(codec: Compression) -> None:
+    damaged = bytearray(compress(codec, random.Random(1).randbytes(5000)))
     damaged[len(damaged) // 2] ^= 0xFF
     damaged_batch = decode_batch(_build_batch(codec, bytes(damaged)))
-    # A format without its own checksum may decompress to other data.
-    try:
+    # A format without its own checksum may decompress, but random bytes are not a valid record.
+    with pytest.raises(BatchError) as caught:
         damaged_batch.records()
-    except BatchError as error:
-        assert not isinstance(error, DecompressedSizeError)  # noqa: PT017
+    assert not isinstance(caught.value, DecompressedSizeError)
 
 
 def _build_batch(codec: Compression, compressed: bytes, count: int = 1) -> bytes:

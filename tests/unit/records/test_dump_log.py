@@ -108,7 +108,11 @@ def test_metadata_log_is_printed_as_by_kafka(tmp_path: Path, dump: Dump) -> None
     assert lines[FIRST_RECORD_LINE + 2] == (
         f"| offset: 1 CreateTime: {NOW} keySize: -1 valueSize: 23 sequence: -1 headerKeys: [] {FEATURE_TEXT}"
     )
-    assert dump(path, "--skip-record-metadata").lines[FIRST_RECORD_LINE + 2] == f"| {FEATURE_TEXT}"
+
+
+def test_skip_record_metadata_leaves_only_the_payload(tmp_path: Path, dump: Dump) -> None:
+    path = write_log(tmp_path, build_batch(FEATURE))
+    assert dump(path, "--skip-record-metadata").lines[FIRST_RECORD_LINE] == f"| {FEATURE_TEXT}"
 
 
 def test_decommissioned_controller_is_shown_with_its_marker(tmp_path: Path, dump: Dump) -> None:
@@ -159,7 +163,8 @@ def test_directory_dumps_snapshots_before_segments(tmp_path: Path, dump: Dump) -
     assert sum(FEATURE_TEXT in line for line in lines) == 2
 
 
-def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> None:
+def write_config_log(directory: Path) -> Path:
+    """Write dynamic and static configs whose values say whether a dump may show them."""
     configs = [
         (ConfigResourceType.BROKER, "", "min.insync.replicas", "shown"),
         (ConfigResourceType.BROKER, "1", "ssl.key.password", "hidden-1"),
@@ -186,7 +191,11 @@ def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> N
     static = metadata_batch(
         [(broker, static_configs_version)], base_offset=0, leader_epoch=0, timestamp=NOW, codec=codec
     )
-    path = write_log(tmp_path, build_batch(*records), static)
+    return write_log(directory, build_batch(*records), static)
+
+
+def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> None:
+    path = write_config_log(tmp_path)
     for format_options in ([], ["--format", "json"]):
         code, lines, _ = dump(path, *format_options)
         text = "\n".join(lines)
@@ -197,8 +206,9 @@ def test_secrets_and_unknown_configs_are_hidden(tmp_path: Path, dump: Dump) -> N
         assert text.count('"value":null') == 1
 
 
-def test_data_logs_show_contents_only_when_asked(tmp_path: Path, dump: Dump) -> None:
-    path = tmp_path / segment_name(5)
+def write_data_log(directory: Path) -> Path:
+    """Write a segment of an ordinary topic, with one compressed, transactional record."""
+    path = directory / segment_name(5)
     records = [Record("é\n\x1b[31m".encode(), key=b"k", headers=[Header("h"), Header("i")], offset=5, timestamp=NOW)]
     path.write_bytes(
         encode_batch(
@@ -211,15 +221,27 @@ def test_data_logs_show_contents_only_when_asked(tmp_path: Path, dump: Dump) -> 
             delete_horizon_ms=NOW - 1,
         )
     )
-    _, lines, _ = dump(path)
+    return path
+
+
+def test_data_log_shows_only_batch_headers_by_default(tmp_path: Path, dump: Dump) -> None:
+    _, lines, _ = dump(write_data_log(tmp_path))
     assert len(lines) == 3
     assert "isTransactional: true isControl: false" in lines[FIRST_BATCH_LINE]
     assert f"deleteHorizonMs: OptionalLong[{NOW - 1}]" in lines[FIRST_BATCH_LINE]
     assert "compresscodec: gzip" in lines[FIRST_BATCH_LINE]
+
+
+def test_data_log_shows_records_and_contents_on_request(tmp_path: Path, dump: Dump) -> None:
+    path = write_data_log(tmp_path)
     record_prefix = f"| offset: 5 CreateTime: {NOW} keySize: 1 valueSize: 8 sequence: 2 headerKeys: [h,i]"
     assert dump(path, "--deep-iteration").lines[FIRST_RECORD_LINE] == record_prefix
     # Line breaks and terminal control sequences are escaped.
     assert dump(path, "--print-data-log").lines[FIRST_RECORD_LINE] == f"{record_prefix} key: k payload: é\\n\\x1b[31m"
+
+
+def test_data_log_decoded_as_metadata_is_an_error(tmp_path: Path, dump: Dump) -> None:
+    path = write_data_log(tmp_path)
     code, lines, err = dump(path, "--cluster-metadata-decoder")
     assert code == 1
     assert "payload: Error at 5, skipping." in lines[FIRST_RECORD_LINE]
@@ -238,10 +260,17 @@ def test_transaction_markers_and_unknown_control_types_are_shown(tmp_path: Path,
     assert lines[FIRST_RECORD_LINE + 1].endswith("controlType: UNKNOWN(99)")
 
 
-def test_truncated_tail_is_reported_with_its_size(tmp_path: Path, dump: Dump) -> None:
+@pytest.fixture
+def torn_log(tmp_path: Path) -> tuple[Path, int]:
+    """A segment of two equal batches without its last byte, and the size of a whole batch."""
     path = write_log(tmp_path, build_batch(FEATURE), build_batch(FEATURE))
     batch_size = path.stat().st_size // 2
     path.write_bytes(path.read_bytes()[:-1])
+    return path, batch_size
+
+
+def test_truncated_tail_is_reported_with_its_size(torn_log, dump: Dump) -> None:
+    path, batch_size = torn_log
     code, lines, err = dump(path)
     assert code == 1
     assert lines[-1] == f"Found {batch_size - 1} invalid bytes at the end of {path.name}"
@@ -250,12 +279,17 @@ def test_truncated_tail_is_reported_with_its_size(tmp_path: Path, dump: Dump) ->
     drops = f"drops the {batch_size - 1} bytes from byte {batch_size} on"
     assert err.splitlines()[1] == f"dump-log: {path}: a crash can leave this; a node that starts {drops}"
 
+
+def test_json_counts_the_bytes_of_a_truncated_tail(torn_log, dump: Dump) -> None:
+    path, batch_size = torn_log
     end = json.loads(dump(path, "--format", "json").lines[-1])["end"]
     assert end["validBytes"] == batch_size
     assert end["invalidBytes"] == batch_size - 1
     assert len(end["faults"]) == 1
 
-    # Bytes beyond --max-bytes are not an error.
+
+def test_truncated_tail_beyond_max_bytes_is_not_an_error(torn_log, dump: Dump) -> None:
+    path, batch_size = torn_log
     code, lines, err = dump(path, "--max-bytes", batch_size + 5)
     assert code == 0
     assert len(lines) == 4
@@ -316,11 +350,15 @@ def test_missing_argument_is_a_usage_error() -> None:
     assert caught.value.code == 2
 
 
-def test_index_entries_are_printed_and_a_partial_entry_is_an_error(tmp_path: Path, dump: Dump) -> None:
+def test_index_entries_are_printed(tmp_path: Path, dump: Dump) -> None:
     path = tmp_path / "00000000000000000100.index"
     entry = struct.pack(">ii", 5, 800)  # relative offset, position
     path.write_bytes(entry + bytes(64))
     assert dump(path) == (0, [f"Dumping {path}", "offset: 105 position: 800"], "")
+
+
+def test_partial_index_entry_is_an_error(tmp_path: Path, dump: Dump) -> None:
+    path = tmp_path / "00000000000000000100.index"
     path.write_bytes(bytes(7))
     assert dump(path).code == 1
 

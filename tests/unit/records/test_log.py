@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import itertools
 import random
 import struct
 import tracemalloc
@@ -46,14 +47,21 @@ def test_segment_is_named_by_its_base_offset() -> None:
         assert segment_base_offset(Path(other)) is None
 
 
-def test_append_assigns_offsets_and_records_epochs(tmp_path: Path) -> None:
-    with LogWriter(tmp_path, start_offset=10) as log:
-        assert log.recovery is None
-        assert [log.append(TWO_RECORDS, epoch) for epoch in (3, 3, 5)] == [10, 12, 14]
+def test_rejected_batches_leave_the_log_unchanged(tmp_path: Path) -> None:
+    with LogWriter(tmp_path) as log:
+        log.append(TWO_RECORDS, leader_epoch=5)
         with pytest.raises(ValueError, match="epoch 4"):
             log.append(TWO_RECORDS, leader_epoch=4)
         with pytest.raises(BatchError):
             log.append(TWO_RECORDS[:-1], leader_epoch=5)
+    assert read_base_offsets(tmp_path) == [0]
+    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [EpochStart(epoch=5, offset=0)]
+
+
+def test_append_assigns_offsets_and_records_epochs(tmp_path: Path) -> None:
+    with LogWriter(tmp_path, start_offset=10) as log:
+        assert log.recovery is None
+        assert [log.append(TWO_RECORDS, epoch) for epoch in (3, 3, 5)] == [10, 12, 14]
     assert [path.name for path in log_segments(tmp_path)] == [segment_name(10)]
     assert [(batch.base_offset, batch.leader_epoch) for batch in read_log(tmp_path)] == [(10, 3), (12, 3), (14, 5)]
     assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [
@@ -72,34 +80,47 @@ def test_segments_roll_and_are_read_from_any_offset(tmp_path: Path) -> None:
     assert read_base_offsets(tmp_path, start=12) == []
 
 
-@pytest.mark.parametrize("tail_size", [1, MAGIC_AT, CRC_AT, RECORDS_AT - 1, RECORDS_AT, len(TWO_RECORDS) - 1])
-def test_truncated_tail_is_dropped_and_reported(tmp_path: Path, tail_size: int) -> None:
-    write_log(tmp_path)
-    path = tmp_path / segment_name(0)
+VALID_BYTES = 3 * len(TWO_RECORDS)
+TAIL_SIZES = [1, MAGIC_AT, CRC_AT, RECORDS_AT - 1, RECORDS_AT, len(TWO_RECORDS) - 1]
+
+
+def write_torn_segment(directory: Path, tail_size: int) -> Path:
+    """Write three batches and the first ``tail_size`` bytes of a fourth, and return the segment's path."""
+    path = write_log(directory) / segment_name(0)
     valid_data = path.read_bytes()
     path.write_bytes(valid_data + valid_data[:tail_size])
-    index = path.with_suffix(".index")
-    index.write_bytes(b"")
+    return path
 
+
+@pytest.mark.parametrize("tail_size", TAIL_SIZES)
+def test_reader_rejects_a_truncated_tail_by_default(tmp_path: Path, tail_size: int) -> None:
+    path = write_torn_segment(tmp_path, tail_size)
     with pytest.raises(LogError) as caught:
         read_base_offsets(tmp_path)
     assert caught.value.file == path
-    assert caught.value.position == len(valid_data)
+    assert caught.value.position == VALID_BYTES
 
+
+@pytest.mark.parametrize("tail_size", TAIL_SIZES)
+def test_reader_can_report_a_truncated_tail_without_removing_it(tmp_path: Path, tail_size: int) -> None:
+    path = write_torn_segment(tmp_path, tail_size)
     tail: list[Recovery] = []
     assert [batch.base_offset for batch in read_log(tmp_path, tail=tail)] == [0, 2, 4]
-    assert tail[0].valid_bytes == len(valid_data)
-    assert tail[0].dropped_bytes == tail_size
-    assert tail[0].next_offset == 6
-    # Reading changes nothing.
-    assert path.stat().st_size == len(valid_data) + tail_size
+    (recovery,) = tail
+    assert recovery.valid_bytes == VALID_BYTES
+    assert recovery.dropped_bytes == tail_size
+    assert recovery.next_offset == 6
+    assert path.stat().st_size == VALID_BYTES + tail_size
 
+
+@pytest.mark.parametrize("tail_size", TAIL_SIZES)
+def test_writer_drops_a_truncated_tail_and_the_stale_index(tmp_path: Path, tail_size: int) -> None:
+    index = write_torn_segment(tmp_path, tail_size).with_suffix(".index")
+    index.touch()
+    report = f"dropped {tail_size} bytes from byte {VALID_BYTES} on, the log now ends before offset 6"
     with LogWriter(tmp_path) as log:
-        assert log.recovery is not None
         assert log.recovery.dropped_bytes == tail_size
-        assert f"dropped {tail_size} bytes from byte {len(valid_data)} on, the log now ends before offset 6" in str(
-            log.recovery
-        )
+        assert report in str(log.recovery)
         assert not index.exists()
         assert log.append(TWO_RECORDS, leader_epoch=1) == 6
     assert read_base_offsets(tmp_path) == [0, 2, 4, 6]
@@ -122,6 +143,27 @@ def draw_segment(rng: random.Random, base_offset: int, batch_count: int) -> tupl
 BASE_OFFSETS = [0, 5, 255, 70_000, 2**33]
 
 
+def check_corruption_is_rejected(segment: Path, *, batch_start: int) -> None:
+    """Check that the reader locates the corrupt batch, and that the writer fails too."""
+    with pytest.raises(LogError, match="there are valid batches") as caught:
+        list(read_log(segment.parent, tail=[], gapless=True))
+    assert caught.value.file == segment
+    assert caught.value.position == batch_start
+    with pytest.raises(LogError):
+        LogWriter(segment.parent)
+
+
+def test_flipped_bit_in_the_leader_epoch_is_not_detected(tmp_path: Path) -> None:
+    """No checksum covers this field."""
+    path = write_log(tmp_path) / segment_name(0)
+    data = path.read_bytes()
+    for position, bit in itertools.product(range(LEADER_EPOCH_AT, MAGIC_AT), range(8)):
+        corrupt = bytearray(data)
+        corrupt[len(TWO_RECORDS) + position] ^= 1 << bit
+        path.write_bytes(corrupt)
+        assert read_base_offsets(tmp_path) == [0, 2, 4]
+
+
 def test_flipped_bit_before_the_last_batch_is_an_error_and_truncates_nothing(tmp_path: Path, seed: int) -> None:
     """The exception is the leader epoch, which no checksum covers."""
     rng = random.Random(seed)
@@ -133,36 +175,33 @@ def test_flipped_bit_before_the_last_batch_is_an_error_and_truncates_nothing(tmp
         path = tmp_path / segment_name(base_offset)
         corrupt = bytearray(data)
         corrupt[position] ^= 1 << rng.randrange(8)
-        path.write_bytes(corrupt)
         if position - batch_start in range(LEADER_EPOCH_AT, MAGIC_AT):
-            assert len(list(read_log(tmp_path))) == len(starts)
-            path.unlink()
             continue
-        with pytest.raises(LogError) as caught:
-            list(read_log(tmp_path, tail=[], gapless=True))
-        assert caught.value.file == path
-        assert caught.value.position == batch_start
-        assert "there are valid batches" in str(caught.value)
-        with pytest.raises(LogError):
-            LogWriter(tmp_path)
+        path.write_bytes(corrupt)
+        check_corruption_is_rejected(path, batch_start=batch_start)
         assert path.read_bytes() == corrupt
         path.unlink()
 
 
+def simulate_power_failure(rng: random.Random, data: bytes, synced: int) -> bytearray:
+    """Return what remains of a file: after ``synced`` bytes, any page may be zeroed, and the end may be missing."""
+    size = rng.choice([len(data), rng.randrange(synced, len(data) + 1)])
+    on_disk = bytearray(data[:size])
+    for page in range(synced - synced % PAGE, size, PAGE):
+        if rng.random() < 0.4:
+            lost = slice(max(page, synced), page + PAGE)
+            on_disk[lost] = bytes(len(on_disk[lost]))
+    return on_disk
+
+
 def test_recovery_after_a_power_failure_keeps_all_synced_batches(tmp_path: Path, seed: int) -> None:
-    """After the synced part, any page may be zeroed, and the end of the file may be missing."""
     rng = random.Random(seed)
     truncated_count = 0
     for _ in range(150):
         base_offset = rng.choice(BASE_OFFSETS)
         data, starts = draw_segment(rng, base_offset, rng.randrange(2, 40))
         synced = rng.choice([*starts, len(data)])
-        size = rng.choice([len(data), rng.randrange(synced, len(data) + 1)])
-        on_disk = bytearray(data[:size])
-        for page in range(synced - synced % PAGE, len(on_disk), PAGE):
-            if rng.random() < 0.4:
-                lost = slice(max(page, synced), page + PAGE)
-                on_disk[lost] = bytes(len(on_disk[lost]))
+        on_disk = simulate_power_failure(rng, data, synced)
         path = tmp_path / segment_name(base_offset)
         path.write_bytes(on_disk)
         recovery = recover_segment(path)
@@ -174,7 +213,7 @@ def test_recovery_after_a_power_failure_keeps_all_synced_batches(tmp_path: Path,
     assert truncated_count > 50
 
 
-def test_broken_last_batch_is_dropped(tmp_path: Path) -> None:
+def test_broken_last_batch_is_only_reported_without_truncation(tmp_path: Path) -> None:
     write_log(tmp_path)
     path = tmp_path / segment_name(0)
     path.write_bytes(path.read_bytes()[:-1] + b"?")
@@ -184,6 +223,11 @@ def test_broken_last_batch_is_dropped(tmp_path: Path) -> None:
     assert recovery.next_offset == 4
     assert "checksum" in recovery.reason
     assert path.stat().st_size == 3 * len(TWO_RECORDS)
+
+
+def test_broken_last_batch_is_dropped_once(tmp_path: Path) -> None:
+    path = write_log(tmp_path) / segment_name(0)
+    path.write_bytes(path.read_bytes()[:-1] + b"?")
     assert recover_segment(path).dropped_bytes == len(TWO_RECORDS)
     assert path.stat().st_size == 2 * len(TWO_RECORDS)
     second_recovery = recover_segment(path)
@@ -202,20 +246,21 @@ class CountingFile(io.BytesIO):
         return data
 
 
-def test_search_for_valid_batches_after_a_corrupt_one_is_linear() -> None:
-    """K5: the file consists of headers that each declare a batch up to its end."""
-    bytes_read = []
-    for size in (100_000, 400_000):
-        header = bytearray(encode_batch([Record(b"")])[:RECORDS_AT])
-        headers = bytearray()
-        while len(headers) < size:
-            header[LENGTH_AT:LEADER_EPOCH_AT] = (size - len(headers) - LEADER_EPOCH_AT).to_bytes(4, "big")
-            headers += header
-        file = CountingFile(b"?" + headers)
-        with pytest.raises(LogError):
-            BatchFile(file).broken_end("broken")
-        bytes_read.append(file.bytes_read)
-    assert bytes_read[1] < 5 * bytes_read[0]
+def count_searched_bytes(size: int) -> int:
+    """Count the bytes read from a corrupt file of headers that each declare a batch up to its end."""
+    header = bytearray(encode_batch([Record(b"")])[:RECORDS_AT])
+    headers = bytearray()
+    while len(headers) < size:
+        header[LENGTH_AT:LEADER_EPOCH_AT] = (size - len(headers) - LEADER_EPOCH_AT).to_bytes(4, "big")
+        headers += header
+    file = CountingFile(b"?" + headers)
+    with pytest.raises(LogError):
+        BatchFile(file).broken_end("broken")
+    return file.bytes_read
+
+
+def test_k5_search_for_valid_batches_after_a_corrupt_one_is_linear() -> None:
+    assert count_searched_bytes(size=400_000) < 5 * count_searched_bytes(size=100_000)
 
 
 def test_trailing_zeros_are_dropped(tmp_path: Path) -> None:
@@ -245,8 +290,8 @@ def test_truncated_segment_before_the_last_is_an_error(tmp_path: Path) -> None:
 
 def test_truncation_drops_batches_segments_and_epochs(tmp_path: Path) -> None:
     with LogWriter(tmp_path, segment_bytes=2 * len(TWO_RECORDS)) as log:
-        for index in range(6):
-            log.append(TWO_RECORDS, 1 + index // 3)
+        for epoch in (1, 1, 1, 2, 2, 2):
+            log.append(TWO_RECORDS, epoch)
         (tmp_path / segment_name(4)).with_suffix(".index").write_bytes(b"")
         log.truncate(5)
         # The batch of 4 and 5 can't be divided.
@@ -292,6 +337,9 @@ def test_open_file_is_read_from_a_given_position(tmp_path: Path) -> None:
             (len(TWO_RECORDS), 2),
             (2 * len(TWO_RECORDS), 4),
         ]
+
+
+def test_batch_size_is_its_encoded_length() -> None:
     assert decode_batch(TWO_RECORDS).size == len(TWO_RECORDS)
 
 
@@ -302,11 +350,15 @@ def test_offset_index_is_read_up_to_its_padding(tmp_path: Path) -> None:
     assert list(read_index(index)) == [IndexEntry(offset=105, position=800), IndexEntry(offset=109, position=1600)]
 
 
-def test_time_index_is_read_and_a_partial_entry_is_rejected(tmp_path: Path) -> None:
+def test_time_index_is_read_with_absolute_offsets(tmp_path: Path) -> None:
     time_index = tmp_path / "00000000000000000100.timeindex"
     # A timestamp and a relative offset.
     time_index.write_bytes(struct.pack(">qi", 1_700_000_000_000, 5))
     assert list(read_time_index(time_index)) == [TimeIndexEntry(timestamp=1_700_000_000_000, offset=105)]
+
+
+def test_partial_time_index_entry_is_rejected(tmp_path: Path) -> None:
+    time_index = tmp_path / "00000000000000000100.timeindex"
     time_index.write_bytes(bytes(13))
     with pytest.raises(FileError):
         list(read_time_index(time_index))

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 import kafkaproto
 from kafkaproto.messages import FetchResponse, FetchSnapshotResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -32,31 +34,33 @@ def _iter_recorded_batches() -> Iterator[bytes]:
             yield from filter(None, parts)
 
 
-def test_recorded_batches_are_rebuilt_from_their_records_and_messages() -> None:
-    batch_count = 0
-    for data in _iter_recorded_batches():
-        for batch in iter_batches(data):
-            records = batch.records()
-            base_offset = batch.base_offset
-            leader_epoch = batch.leader_epoch
-            timestamp = batch.base_timestamp
-            from_records = encode_batch(
-                records, base_offset=base_offset, leader_epoch=leader_epoch, control=batch.is_control
-            )
-            assert from_records == batch.raw
+@pytest.fixture(scope="module")
+def batches():
+    return [batch for data in _iter_recorded_batches() for batch in iter_batches(data)]
 
-            entries = list(read_entries(batch))
-            assert {record.timestamp for record in records} == {timestamp}
-            if batch.is_control:
-                messages = [entry.message for entry in entries if entry.message is not None]
-                from_messages = control_batch(
-                    messages, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=timestamp
-                )
-            else:
-                pairs = [(entry.message, entry.version) for entry in entries if entry.message is not None]
-                from_messages = metadata_batch(
-                    pairs, base_offset=base_offset, leader_epoch=leader_epoch, timestamp=timestamp
-                )
-            assert from_messages == batch.raw
-            batch_count += 1
-    assert batch_count == 682
+
+def encode_from_messages(batch) -> bytes:
+    """Decode the control or metadata messages of a batch, and encode them as a new batch."""
+    header = {"base_offset": batch.base_offset, "leader_epoch": batch.leader_epoch, "timestamp": batch.base_timestamp}
+    entries = read_entries(batch)
+    if batch.is_control:
+        return control_batch([entry.message for entry in entries], **header)
+    return metadata_batch([(entry.message, entry.version) for entry in entries], **header)
+
+
+def test_all_recorded_batches_are_found(batches) -> None:
+    assert len(batches) == 682
+
+
+def test_recorded_batches_are_rebuilt_from_their_records(batches) -> None:
+    for batch in batches:
+        encoded = encode_batch(
+            batch.records(), base_offset=batch.base_offset, leader_epoch=batch.leader_epoch, control=batch.is_control
+        )
+        assert encoded == batch.raw
+
+
+def test_recorded_batches_are_rebuilt_from_their_messages_and_one_timestamp(batches) -> None:
+    for batch in batches:
+        assert {record.timestamp for record in batch.records()} == {batch.base_timestamp}
+        assert encode_from_messages(batch) == batch.raw

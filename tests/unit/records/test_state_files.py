@@ -50,18 +50,27 @@ def test_meta_properties_round_trip(tmp_path: Path) -> None:
     write_meta_properties(path, properties)
     assert path.read_text() == "\n".join(REAL_META.splitlines()[2:]) + "\n"
     assert read_meta_properties(path) == properties
+
+
+def test_meta_properties_with_delimiters_and_no_directory_id_replace_the_file(tmp_path: Path) -> None:
+    path = tmp_path / "meta.properties"
+    path.write_text(REAL_META)
     without_directory_id = MetaProperties("an id: with = signs", node_id=0)
     write_meta_properties(path, without_directory_id)
     assert read_meta_properties(path) == without_directory_id
     assert [path.name for path in tmp_path.iterdir()] == ["meta.properties"]
 
 
-def test_quorum_state_round_trips_in_both_versions(tmp_path: Path) -> None:
+def test_quorum_state_round_trips_in_version_1(tmp_path: Path) -> None:
     path = tmp_path / "quorum-state"
     path.write_text(REAL_STATE)
     assert read_quorum_state(path) == (QuorumStateData(leader_id=3000, leader_epoch=1), 1)
     write_quorum_state(path, QuorumStateData(leader_id=3000, leader_epoch=1), version=1)
     assert path.read_text() == REAL_STATE
+
+
+def test_quorum_state_round_trips_in_version_0(tmp_path: Path) -> None:
+    path = tmp_path / "quorum-state"
     static = QuorumStateData(leader_id=1, leader_epoch=2, current_voters=[Voter(voter_id=1)])
     write_quorum_state(path, static, version=0)
     assert path.read_text() == REAL_STATIC_STATE
@@ -117,6 +126,7 @@ def test_leader_epochs_round_trip(tmp_path: Path) -> None:
 def test_errors_name_file_and_line(
     tmp_path: Path, read: Callable[[Path], object], content: bytes, line: int | None, reason: str
 ) -> None:
+    """``read`` rejects ``content`` with ``reason``. ``line`` is None if the error has no known position."""
     path = tmp_path / "file"
     path.write_bytes(content)
     with pytest.raises(FileError) as caught:

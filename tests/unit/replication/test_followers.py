@@ -17,12 +17,12 @@ def test_follower_was_caught_up_at_its_previous_fetch_once_it_has_that_end_offse
     for end_offset, leader_end, now_ms, caught_up_ms in [
         (0, 10, 100, NEVER),
         (5, 10, 200, NEVER),
-        (10, 12, 300, 200),
-        (11, 20, 400, 200),
-        (20, 20, 500, 500),
+        (10, 12, 300, 200),  # has what the leader had at the previous fetch
+        (11, 20, 400, 200),  # lacks a record that the leader had then
+        (20, 20, 500, 500),  # has all that the leader has now
         (20, 21, 600, 500),
     ]:
-        tracker.fetched(REPLICA_ID, directory, end_offset, leader_end, now_ms)
+        tracker.fetched(REPLICA_ID, directory, end_offset=end_offset, leader_end=leader_end, now_ms=now_ms)
         follower = tracker.find(REPLICA_ID, directory)
         assert follower is not None
         assert follower.caught_up_ms == caught_up_ms, end_offset

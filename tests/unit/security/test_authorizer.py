@@ -61,33 +61,49 @@ def test_allow_everyone_ends_with_the_first_acl_about_the_resource() -> None:
     assert authorizer(build_acls(on_a_group), ALICE, AclOperation.READ, ORDERS).allowed
 
 
-@pytest.mark.parametrize("operation", [operation for operation in AclOperation if operation > AclOperation.ALL])
-def test_allowed_operation_may_imply_describe_or_describe_configs(operation: AclOperation) -> None:
-    """A denial implies nothing."""
-    describing = {AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER, AclOperation.DESCRIBE}
-    configs = {AclOperation.ALTER_CONFIGS, AclOperation.DESCRIBE_CONFIGS}
-    assert is_allowed(AclOperation.DESCRIBE, build_acl(operation)) == (operation in describing)
-    assert is_allowed(AclOperation.DESCRIBE_CONFIGS, build_acl(operation)) == (operation in configs)
+SPECIFIC_OPERATIONS = {operation for operation in AclOperation if operation > AclOperation.ALL}
+ALLOW_ALL = build_acl(AclOperation.ALL)
+
+
+@pytest.mark.parametrize(
+    ("requested", "implied_by"),
+    [
+        (AclOperation.DESCRIBE, {AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER}),
+        (AclOperation.DESCRIBE_CONFIGS, {AclOperation.ALTER_CONFIGS}),
+    ],
+)
+def test_allowed_operation_may_imply_describe_or_describe_configs(requested, implied_by) -> None:
+    sufficient = {granted for granted in SPECIFIC_OPERATIONS if is_allowed(requested, build_acl(granted))}
+    assert sufficient == {requested, *implied_by}
+
+
+def test_denial_of_another_operation_does_not_deny_describe() -> None:
+    assert not is_allowed(AclOperation.DESCRIBE, ALLOW_ALL, build_acl(AclOperation.DESCRIBE, DENY))
+    for denied in SPECIFIC_OPERATIONS - {AclOperation.DESCRIBE}:
+        assert is_allowed(AclOperation.DESCRIBE, ALLOW_ALL, build_acl(denied, DENY)), denied
+
+
+@pytest.mark.parametrize("operation", sorted(SPECIFIC_OPERATIONS))
+def test_operation_is_matched_by_its_own_acl_and_by_all(operation: AclOperation) -> None:
     assert is_allowed(operation, build_acl(operation))
-    assert is_allowed(operation, build_acl(AclOperation.ALL))
-    allow_all = build_acl(AclOperation.ALL)
-    may_describe = is_allowed(AclOperation.DESCRIBE, allow_all, build_acl(operation, DENY))
-    assert may_describe == (operation != AclOperation.DESCRIBE)
-    assert not is_allowed(operation, allow_all, build_acl(AclOperation.ALL, DENY))
+    assert is_allowed(operation, ALLOW_ALL)
+    assert not is_allowed(operation, ALLOW_ALL, build_acl(AclOperation.ALL, DENY))
 
 
-def test_patterns_match_literally_by_prefix_or_by_wildcard() -> None:
-    prefix = AclPattern(AclResourceType.TOPIC, "ord", PatternType.PREFIXED)
-    everything = AclPattern(AclResourceType.TOPIC, "*")
-    longer = AclPattern(AclResourceType.TOPIC, "orders-eu")
-    for on, names in ((ORDERS, {"orders"}), (prefix, {"orders", "orders-eu"}), (everything, {"orders", "orders-eu"})):
-        for resource in (ORDERS, longer):
-            may_read = is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=on), on=resource)
-            assert may_read == (resource.name in names)
-    literal = AclPattern(AclResourceType.TOPIC, "ord")
-    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=literal))
-    star_prefix = AclPattern(AclResourceType.TOPIC, "*", PatternType.PREFIXED)
-    assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, on=star_prefix))
+@pytest.mark.parametrize(
+    ("name", "pattern_type", "readable"),
+    [
+        pytest.param("orders", PatternType.LITERAL, {"orders"}, id="literal"),
+        pytest.param("ord", PatternType.PREFIXED, {"orders", "orders-eu"}, id="prefix"),
+        pytest.param("*", PatternType.LITERAL, {"orders", "orders-eu"}, id="wildcard"),
+        pytest.param("ord", PatternType.LITERAL, set(), id="a literal is not a prefix"),
+        pytest.param("*", PatternType.PREFIXED, set(), id="a prefix is not a wildcard"),
+    ],
+)
+def test_patterns_match_literally_by_prefix_or_by_wildcard(name, pattern_type, readable) -> None:
+    grant = build_acl(AclOperation.READ, on=AclPattern(AclResourceType.TOPIC, name, pattern_type))
+    topics = [ORDERS, AclPattern(AclResourceType.TOPIC, "orders-eu")]
+    assert {topic.name for topic in topics if is_allowed(AclOperation.READ, grant, on=topic)} == readable
 
 
 def test_wildcard_skips_names_that_begin_with_a_star() -> None:

@@ -14,6 +14,11 @@ from tests.stores import STORES, use_key_store, use_trust_store
 
 CA = ssl.PEM_cert_to_DER_cert((STORES / "ca.pem").read_text())
 SUITE = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"
+JAVA_ONLY_SUITES = [
+    "TLS_EMPTY_RENEGOTIATION_INFO_SCSV",
+    "TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256",
+    "SSL_RSA_WITH_RC4_128_SHA",
+]
 TRUST_STORE_OPTION = "-Djavax.net.ssl.trustStore"
 
 
@@ -53,21 +58,25 @@ def test_invalid_certificate_version_is_a_config_error(tmp_path):
 
 @pytest.mark.filterwarnings("error")
 def test_ca_with_serial_number_zero_loads_silently():
+    """The sample CA has serial number 0, about which the cryptography package warns."""
     assert load_trusted(use_trust_store("trust.p12")).certificates == [CA]
 
 
 @pytest.mark.parametrize(
     ("settings", "warned"),
     [
+        # Java trusts only the certificates that a store marks as trusted, and those of its keys.
         (use_trust_store("trust.p12"), []),
         (use_trust_store("key-and-trust.p12"), []),
         (use_trust_store("key-and-trust-legacy.p12"), []),
         (use_trust_store("alice.p12"), ["ssl.truststore.location"]),
         (use_trust_store("openssl-trust.p12"), ["ssl.truststore.location"]),
         (use_trust_store("three-keys-legacy.p12"), ["ssl.truststore.location"]),
+        # A key that cannot be used is skipped with a warning.
         (use_key_store("three-keys.p12"), []),
         (use_key_store("weak-first.p12"), ["ssl.keystore.location"]),
         (use_key_store("two-passwords.jks"), ["ssl.keystore.location"]),
+        # Protocols and suites that Java would treat differently, and similar settings that it would not.
         ({"ssl.protocol": "TLS"}, []),
         ({"ssl.protocol": "TLSv1.3"}, []),
         ({"ssl.protocol": "TLSv1.2", "ssl.enabled.protocols": "TLSv1.2"}, []),
@@ -81,15 +90,17 @@ def test_only_differences_from_java_get_a_warning(settings, warned):
     assert list_warned_settings(use_trust_store() | settings) == warned
 
 
-@pytest.mark.parametrize(
-    "suite", ["TLS_EMPTY_RENEGOTIATION_INFO_SCSV", "TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256", "SSL_RSA_WITH_RC4_128_SHA"]
-)
+@pytest.mark.parametrize("suite", JAVA_ONLY_SUITES)
 def test_java_only_suite_is_skipped_if_another_remains(suite):
     context = ssl_context({"ssl.cipher.suites": f"{suite},{SUITE}"}, server_side=False)
     enabled = [cipher["name"] for cipher in context.get_ciphers() if cipher["protocol"] != "TLSv1.3"]
     assert enabled == ["ECDHE-ECDSA-AES128-GCM-SHA256"]
     assert context.maximum_version == ssl.TLSVersion.TLSv1_2
     assert context.warnings == ()
+
+
+@pytest.mark.parametrize("suite", JAVA_ONLY_SUITES)
+def test_java_only_suite_alone_is_an_error(suite):
     with pytest.raises(ConfigError, match=f"OpenSSL doesn't have {suite}"):
         ssl_context({"ssl.cipher.suites": suite}, server_side=False)
 
@@ -131,10 +142,15 @@ def test_trust_store_in_kafka_opts_replaces_the_system_cas(options, warned, monk
     assert list_warned_settings({}) == warned
 
 
-def test_settings_override_kafka_opts_and_its_key_store_is_ignored(monkeypatch):
+def test_trust_store_setting_overrides_kafka_opts(monkeypatch):
     monkeypatch.chdir(STORES)
-    monkeypatch.setenv("KAFKA_OPTS", f"{TRUST_STORE_OPTION}=other-ca.pem -Djavax.net.ssl.keyStore=alice.p12")
+    monkeypatch.setenv("KAFKA_OPTS", f"{TRUST_STORE_OPTION}=other-ca.pem")
     assert load_trusted(use_trust_store()).certificates == [CA]
+
+
+def test_key_store_in_kafka_opts_is_ignored(monkeypatch):
+    monkeypatch.chdir(STORES)
+    monkeypatch.setenv("KAFKA_OPTS", "-Djavax.net.ssl.keyStore=alice.p12")
     assert load_identities({}) == []
 
 

@@ -180,6 +180,9 @@ def test_version_0_exchanges_raw_tokens() -> None:
     assert server.takes_token
     assert server.answer_token(ALICE_PLAIN_TOKEN) == b""
     assert server.session == Session("User:alice", "PLAIN")
+
+
+def test_rejected_raw_token_gets_no_response() -> None:
     with pytest.raises(AuthenticationFailedError, match="invalid password") as raised:
         begin_authentication(version=0).answer_token(b"\0alice\0x")
     assert raised.value.answer is None
@@ -242,36 +245,51 @@ def test_invalid_token_is_rejected_after_the_clients_acknowledgement() -> None:
     assert response.error_message == '{"status":"invalid_token"}'
 
 
-def test_bearer_rejects_impersonation_and_malformed_messages() -> None:
+def test_bearer_rejects_impersonation() -> None:
     rejection = expect_rejection(begin_authentication("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1")
     assert "another user" in rejection.reason
+
+
+def test_bearer_rejects_a_malformed_message() -> None:
     assert "malformed" in expect_rejection(begin_authentication("OAUTHBEARER"), b"hello").reason
 
 
 def test_session_is_limited_by_the_listener() -> None:
     server = begin_authentication(session_ms=3000)
     assert server.answer(build_authenticate(ALICE_PLAIN_TOKEN)) == SaslAuthenticateResponse(session_lifetime_ms=3000)
+
+
+def test_listeners_limit_shortens_the_lifetime_of_a_token() -> None:
     server = begin_authentication("OAUTHBEARER", session_ms=3000)
     server.answer(build_authenticate(b"n,,\1auth=Bearer good\1\1"))
     assert server.session is not None
     assert server.session.seconds == 3
 
 
-def test_reauthentication_must_keep_the_principal_and_mechanism() -> None:
-    previous_session = Session("User:alice", "PLAIN", seconds=3)
+@pytest.fixture
+def previous_session() -> Session:
+    return Session("User:alice", "PLAIN", seconds=3)
+
+
+def test_reauthentication_renews_the_session(previous_session: Session) -> None:
     server = begin_authentication(session_ms=3000, previous_session=previous_session)
     server.answer(build_authenticate(ALICE_PLAIN_TOKEN))
     assert server.session == previous_session
 
+
+def test_reauthentication_cannot_change_the_principal(previous_session: Session) -> None:
     rejection = expect_rejection(begin_authentication(previous_session=previous_session), BOB_PLAIN_TOKEN)
     assert "cannot change the principal: it was User:alice" in rejection.reason
 
+
+def test_reauthentication_cannot_change_the_mechanism(previous_session: Session) -> None:
+    server = begin_authentication("SCRAM-SHA-512", previous_session=previous_session)
     with pytest.raises(AuthenticationFailedError, match="with another mechanism") as raised:
-        begin_authentication("SCRAM-SHA-512", previous_session=previous_session).answer(
-            build_authenticate(b"n,,n=alice,r=abc")
-        )
+        server.answer(build_authenticate(b"n,,n=alice,r=abc"))
     assert raised.value.answer is None
 
+
+def test_reauthentication_with_an_unknown_mechanism_gets_no_response(previous_session: Session) -> None:
     with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as raised:
         build_server(previous_session=previous_session).answer(build_handshake("GSSAPI"))
     assert raised.value.answer is None

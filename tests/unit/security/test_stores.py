@@ -26,11 +26,21 @@ from tests.certificates import PASSWORD, Certificates
 Settings = dict[str, str]
 
 JCEKS_MAGIC = b"\xce\xce\xce\xce"
+WRONG_PASSWORD = "wrong-password-77"
 
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
     return Certificates(tmp_path_factory.mktemp("certificates"), trustme.CA())
+
+
+def advance_handshake(side: ssl.SSLObject) -> bool:
+    """Process the bytes that one side has received, and return whether its handshake is complete."""
+    try:
+        side.do_handshake()
+    except ssl.SSLWantReadError:
+        return False
+    return True
 
 
 def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> tuple[ssl.SSLObject, ssl.SSLObject]:
@@ -41,14 +51,9 @@ def shake_hands(client: Settings, server: Settings, host: str = "localhost") -> 
         ssl_context(client, server_side=False).wrap_bio(to_client, to_server, server_hostname=host),
         ssl_context(server, server_side=True).wrap_bio(to_server, to_client, server_side=True),
     )
-    waiting = True
-    while waiting:
-        waiting = False
-        for side in sides:
-            try:
-                side.do_handshake()
-            except ssl.SSLWantReadError:
-                waiting = True
+    completed = [False, False]
+    while not all(completed):
+        completed = [advance_handshake(side) for side in sides]
     # With TLS 1.3 the client is done before the server has seen its certificate.
     for side in sides:
         with pytest.raises(ssl.SSLWantReadError):
@@ -138,12 +143,18 @@ def test_client_verifies_the_host_name_unless_disabled(certificates: Certificate
     shake_hands(client | {"ssl.endpoint.identification.algorithm": ""}, server)
 
 
-@pytest.mark.parametrize(("client_auth", "is_sent"), [("required", True), ("requested", True), ("none", False)])
-def test_client_certificate_is_sent_on_request(certificates: Certificates, client_auth: str, is_sent: bool) -> None:
+def receive_client_certificate(certificates: Certificates, client_auth: str):
+    """Connect a client that has a certificate, and return what the server receives of it."""
     alice = certificates.write_trust_store() | certificates.write_key_store("alice")
     server = certificates.write_trust_store() | certificates.write_key_store("localhost")
     _, server_side = shake_hands(alice, server | {"ssl.client.auth": client_auth})
-    assert (server_side.getpeercert() is not None) is is_sent
+    return server_side.getpeercert()
+
+
+def test_client_certificate_is_sent_only_on_request(certificates: Certificates) -> None:
+    assert receive_client_certificate(certificates, client_auth="required") is not None
+    assert receive_client_certificate(certificates, client_auth="requested") is not None
+    assert receive_client_certificate(certificates, client_auth="none") is None
 
 
 def test_client_without_a_certificate_is_rejected_only_if_one_is_required(certificates: Certificates) -> None:
@@ -156,32 +167,39 @@ def test_client_without_a_certificate_is_rejected_only_if_one_is_required(certif
         assert server_side.getpeercert() is None
 
 
-@pytest.mark.parametrize(
-    ("settings", "version", "cipher"),
-    [
-        ({"ssl.enabled.protocols": "TLSv1.2"}, "TLSv1.2", None),
-        ({"ssl.enabled.protocols": "TLSv1.1, TLSv1.2,TLSv1.3"}, "TLSv1.3", None),
-        ({"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"}, "TLSv1.2", "ECDHE-ECDSA-AES128-GCM-SHA256"),
-        (
-            {"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256"},
-            "TLSv1.2",
-            "ECDHE-ECDSA-CHACHA20-POLY1305",
-        ),
-        ({"ssl.cipher.suites": "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA"}, "TLSv1.2", "ECDHE-ECDSA-AES256-SHA"),
-        ({"ssl.cipher.suites": "TLS_AES_256_GCM_SHA384"}, "TLSv1.3", None),
-    ],
-    ids=str,
-)
-def test_settings_select_the_version_and_cipher(
-    settings: Settings, version: str, cipher: str | None, certificates: Certificates
-) -> None:
+def negotiate(certificates: Certificates, settings: Settings) -> ssl.SSLObject:
+    """Complete a handshake with these settings on both sides, and return the client's side."""
     client, _ = shake_hands(
-        certificates.write_trust_store() | settings, certificates.write_key_store("localhost") | settings
+        client=certificates.write_trust_store() | settings, server=certificates.write_key_store("localhost") | settings
     )
-    negotiated_cipher, _, _ = client.cipher()
-    assert client.version() == version
-    if cipher is not None:
-        assert negotiated_cipher == cipher
+    return client
+
+
+@pytest.mark.parametrize(
+    ("settings", "version"),
+    [
+        ({"ssl.enabled.protocols": "TLSv1.2"}, "TLSv1.2"),
+        ({"ssl.enabled.protocols": "TLSv1.1, TLSv1.2,TLSv1.3"}, "TLSv1.3"),
+        ({"ssl.cipher.suites": "TLS_AES_256_GCM_SHA384"}, "TLSv1.3"),
+    ],
+)
+def test_settings_select_the_version(settings: Settings, version: str, certificates: Certificates) -> None:
+    assert negotiate(certificates, settings).version() == version
+
+
+@pytest.mark.parametrize(
+    ("java_name", "openssl_name"),
+    [
+        ("TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"),
+        ("TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256", "ECDHE-ECDSA-CHACHA20-POLY1305"),
+        ("TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA", "ECDHE-ECDSA-AES256-SHA"),
+    ],
+)
+def test_tls_1_2_suite_is_selected_by_its_java_name(java_name: str, openssl_name: str, certificates) -> None:
+    client = negotiate(certificates, {"ssl.cipher.suites": java_name})
+    cipher, _, _ = client.cipher()
+    assert client.version() == "TLSv1.2"
+    assert cipher == openssl_name
 
 
 def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -203,8 +221,10 @@ def test_no_key_stays_on_the_disk(certificates: Certificates, tmp_path: Path, mo
     assert not list(tmp_path.iterdir())
 
 
-def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tmp_path: Path) -> None:
-    """C8: neither a password nor a part of a key is in them."""
+@pytest.fixture(scope="module")
+def stores(certificates: Certificates, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A directory of valid, incomplete and damaged stores. Their keys are encrypted with ``PASSWORD``."""
+    directory = tmp_path_factory.mktemp("stores")
     key, chain = _encode_pem(certificates.authority.issue_cert("localhost"), PASSWORD)
     broken_pem = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
     pkcs12_data = Path(certificates.write_key_store("localhost")["ssl.keystore.location"]).read_bytes()
@@ -220,56 +240,81 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
         "no-certificate.pem": broken_pem.replace("AAA", "AAAA").encode(),
     }
     for name, data in files.items():
-        (tmp_path / name).write_bytes(data)
+        (directory / name).write_bytes(data)
+    return directory
 
-    def trust_store(name: str, password: str = "") -> Settings:
-        return {"ssl.truststore.location": str(tmp_path / name), "ssl.truststore.password": password}
 
-    def key_store(name: str, password: str = "") -> Settings:
-        return {"ssl.keystore.location": str(tmp_path / name), "ssl.key.password": password}
+def check_rejected(settings: Settings, reason: str) -> None:
+    """Check that a client's settings are rejected in one line that has the reason and no password (C8)."""
+    with pytest.raises(ConfigError) as error:
+        ssl_context(settings, server_side=False)
+    message = str(error.value)
+    assert reason in message
+    assert "\n" not in message
+    assert PASSWORD not in message
+    assert WRONG_PASSWORD not in message
 
-    wrong_password = "wrong-password-77"
-    cases: list[tuple[Settings, str]] = [
-        (
-            trust_store("nowhere"),
-            f"ssl.truststore.location: {tmp_path}/nowhere can't be read: No such file or directory",
-        ),
-        (trust_store("old store.jks"), f"{tmp_path}/old store.jks is a JCEKS key store, which only Java reads"),
-        (
-            trust_store("old store.jks"),
-            f"; convert it: keytool -importkeystore -srckeystore '{tmp_path}/old store.jks' ",
-        ),
-        (
-            trust_store("old store.jks"),
-            f"-srcstoretype JCEKS -destkeystore '{tmp_path}/old store.p12' -deststoretype PKCS12",
-        ),
-        (trust_store("text"), "text is not PEM, PKCS12 or JKS"),
-        (trust_store("good.p12"), "good.p12 can't be opened: ssl.truststore.password is missing"),
-        (trust_store("good.p12", wrong_password), "good.p12 can't be opened: ssl.truststore.password is wrong"),
-        (trust_store("cut.p12", PASSWORD), "or the file is damaged"),
-        (trust_store("key.pem"), "key.pem has no certificate"),
-        (trust_store("no-base64.pem"), "no-base64.pem has PEM whose base64 is broken"),
-        (trust_store("no-certificate.pem"), "no-certificate.pem has a certificate that can't be read"),
-        (key_store("chain.pem"), f"ssl.keystore.location: {tmp_path}/chain.pem has no private key"),
-        (key_store("both.pem"), "both.pem has an encrypted private key, and ssl.key.password is missing"),
-        (key_store("both.pem", wrong_password), "both.pem has an encrypted private key, and ssl.key.password is wrong"),
-        ({"ssl.keystore.key": key}, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is set"),
-        (
-            {"ssl.keystore.key": wrong_password, "ssl.keystore.certificate.chain": chain},
-            "ssl.keystore.key: has no private key",
-        ),
-        (
-            {"ssl.keystore.key": key, "ssl.key.password": PASSWORD, "ssl.keystore.certificate.chain": "x"},
-            "chain: has no certificate in the form PEM",
-        ),
-        (
-            {
-                "ssl.keystore.key": key,
-                "ssl.key.password": PASSWORD,
-                "ssl.keystore.certificate.chain": chain.replace("MII", "…"),
-            },
-            "chain: has PEM whose base64 is broken",
-        ),
+
+def test_jceks_store_is_rejected_with_a_command_that_converts_it(stores: Path) -> None:
+    path = stores / "old store.jks"
+    settings = {"ssl.truststore.location": str(path), "ssl.truststore.password": ""}
+    check_rejected(settings, f"{path} is a JCEKS key store, which only Java reads")
+    check_rejected(settings, f"; convert it: keytool -importkeystore -srckeystore '{path}' ")
+    check_rejected(settings, f"-srcstoretype JCEKS -destkeystore '{stores}/old store.p12' -deststoretype PKCS12")
+
+
+@pytest.mark.parametrize(
+    ("name", "password", "reason"),
+    [
+        ("nowhere", "", "ssl.truststore.location: {path} can't be read: No such file or directory"),
+        ("text", "", "{path} is not PEM, PKCS12 or JKS"),
+        ("good.p12", "", "{path} can't be opened: ssl.truststore.password is missing"),
+        ("good.p12", WRONG_PASSWORD, "{path} can't be opened: ssl.truststore.password is wrong"),
+        ("cut.p12", PASSWORD, "or the file is damaged"),
+        ("key.pem", "", "{path} has no certificate"),
+        ("no-base64.pem", "", "{path} has PEM whose base64 is broken"),
+        ("no-certificate.pem", "", "{path} has a certificate that can't be read"),
+    ],
+)
+def test_unusable_trust_store_is_rejected(stores: Path, name: str, password: str, reason: str) -> None:
+    path = str(stores / name)
+    check_rejected({"ssl.truststore.location": path, "ssl.truststore.password": password}, reason.format(path=path))
+
+
+@pytest.mark.parametrize(
+    ("name", "password", "reason"),
+    [
+        ("chain.pem", "", "has no private key"),
+        ("both.pem", "", "has an encrypted private key, and ssl.key.password is missing"),
+        ("both.pem", WRONG_PASSWORD, "has an encrypted private key, and ssl.key.password is wrong"),
+    ],
+)
+def test_unusable_key_store_is_rejected(stores: Path, name: str, password: str, reason: str) -> None:
+    settings = {"ssl.keystore.location": str(stores / name), "ssl.key.password": password}
+    check_rejected(settings, f"ssl.keystore.location: {stores / name} {reason}")
+
+
+def test_inline_key_without_a_chain_is_rejected(stores: Path) -> None:
+    settings = {"ssl.keystore.key": (stores / "key.pem").read_text()}
+    check_rejected(settings, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is set")
+
+
+def test_password_in_place_of_an_inline_key_is_rejected(stores: Path) -> None:
+    chain = (stores / "chain.pem").read_text()
+    settings = {"ssl.keystore.key": WRONG_PASSWORD, "ssl.keystore.certificate.chain": chain}
+    check_rejected(settings, "ssl.keystore.key: has no private key")
+
+
+def test_invalid_inline_chain_is_rejected(stores: Path) -> None:
+    settings = {"ssl.keystore.key": (stores / "key.pem").read_text(), "ssl.key.password": PASSWORD}
+    broken_chain = (stores / "chain.pem").read_text().replace("MII", "…")
+    check_rejected(settings | {"ssl.keystore.certificate.chain": "x"}, "chain: has no certificate in the form PEM")
+    check_rejected(settings | {"ssl.keystore.certificate.chain": broken_chain}, "chain: has PEM whose base64 is broken")
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
         ({"ssl.enabled.protocols": "TLSv1.1"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.enabled.protocols": "TLSv1.2,TLSv9"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.cipher.suites": "TLS_NONE"}, "ssl.cipher.suites: has a suite that OpenSSL doesn't have"),
@@ -279,14 +324,10 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
         ),
         ({"ssl.endpoint.identification.algorithm": "ldaps"}, "ssl.endpoint.identification.algorithm: must be https"),
         ({"ssl.engine.factory.class": "a.B"}, "ssl.engine.factory.class: is a class for Java"),
-    ]
-    for settings, text in cases:
-        with pytest.raises(ConfigError) as error:
-            ssl_context(settings, server_side=False)
-        assert text in str(error.value)
-        assert "\n" not in str(error.value)
-        assert PASSWORD not in str(error.value)
-        assert wrong_password not in str(error.value)
+    ],
+)
+def test_unsupported_client_settings_are_rejected(settings: Settings, reason: str) -> None:
+    check_rejected(settings, reason)
 
 
 def test_invalid_server_settings_are_rejected() -> None:

@@ -53,7 +53,7 @@ def collect_responses(port: int) -> bytes:
 
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: bool) -> None:
-    """The mock's own address replaces them, also after a restart and with several nodes."""
+    """The mock's own address replaces them in memory, in a data directory, and after a restart."""
     root = write_cluster_directory(tmp_path / "source", dynamic=dynamic, extra_records=[BROKER])
     copy = tmp_path / "copy"
     starts: list[dict[str, Any]] = [{"from_": root}, {"from_": root, "data_dir": copy}, {"data_dir": copy}]
@@ -63,6 +63,11 @@ def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: boo
             responses = collect_responses(mock.port)
         assert COPIED_HOST.encode() not in responses
         assert LEFT_OUT_HOST.encode() not in responses
+
+
+@pytest.mark.parametrize("dynamic", [True, False])
+def test_no_node_of_a_copied_cluster_returns_an_address_of_the_original(tmp_path: Path, dynamic: bool) -> None:
+    root = write_cluster_directory(tmp_path, dynamic=dynamic, extra_records=[BROKER])
     with running_cluster(from_=root, nodes="1=4.4,2=4.4") as cluster:
         for node in cluster.nodes.values():
             responses = collect_responses(node.port)

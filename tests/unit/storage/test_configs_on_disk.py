@@ -5,7 +5,6 @@ from __future__ import annotations
 import gzip
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -69,20 +68,33 @@ def rules(tmp_path: Path) -> Path:
     return file
 
 
-@pytest.mark.parametrize("snapshot", [False, True])
-def test_static_configs_are_stored_and_need_the_overlay_to_be_read(tmp_path: Path, snapshot: bool) -> None:
-    """Without the overlay the log is an error, as on a real node, and the error names the option."""
+@pytest.fixture(params=[False, True], ids=["log", "snapshot"])
+def snapshot(request: pytest.FixtureRequest) -> bool:
+    """Whether a sample directory has its records in a snapshot too."""
+    return request.param
+
+
+@pytest.fixture
+def data_dir(tmp_path: Path, snapshot: bool) -> Path:
+    """A directory in which broker 1 has reported ``STATIC_CONFIGS``."""
     data_dir = tmp_path / "data"
     with running(data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID) as mock:
         response = send_request(mock, build_reporting_registration(1, *STATIC_CONFIGS), version=6)
         assert response.error_code == ErrorCode.NONE
         if snapshot:
             assert mock.snapshot() is not None
+    return data_dir
+
+
+def test_static_configs_survive_a_restart(data_dir: Path) -> None:
     with running(data_dir=data_dir, static_configs=True):
         pass
     loaded = load(MetadataDirectory.find(data_dir), codec=STATIC_CONFIGS_CODEC)
     assert loaded.image.brokers[1].static_configs == STATIC_CONFIGS
 
+
+def test_static_configs_cannot_be_read_without_the_overlay(data_dir: Path) -> None:
+    """A real node rejects such a log too. The error names the option, and no file changes."""
     with pytest.raises(DirectoryError, match=r"RegisterBrokerRecord.* not 5: .*--static-configs"):
         load(MetadataDirectory.find(data_dir))
     before = fingerprint_files(data_dir)
@@ -112,46 +124,63 @@ def audit_and_fix(mock: MockController) -> None:
     assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NONE
     code, message = upgrade(mock, level=31)
     assert code == ErrorCode.INVALID_UPDATE_VERSION
-    assert [violation in message for violation in VIOLATIONS] == [True, False, False]
+    assert [violation for violation in VIOLATIONS if violation in message] == ["broker 1, static num.io.threads=3"]
     assert send_request(mock, UnregisterBrokerRequest(broker_id=1), version=0).error_code == ErrorCode.NONE
     assert upgrade(mock, level=31) == (ErrorCode.NONE, "")
 
 
-@pytest.mark.parametrize("snapshot", [False, True])
-@pytest.mark.parametrize("persistent", [False, True])
-def test_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bool, persistent: bool) -> None:
-    """S3: they can be described, altered and audited without changing the source, and a persistent copy keeps them."""
+@pytest.fixture
+def source(tmp_path: Path, snapshot: bool) -> Path:
+    """A directory at level 30 with the sample configs."""
     source = tmp_path / "source"
     with running(data_dir=source, static_configs=True, cluster_id=CLUSTER_ID, metadata_version=30, topic="t") as mock:
         add_sample_configs(mock)
         if snapshot:
             assert mock.snapshot() is not None
+    return source
 
+
+def check_sample_configs_are_described(mock: MockController) -> None:
+    assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
+    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", FROM_TOPIC)
+    assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
+    assert describe_config(mock, BROKER, "1", PASSWORD_CONFIG) == (None, FROM_BROKER)
+    assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", FROM_CLUSTER)
+
+
+def check_only_existing_topics_can_be_altered(mock: MockController) -> None:
+    # No constraint applies at level 30. APPEND adds to the value from the log.
+    changes = [("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)]
+    assert alter(mock, TOPIC, "t", *changes) == ErrorCode.NONE
+    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", FROM_TOPIC)
+    assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
+    assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+
+
+def check_constraint_is_enforced(mock: MockController) -> None:
+    assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
+
+
+def check_upgrade_rehearsal(source: Path, **options) -> None:
+    """Check that a copy's configs can be described, altered and audited without changing the source."""
     before = fingerprint_files(source)
-    options: Any = {"static_configs": True, "config_constraints": rules}
-    if persistent:
-        options["data_dir"] = tmp_path / "copy"
-    with running(from_=source, **options) as mock:
-        assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
-        assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", FROM_TOPIC)
-        assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
-        assert describe_config(mock, BROKER, "1", PASSWORD_CONFIG) == (None, FROM_BROKER)
-        assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", FROM_CLUSTER)
-
-        # No constraint applies at this level. APPEND adds to the value from the log.
-        changes = [("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)]
-        assert alter(mock, TOPIC, "t", *changes) == ErrorCode.NONE
-        assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", FROM_TOPIC)
-        assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
-        assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    with running(from_=source, static_configs=True, **options) as mock:
+        check_sample_configs_are_described(mock)
+        check_only_existing_topics_can_be_altered(mock)
         audit_and_fix(mock)
-        assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
-
+        check_constraint_is_enforced(mock)
     assert fingerprint_files(source) == before
-    if persistent:
-        with running(**options) as mock:
-            assert describe_config(mock, BROKER, "2", "num.io.threads") == ("8", FROM_CLUSTER)
-            assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
+
+
+def test_s3_upgrade_can_be_rehearsed_on_a_copy_in_memory(source: Path, rules: Path) -> None:
+    check_upgrade_rehearsal(source, config_constraints=rules)
+
+
+def test_s3_persistent_copy_keeps_a_rehearsed_upgrade(tmp_path: Path, source: Path, rules: Path) -> None:
+    check_upgrade_rehearsal(source, config_constraints=rules, data_dir=tmp_path / "copy")
+    with running(static_configs=True, config_constraints=rules, data_dir=tmp_path / "copy") as restarted:
+        assert describe_config(restarted, BROKER, "2", "num.io.threads") == ("8", FROM_CLUSTER)
+        check_constraint_is_enforced(restarted)
 
 
 def assert_only_leader_validates(leader: MockController, follower: MockController) -> None:
@@ -163,37 +192,43 @@ def assert_only_leader_validates(leader: MockController, follower: MockControlle
     assert all(violation in message for violation in VIOLATIONS)
 
 
-@pytest.mark.parametrize("copied", [False, True])
-def test_every_node_has_the_config_settings(tmp_path: Path, rules: Path, copied: bool) -> None:
-    """C1, C4, C5: each node advertises registration v6 and describes configs. Any leader validates and audits."""
-    options: Any = {"topic": "t", "metadata_version": 30}
-    if copied:
-        with running(data_dir=tmp_path / "source", static_configs=True, node_id=3000, cluster_id=CLUSTER_ID, **options):
-            pass
-        options = {"from_": tmp_path / "source"}
-    else:
-        options |= {"cluster_id": CLUSTER_ID}
-    with running_cluster(
+def run_validating_cluster(rules: Path, **options):
+    return running_cluster(
         nodes="3000=4.4,3001=4.4", static_configs=True, config_validation="on", config_constraints=rules, **options
-    ) as cluster:
+    )
+
+
+def check_every_node_serves_configs(cluster) -> None:
+    """Check that each node describes configs, and advertises the registration version with static configs."""
+    request = ApiVersionsRequest(client_software_name="t", client_software_version="1")
+    for node in cluster.nodes.values():
+        apis = send_request(node, request, version=4).api_keys
+        assert [api.max_version for api in apis if api.api_key == ApiKey.BROKER_REGISTRATION] == [6]
+        check_sample_configs_are_described(node)
+        assert describe_config(node, BROKER, "1", "log.dirs") == (None, ConfigSource.DEFAULT_CONFIG)
+
+
+def test_all_nodes_serve_configs_and_each_new_leader_validates_them(rules: Path) -> None:
+    with run_validating_cluster(rules, topic="t", metadata_version=30, cluster_id=CLUSTER_ID) as cluster:
         add_sample_configs(cluster.active)
-        for node in cluster.nodes.values():
-            request = ApiVersionsRequest(client_software_name="t", client_software_version="1")
-            keys = send_request(node, request, version=4).api_keys
-            assert [api.max_version for api in keys if api.api_key == ApiKey.BROKER_REGISTRATION] == [6]
-            assert describe_config(node, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
-            assert describe_config(node, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
-            assert describe_config(node, BROKER, "1", "log.dirs") == (None, ConfigSource.DEFAULT_CONFIG)
-
-        # The copied log has a single voter, so its leader cannot change.
-        if not copied:
-            for leader_id, follower_id in ((3001, 3000), (3000, 3001), (3001, 3000)):
-                if cluster.active_id != leader_id:
-                    cluster.elect(leader_id)
-                assert_only_leader_validates(cluster.active, cluster.nodes[follower_id])
-
+        check_every_node_serves_configs(cluster)
+        for leader_id, follower_id in ((3001, 3000), (3000, 3001), (3001, 3000)):
+            cluster.elect(leader_id)
+            assert_only_leader_validates(leader=cluster.active, follower=cluster.nodes[follower_id])
         audit_and_fix(cluster.active)
-        assert alter(cluster.active, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
+        check_constraint_is_enforced(cluster.active)
+
+
+def test_all_nodes_of_a_copy_serve_configs_and_its_leader_validates_them(tmp_path: Path, rules: Path) -> None:
+    """The copied log has a single voter, so its leader cannot change."""
+    source = tmp_path / "source"
+    with running(data_dir=source, static_configs=True, cluster_id=CLUSTER_ID, topic="t", metadata_version=30):
+        pass
+    with run_validating_cluster(rules, from_=source) as cluster:
+        add_sample_configs(cluster.active)
+        check_every_node_serves_configs(cluster)
+        audit_and_fix(cluster.active)
+        check_constraint_is_enforced(cluster.active)
 
 
 def _load_recorded_registrations() -> list[bytes]:

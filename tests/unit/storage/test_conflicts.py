@@ -86,6 +86,7 @@ INITIAL_RECORDS = [
     allocate_ids(1000),
 ]
 
+# The records that follow INITIAL_RECORDS, and a part of the reason why the last one conflicts.
 FATAL = [
     ([change_broker(epoch=8, fenced=1)], "it changes broker 5 with epoch 8, but its registration has epoch 7"),
     ([change_broker(6, fenced=1)], "it changes broker 6, which is not registered"),
@@ -214,18 +215,27 @@ def test_snapshot_after_a_downgrade_lowers_the_highest_level(tmp_path: Path) -> 
     assert load_snapshot(tmp_path, [build_feature(level=19), add_topic("t", ID)]).highest_level == 19
 
 
-def test_only_the_damaged_real_directory_has_a_conflict(tmp_path: Path) -> None:
+@pytest.fixture(scope="module")
+def real_directories(tmp_path_factory: pytest.TempPathFactory) -> dict[str, LoadResult]:
+    """The loaded directories that real Kafka wrote, by name."""
+    tmp_path = tmp_path_factory.mktemp("real")
     for path in ARCHIVES.glob("*.tar.xz"):
         with tarfile.open(path) as archive:
             archive.extractall(tmp_path, filter="data")
-    results_by_name = {
+    return {
         path.parent.name: load(MetadataDirectory.find(path), unknown=UnknownRecords())
         for path in tmp_path.rglob(PARTITION)
     }
+
+
+def test_only_the_damaged_real_directory_has_a_conflict(real_directories) -> None:
     reason = "it changes broker 1 with epoch 44, but its registration has epoch 37"
-    assert results_by_name.pop("wrong-epoch").conflicts == (Conflict(offset=282, reason=reason, in_snapshot=False),)
-    assert [name for name, load_result in results_by_name.items() if load_result.conflicts] == []
-    assert results_by_name["downgraded"].highest_level == 20
+    conflicts = {name: loaded.conflicts for name, loaded in real_directories.items() if loaded.conflicts}
+    assert conflicts == {"wrong-epoch": (Conflict(offset=282, reason=reason, in_snapshot=False),)}
+
+
+def test_highest_level_of_a_real_directory_is_that_before_its_downgrade(real_directories) -> None:
+    assert real_directories["downgraded"].highest_level == 20
 
 
 def test_live_read_finds_no_conflict_in_a_mocks_log() -> None:

@@ -57,7 +57,7 @@ def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path:
         write_batch(log, build_registration(7))
     segment = partition / segment_name(0)
     with BatchFile(segment) as file:
-        position, batch = list(file)[2]
+        _election, _features, (position, batch), *_ = file
     data = bytearray(segment.read_bytes())
     data[position + batch.size - 1] ^= 1
     segment.write_bytes(data)
@@ -109,15 +109,30 @@ def damage(data: bytes, rng: random.Random) -> bytes:
             return data + data
 
 
-def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed: int) -> None:
-    """A rejected directory stays unchanged."""
-    rng = random.Random(seed)
-    root = write_cluster_directory(tmp_path / "whole")
+def write_directory_with_every_file(root: Path) -> None:
+    """Write the sample directory, with a snapshot and a bootstrap.checkpoint."""
+    write_cluster_directory(root)
     loaded = load(MetadataDirectory.of(root))
     write_snapshot(root / PARTITION, loaded.image, epoch=loaded.epoch, timestamp=NOW_MS)
     with SnapshotWriter(root, end_offset=0, epoch=0, timestamp=NOW_MS) as snapshot:
         snapshot.append(build_feature(level=17), version=0)
     snapshot.path.rename(root / "bootstrap.checkpoint")
+
+
+def check_rejection(root: Path, *, message: str, damaged_name: str, fingerprints) -> None:
+    """Check that the error is one helpful line, and that only the lock file was added."""
+    after = fingerprint_files(root)
+    del after[".lock"]
+    assert after == fingerprints
+    assert "\n" not in message
+    # If the file is well-formed but its content conflicts, the error may name an option instead.
+    assert damaged_name in message or "--" in message
+
+
+def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed: int) -> None:
+    rng = random.Random(seed)
+    root = tmp_path / "whole"
+    write_directory_with_every_file(root)
     files = sorted(path.relative_to(root) for path in root.rglob("*") if path.is_file())
 
     for _ in range(120):
@@ -126,16 +141,8 @@ def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed
         path = target / rng.choice(files)
         path.write_bytes(damage(path.read_bytes(), rng))
         before = fingerprint_files(target)
-        message = None
         try:
             open_store({}, StorageOptions(target)).close()
         except (DirectoryError, OptionError) as error:
-            message = str(error)
-        if message is not None:
-            after = fingerprint_files(target)
-            del after[".lock"]
-            assert after == before
-            assert "\n" not in message
-            # If the file is well-formed but its content conflicts, the error may name an option instead.
-            assert path.name in message or "--" in message
+            check_rejection(target, message=str(error), damaged_name=path.name, fingerprints=before)
         shutil.rmtree(target)

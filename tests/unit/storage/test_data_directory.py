@@ -29,7 +29,7 @@ from kafkaproto.records.entries import metadata_batch
 from kafkaproto.records.log import LogWriter, log_segments, read_log
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import SnapshotReader, snapshot_id, snapshots
-from mockcontroller import MockController, MockOptions, running
+from mockcontroller import MockController, running
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
@@ -98,12 +98,17 @@ def test_restart_continues_the_log_in_a_new_epoch(tmp_path: Path) -> None:
         assert [batch.leader_epoch for batch in read_log(tmp_path / PARTITION)][-1] == 2
 
 
+def test_copy_of_a_mocks_directory_has_only_that_nodes_registration(tmp_path: Path) -> None:
+    with running(data_dir=tmp_path / "source", node_id=3001, release="4.2"):
+        pass
+    with running(from_=tmp_path / "source", data_dir=tmp_path / "copy", release="4.2") as copy:
+        assert list(copy.registrations) == [3001]
+
+
 def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) -> None:
     """D3: the fresh registration of the new incarnation has no marker."""
     with running(data_dir=tmp_path, node_id=3001, release="4.2") as mock:
         assert mock.registrations[3001].features
-    with running(from_=tmp_path, data_dir=tmp_path.parent / "copy", release="4.2") as copy:
-        assert list(copy.registrations) == [3001]
 
     directory = MetadataDirectory.find(tmp_path)
     image = load(directory).image
@@ -120,30 +125,36 @@ def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) 
         assert marker_name not in [feature.name for feature in restarted.registrations[3001].features]
 
 
-@pytest.mark.parametrize("copied", [False, True])
-def test_d9_static_voter_can_be_retired_after_a_restart_without_it_in_the_list(tmp_path: Path, copied: bool) -> None:
-    root = write_cluster_directory(tmp_path / "d", voters=(1, STALE), dynamic=False, leader_id=1)
-    options: MockOptions = {"release": "4.2"}
-    if copied:
-        options["from_"] = root
-    else:
-        options["data_dir"] = root
-    for static_voters, code in (
-        (None, ErrorCode.INVALID_REQUEST),
-        (f"1,{STALE}", ErrorCode.INVALID_REQUEST),
-        ("1", ErrorCode.NONE),
-    ):
-        if static_voters is not None:
-            options["static_voters"] = static_voters
-        with running(**options) as mock, Client(mock.port) as client:
-            before = mock.registrations[STALE]
-            assert client.retire(STALE) == code
-            assert (mock.registrations[STALE] == before) == (code != ErrorCode.NONE)
-    if not copied:
-        with running(data_dir=root, release="4.2") as restarted, Client(restarted.port) as client:
-            # The last election recorded the shortened list.
-            assert client.retire(STALE) == ErrorCode.NONE
-            assert [voter.voter_id for voter in get_last_election(restarted).voters] == [1]
+def check_retirement_is_rejected(**options) -> None:
+    with running(release="4.2", **options) as mock, Client(mock.port) as client:
+        before = mock.registrations[STALE]
+        assert client.retire(STALE) == ErrorCode.INVALID_REQUEST
+        assert mock.registrations[STALE] == before
+
+
+def check_retirement_succeeds(**options) -> None:
+    with running(release="4.2", **options) as mock, Client(mock.port) as client:
+        before = mock.registrations[STALE]
+        assert client.retire(STALE) == ErrorCode.NONE
+        assert mock.registrations[STALE] != before
+
+
+@pytest.mark.parametrize("directory_option", ["data_dir", "from_"])
+def test_d9_static_voter_can_be_retired_after_a_restart_without_it_in_the_list(
+    tmp_path: Path, directory_option: str
+) -> None:
+    options = {directory_option: write_cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)}
+    check_retirement_is_rejected(**options)
+    check_retirement_is_rejected(**options, static_voters=f"1,{STALE}")
+    check_retirement_succeeds(**options, static_voters="1")
+
+
+def test_d9_shortened_static_voter_list_survives_a_restart(tmp_path: Path) -> None:
+    root = write_cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)
+    check_retirement_succeeds(data_dir=root, static_voters="1")
+    with running(data_dir=root, release="4.2") as restarted, Client(restarted.port) as client:
+        assert client.retire(STALE) == ErrorCode.NONE
+        assert [voter.voter_id for voter in get_last_election(restarted).voters] == [1]
 
 
 def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> None:
@@ -157,24 +168,23 @@ def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> 
             assert client.retire(STALE) == code
 
 
+def validate_downgrade(root: Path, *, static_voters: str) -> UpdateFeaturesResponse:
+    """Send a dry run of a safe downgrade to a static quorum in which 9991 is decommissioned."""
+    write_cluster_directory(root, dynamic=False)
+    update = FeatureUpdateKey(feature="metadata.version", max_version_level=24, upgrade_type=UpgradeType.SAFE_DOWNGRADE)
+    request = UpdateFeaturesRequest(timeout_ms=1000, feature_updates=[update], validate_only=True)
+    with running(from_=root, static_voters=static_voters, release="4.2") as mock, Client(mock.port) as client:
+        return client.ask(request, version=1)
+
+
+def test_d17_decommissioned_id_outside_the_static_list_allows_feature_updates(tmp_path: Path) -> None:
+    assert validate_downgrade(tmp_path, static_voters="1,2,3").error_code == ErrorCode.NONE
+
+
 def test_d17_decommissioned_id_in_the_static_list_blocks_feature_updates(tmp_path: Path) -> None:
-    root = write_cluster_directory(tmp_path, dynamic=False)
-    for static_voters, code in (("1,2,3", ErrorCode.NONE), ("1,2,3,9991", ErrorCode.INVALID_UPDATE_VERSION)):
-        with running(from_=root, static_voters=static_voters, release="4.2") as mock, Client(mock.port) as client:
-            request = UpdateFeaturesRequest(
-                timeout_ms=1000,
-                feature_updates=[
-                    FeatureUpdateKey(
-                        feature="metadata.version", max_version_level=24, upgrade_type=UpgradeType.SAFE_DOWNGRADE
-                    )
-                ],
-                validate_only=True,
-            )
-            response = client.ask(request, version=1)
-            assert isinstance(response, UpdateFeaturesResponse)
-            assert response.error_code == code or {result.error_code for result in response.results} == {code}
-            if code:
-                assert "9991" in str(response)
+    response = validate_downgrade(tmp_path, static_voters="1,2,3,9991")
+    assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
+    assert "9991" in response.error_message
 
 
 def test_seeded_node_is_a_new_incarnation_after_a_restart(tmp_path: Path) -> None:
@@ -271,7 +281,7 @@ def test_d13_marker_survives_a_snapshot_and_a_restart(tmp_path: Path) -> None:
         assert client.retire(STALE) == ErrorCode.NONE
         path = mock.snapshot()
         assert path is not None
-        assert mock.snapshot() is None
+        assert mock.snapshot() is None, "an unchanged log needs no second snapshot"
         assert client.register(5, port=5) == ErrorCode.NONE
         registrations = get_other_registrations(mock)
 
@@ -344,10 +354,9 @@ def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
         assert ports_after_restart == ports
 
 
-def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Path) -> None:
+def test_s3_mock_leads_a_copied_cluster_at_its_own_address(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "source")
-    before = fingerprint_files(root)
-    with running(from_=root) as mock, Client(mock.port) as client:
+    with running(from_=root) as mock:
         assert mock.cluster_id == CLUSTER_ID
         assert mock.node_id == 1
         assert set(mock.registrations) == {1, 2, 3, 9990, 9991}
@@ -358,11 +367,18 @@ def test_s3_mock_leads_a_copied_cluster_without_changing_the_source(tmp_path: Pa
         assert own.endpoints[0].port == mock.port
         assert {voter.endpoints[0].host for voter in others} == {LEFT_OUT_HOST}
 
+
+def test_s3_retirements_in_a_copy_leave_the_source_unchanged(tmp_path: Path) -> None:
+    """Only the stale 9990 needs a record: 9991 is already decommissioned, 2 is a voter and 7 is unknown."""
+    root = write_cluster_directory(tmp_path)
+    before = fingerprint_files(root)
+    with running(from_=root) as mock, Client(mock.port) as client:
+        startup_record_count = len(mock.records)
         assert client.retire(9990) == ErrorCode.NONE
         assert client.retire(9991) == ErrorCode.NONE
         assert client.retire(2) == ErrorCode.INVALID_REQUEST
         assert client.retire(7) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
-        assert list_record_names(mock)[3:] == ["RegisterControllerRecord"]
+        assert list_record_names(mock)[startup_record_count:] == ["RegisterControllerRecord"]
     assert fingerprint_files(root) == before
 
 
@@ -378,7 +394,7 @@ def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
 
 
 def test_transaction_whose_leader_is_gone_is_aborted(tmp_path: Path) -> None:
-    """As in Kafka, the next leader's first record aborts it."""
+    """As in Kafka, the next leader aborts it before registering. A second start writes no further abort."""
     root = write_cluster_directory(tmp_path, extra_records=[BeginTransactionRecord(name="t"), build_registration(7)])
     for preceding_record in ("AbortTransactionRecord", "VotersRecord"):
         with running(data_dir=root) as mock:

@@ -7,6 +7,7 @@ import os
 import random
 import uuid
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -32,6 +33,10 @@ def build_batch(controller_id: int) -> PendingBatch:
     return PendingBatch.data(
         RegisterControllerRecord(controller_id=controller_id, incarnation_id=uuid.UUID(int=controller_id))
     )
+
+
+def build_election() -> PendingBatch:
+    return PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000))
 
 
 def open_log(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) -> DiskLog:
@@ -66,7 +71,7 @@ def get_end_offset(batches: list[Batch]) -> int:
 
 def test_flushed_batches_are_read_after_reopening(tmp_path: Path) -> None:
     log = open_log(tmp_path)
-    batches = append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(build_batch, range(5)))
+    batches = append(log, build_election(), *map(build_batch, range(5)))
     assert log.end_offset == 6
     assert log.durable_end == 0
     log.flush()
@@ -77,7 +82,7 @@ def test_flushed_batches_are_read_after_reopening(tmp_path: Path) -> None:
     assert list(reopened.between(2, 5)) == batches[2:5]
     assert reopened.start_offset == 0
     assert reopened.end_offset == 6
-    assert len(reopened) == 0
+    assert len(reopened) == 0, "len() counts only the batches in memory"
 
 
 def test_unflushed_batches_are_only_in_memory(tmp_path: Path) -> None:
@@ -101,10 +106,10 @@ def test_empty_and_unencodable_batches_are_rejected(tmp_path: Path) -> None:
 
 
 def test_quorum_state_and_epochs_are_written_with_each_epochs_first_flush(tmp_path: Path) -> None:
-    """The state has version 1 if the voters are in the log, and version 0 otherwise."""
+    """The quorum-state file has version 1 if the voters are in the log, and version 0 otherwise."""
     log = open_log(tmp_path, kraft_version=0)
     state_file = tmp_path / "__cluster_metadata-0" / "quorum-state"
-    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), build_batch(1), epoch=4)
+    append(log, build_election(), build_batch(1), epoch=4)
     assert not state_file.exists()
     log.flush()
     state, version = read_quorum_state(state_file)
@@ -129,7 +134,7 @@ def test_quorum_state_and_epochs_are_written_with_each_epochs_first_flush(tmp_pa
 
 def test_flush_truncates_before_it_appends(tmp_path: Path) -> None:
     log = open_log(tmp_path, segment_bytes=200)
-    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(build_batch, range(8)))
+    append(log, build_election(), *map(build_batch, range(8)))
     log.flush()
     assert len(log_segments(log.partition)) > 2
 
@@ -139,7 +144,7 @@ def test_flush_truncates_before_it_appends(tmp_path: Path) -> None:
 
     log = open_log(tmp_path, segment_bytes=200)
     log.truncate(3)
-    append(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), build_batch(77), epoch=2)
+    append(log, build_election(), build_batch(77), epoch=2)
     assert [batch.base_offset for batch in log] == [0, 1, 2, 3, 4]
     log.flush()
     reopened = open_log(tmp_path)
@@ -150,8 +155,9 @@ def test_flush_truncates_before_it_appends(tmp_path: Path) -> None:
     ]
 
 
-def test_memory_holds_only_recent_batches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Older ones are read back from the disk, from any offset."""
+@pytest.fixture
+def long_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[DiskLog, list[Batch]]:
+    """A log that has evicted most of its 100 batches from memory, and those batches."""
     monkeypatch.setattr(disk_log, "REMEMBERED_BATCHES", 8)
     log = open_log(tmp_path, segment_bytes=1000)
     batches = []
@@ -159,11 +165,20 @@ def test_memory_holds_only_recent_batches(tmp_path: Path, monkeypatch: pytest.Mo
         batches += append(log, build_batch(controller_id))
         if controller_id % 3 == 0:
             log.flush()
-    assert len(log) < 20
+    return log, batches
+
+
+def test_evicted_batches_are_read_back_from_any_offset(long_log) -> None:
+    log, batches = long_log
+    batches_in_memory = len(log)
+    assert batches_in_memory < 20
     assert list(log) == batches
     for start, end in ((0, 100), (3, 50), (85, 99), (99, 100), (100, 100)):
         assert list(log.between(start, end)) == batches[start:end]
 
+
+def test_log_can_be_truncated_at_an_evicted_batch(long_log) -> None:
+    log, batches = long_log
     log.truncate(40)
     assert log.end_offset == 40
     assert list(log) == batches[:40]
@@ -303,6 +318,68 @@ def test_truncation_during_a_flush_is_applied_by_the_next_flush(
     ]
 
 
+class LogSimulation:
+    """Applies random events to a log, and tracks which batches it must hold."""
+
+    def __init__(self, root: Path, disk: FailingDisk, rng: random.Random) -> None:
+        self.root = root
+        self.disk = disk
+        self.rng = rng
+        self.segment_bytes = rng.choice([200, 1000, 2**20])
+        self.log = open_log(root, segment_bytes=self.segment_bytes)
+        self.epoch = 1
+        self.durable: list[Batch] = []
+        self.appended: list[Batch] = []
+        self.ever_appended: list[Batch] = []
+
+    def apply_random_event(self) -> None:
+        weighted_events = [self.append_batch] * 3 + [self.flush, self.flush_to_failing_disk, self.resign, self.crash]
+        apply_event = self.rng.choice(weighted_events)
+        apply_event()
+
+    def append_batch(self) -> None:
+        unique_id = len(self.ever_appended)
+        record = RegisterControllerRecord(controller_id=unique_id, incarnation_id=uuid.UUID(int=unique_id))
+        records = [record] * self.rng.randrange(1, 4)
+        batches = append(self.log, PendingBatch.data(*records), epoch=self.epoch)
+        self.appended += batches
+        self.ever_appended += batches
+
+    def flush(self) -> None:
+        self.log.flush()
+        self.durable = list(self.appended)
+
+    def flush_to_failing_disk(self) -> None:
+        """Flush with little space and few syncs, which may still suffice."""
+        self.disk.free_bytes = self.rng.randrange(300)
+        self.disk.remaining_syncs = self.rng.randrange(2)
+        with suppress(OSError):
+            self.flush()
+        assert self.log.durable_end == get_end_offset(self.durable)
+        self.disk.repair()
+
+    def resign(self) -> None:
+        """Lose the leadership, and with it some of the unflushed batches."""
+        kept_count = self.rng.randrange(len(self.durable), len(self.appended) + 1)
+        del self.appended[kept_count:]
+        self.log.truncate(get_end_offset(self.appended))
+        self.epoch += 1
+
+    def crash(self) -> None:
+        """Reopen the log, perhaps after a torn write, and check the recovered batches."""
+        self.log.close()
+        with log_segments(self.log.partition)[-1].open("ab") as file:
+            file.write(self.rng.randbytes(self.rng.choice([0, 0, 5, 70])))
+        self.log = open_log(self.root, segment_bytes=self.segment_bytes)
+
+        recovered = list(self.log)
+        assert recovered[: len(self.durable)] == self.durable
+        assert [batch for batch in recovered if batch not in self.ever_appended] == []
+        self.appended = recovered
+        self.durable = list(recovered)
+        self.epoch += 1
+
+
 def test_flushed_batches_survive_any_order_of_events(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
@@ -310,57 +387,12 @@ def test_flushed_batches_survive_any_order_of_events(
     rng = random.Random(seed)
     disk = FailingDisk().install(monkeypatch)
     for _ in range(30):
-        root = tmp_path_factory.mktemp("log")
-        log = open_log(root, segment_bytes=rng.choice([200, 1000, 2**20]))
-        epoch = 1
-        durable = list[Batch]()
-        appended: list[Batch] = []
-        ever_appended: set[tuple[int, int, uuid.UUID]] = set()
-        for controller_id in range(rng.randrange(10, 60)):
-            match rng.choice(["append", "append", "append", "flush", "fail", "lose leadership", "crash"]):
-                case "append":
-                    record = RegisterControllerRecord(
-                        controller_id=controller_id, incarnation_id=uuid.UUID(int=controller_id)
-                    )
-                    records = [record] * rng.randrange(1, 4)
-                    appended += append(log, PendingBatch.data(*records), epoch=epoch)
-                    ever_appended.add((appended[-1].base_offset, epoch, record.incarnation_id))
-                case "flush":
-                    disk.repair()
-                    log.flush()
-                    durable = list(appended)
-                case "fail":
-                    disk.free_bytes = rng.randrange(300)
-                    disk.remaining_syncs = rng.randrange(2)
-                    try:
-                        log.flush()
-                    except OSError:
-                        assert log.durable_end == get_end_offset(durable)
-                    else:
-                        durable = list(appended)
-                    disk.repair()
-                case "lose leadership":
-                    kept = rng.randrange(len(durable), len(appended) + 1)
-                    del appended[kept:]
-                    log.truncate(get_end_offset(appended))
-                    epoch += 1
-                case "crash":
-                    log.close()
-                    with log_segments(log.partition)[-1].open("ab") as file:
-                        file.write(rng.randbytes(rng.choice([0, 0, 5, 70])))
-                    log = open_log(root, segment_bytes=log._segments.segment_bytes)
-                    recovered = list(log)
-                    assert recovered[: len(durable)] == durable
-                    for batch in recovered:
-                        stored = batch.records[0].message
-                        assert isinstance(stored, RegisterControllerRecord)
-                        assert (batch.base_offset, batch.epoch, stored.incarnation_id) in ever_appended
-                    appended = recovered
-                    durable = list(recovered)
-                    epoch = max([epoch, *(batch.epoch for batch in recovered)]) + 1
-            assert list(log) == appended
-            assert log.end_offset == get_end_offset(appended)
-        log.close()
+        simulation = LogSimulation(tmp_path_factory.mktemp("log"), disk, rng)
+        for _ in range(rng.randrange(10, 60)):
+            simulation.apply_random_event()
+            assert list(simulation.log) == simulation.appended
+            assert simulation.log.end_offset == get_end_offset(simulation.appended)
+        simulation.log.close()
 
 
 def test_no_op_records_are_persisted(tmp_path: Path) -> None:
@@ -376,6 +408,7 @@ def fetch_offsets(log: DiskLog, max_bytes: int, offset: int = 0) -> list[int]:
     end = log.end_offset
     while offset < end:
         data = log.read(offset, end, max_bytes, log.codec)
+        # Batches in memory come as bytes, and batches on the disk as a function that reads them.
         batches = list(iter_batches(data if isinstance(data, bytes) else data()))
         assert batches, offset
         offsets += [batch.base_offset for batch in batches]
@@ -394,7 +427,7 @@ def test_old_batches_are_fetched_from_the_files(
         append(log, build_batch(controller_id))
         log.flush()
     assert len(log_segments(log.partition)) > 3
-    assert callable(log.read(0, 30, max_bytes, log.codec))
+    assert callable(log.read(0, 30, max_bytes, log.codec)), "the first batch must come from the disk"
     assert fetch_offsets(log, max_bytes) == list(range(30))
 
     reopened = open_log(tmp_path, segment_bytes=500)

@@ -55,9 +55,8 @@ def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
     modes = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}
     assert modes.pop(Path("old")) == 0o777
     assert len(modes) > 20
-    for path, mode in modes.items():
-        expected = 0o700 if (tmp_path / path).is_dir() else 0o600
-        assert mode == expected, path
+    assert {mode for path, mode in modes.items() if (tmp_path / path).is_dir()} == {0o700}
+    assert {mode for path, mode in modes.items() if not (tmp_path / path).is_dir()} == {0o600}
 
 
 class WindowsSimulator:
@@ -113,23 +112,28 @@ class WindowsSimulator:
         return call
 
 
+def exercise_store(data_dir: Path, **storage_options) -> None:
+    """Open a store, then append, truncate, write a snapshot and delete old files. Controllers 10 and 11 remain."""
+    store = open_store({}, StorageOptions(data_dir, **storage_options))
+    log = store.disk_log
+    for controller_id in (10, 11, 12, 13):
+        log.append(PendingBatch.data(build_registration(controller_id)), epoch=9, timestamp=NOW_MS)
+        log.flush()
+    log.truncate(log.end_offset - 2)
+    log.flush()
+    image = load(MetadataDirectory.of(data_dir)).image
+    write_snapshot(data_dir / PARTITION, image, epoch=9, timestamp=NOW_MS)
+    log.drop_old(1)
+    store.close()
+
+
 @pytest.mark.skipif(sys.platform != "linux", reason="the simulation needs /proc")
 def test_store_works_under_the_file_rules_of_windows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     source = write_cluster_directory(tmp_path / "source")
     windows = WindowsSimulator(monkeypatch)
-    for options in (StorageOptions(tmp_path / "copy", source), StorageOptions(tmp_path / "copy", segment_bytes=300)):
-        store = open_store({}, options)
-        log = store.disk_log
-        assert log is not None
-        for number in range(10, 14):
-            log.append(PendingBatch.data(build_registration(number)), epoch=9, timestamp=NOW_MS)
-            log.flush()
-        log.truncate(log.end_offset - 2)
-        log.flush()
-        image = load(MetadataDirectory.of(tmp_path / "copy")).image
-        write_snapshot(tmp_path / "copy" / PARTITION, image, epoch=9, timestamp=NOW_MS)
-        log.drop_old(1)
-        store.close()
+    exercise_store(tmp_path / "copy", source=source)
+    # Small segments make the reopened log roll.
+    exercise_store(tmp_path / "copy", segment_bytes=300)
 
     assert len(windows.locked) == 2
     assert {10, 11} < set(load(MetadataDirectory.of(tmp_path / "copy")).image.registrations)

@@ -176,24 +176,33 @@ def test_unknown_control_record_is_rejected(tmp_path: Path) -> None:
         load_directory(write_raw_records(tmp_path, b"\0\0", control=True, key=version_0_type_9))
 
 
-def test_log_with_a_missing_start_or_a_gap_is_rejected(tmp_path: Path) -> None:
-    partition = tmp_path / PARTITION
-    with LogWriter(partition, start_offset=4) as log:
+def write_log_from_offset_4(root: Path, *, snapshot_ends=()) -> None:
+    """Write a log of one record, and an empty snapshot for each end offset."""
+    with LogWriter(root / PARTITION, start_offset=4) as log:
         write_batch(log, NoOpRecord())
-    with pytest.raises(LoadError, match="the log begins at offset 4, and there is no snapshot of what came before"):
+    for end_offset in snapshot_ends:
+        with SnapshotWriter(root / PARTITION, end_offset=end_offset, epoch=1, timestamp=NOW_MS):
+            pass
+
+
+@pytest.mark.parametrize(
+    ("snapshot_ends", "reason"),
+    [([], "there is no snapshot of what came before"), ([3], "the newest snapshot ends at 3")],
+)
+def test_log_with_a_missing_start_is_rejected(tmp_path: Path, snapshot_ends: list[int], reason: str) -> None:
+    write_log_from_offset_4(tmp_path, snapshot_ends=snapshot_ends)
+    with pytest.raises(LoadError, match=f"the log begins at offset 4, and {reason}"):
         load_directory(tmp_path)
 
-    with SnapshotWriter(partition, end_offset=3, epoch=1, timestamp=NOW_MS):
-        pass
-    with pytest.raises(LoadError, match="the log begins at offset 4, and the newest snapshot ends at 3"):
-        load_directory(tmp_path)
 
-    with SnapshotWriter(partition, end_offset=4, epoch=1, timestamp=NOW_MS):
-        pass
+def test_log_may_begin_where_the_newest_snapshot_ends(tmp_path: Path) -> None:
+    write_log_from_offset_4(tmp_path, snapshot_ends=[3, 4])
     assert load_directory(tmp_path).end_offset == 5
 
-    with LogWriter(partition) as log:
-        (partition / segment_name(6)).write_bytes(encode_batch([Record(NO_OP, offset=6)], leader_epoch=1))
+
+def test_gap_between_segments_is_rejected(tmp_path: Path) -> None:
+    write_log_from_offset_4(tmp_path, snapshot_ends=[3, 4])
+    (tmp_path / PARTITION / segment_name(6)).write_bytes(encode_batch([Record(NO_OP, offset=6)], leader_epoch=1))
     with pytest.raises(LoadError, match="a gap in the log: offset 6, where 5 belongs"):
         load_directory(tmp_path)
 
@@ -229,34 +238,49 @@ def test_directory_is_found_from_itself_its_partition_or_its_parent(tmp_path: Pa
         assert directory.quorum_state is not None
         assert directory.quorum_state.leader_epoch == QUORUM_STATE_EPOCH
 
+
+def test_parent_of_two_metadata_directories_is_rejected(tmp_path: Path) -> None:
+    root = write_cluster_directory(tmp_path / "kraft")
     write_cluster_directory(root.parent / "other")
     with pytest.raises(DirectoryError, match=r"more than one metadata directory; name one of them: .*kraft, .*other"):
         MetadataDirectory.find(root.parent)
 
 
-def test_path_without_usable_metadata_is_rejected(tmp_path: Path) -> None:
+def test_missing_path_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(DirectoryError, match="nowhere: there is no such directory"):
         MetadataDirectory.find(tmp_path / "nowhere")
 
+
+def test_regular_file_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(DirectoryError, match="file: expected a log directory"):
         MetadataDirectory.find(tmp_path / "file")
 
+
+def test_empty_directory_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "empty").mkdir()
     with pytest.raises(DirectoryError, match="is not a metadata directory: it has no __cluster_metadata-0"):
         MetadataDirectory.find(tmp_path / "empty")
 
-    (tmp_path / "empty" / "bootstrap.checkpoint").write_bytes(b"")
+
+def test_directory_that_was_only_formatted_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / "bootstrap.checkpoint").touch()
     with pytest.raises(DirectoryError, match="was formatted, but no node has run on it"):
-        MetadataDirectory.find(tmp_path / "empty")
+        MetadataDirectory.find(tmp_path)
 
-    (tmp_path / "empty" / PARTITION).mkdir()
+
+def test_empty_partition_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / "bootstrap.checkpoint").touch()
+    (tmp_path / PARTITION).mkdir()
     with pytest.raises(LoadError, match="holds neither a snapshot nor a log: no node has run on it"):
-        load_directory(tmp_path / "empty")
+        load_directory(tmp_path)
 
-    (tmp_path / "empty" / "meta.properties").write_text("version=1\nnode.id=x\ncluster.id=c\n")
-    with pytest.raises(DirectoryError, match=r"meta\.properties: 2: node\.id is 'x'|meta\.properties: .*node\.id is"):
-        MetadataDirectory.find(tmp_path / "empty")
+
+def test_invalid_meta_properties_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / PARTITION).mkdir()
+    (tmp_path / "meta.properties").write_text("version=1\nnode.id=x\ncluster.id=c\n")
+    with pytest.raises(DirectoryError, match=r"meta\.properties: .*node\.id is 'x'"):
+        MetadataDirectory.find(tmp_path)
 
 
 def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
@@ -271,6 +295,7 @@ def test_load_restarts_if_a_segment_disappears(tmp_path: Path) -> None:
     has_disappeared = False
 
     def report(_: Progress) -> None:
+        """Hide the second segment after the first batch, and restore it after the next batch."""
         nonlocal has_disappeared
         if not has_disappeared:
             write_snapshot(partition, image, epoch=LOG_EPOCH, timestamp=NOW_MS)
@@ -332,6 +357,7 @@ def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None
             messages: list[Message] = [build_registration(number % 5) for number in range(50)]
             write_batch(log, *messages)
     size = sum(path.stat().st_size for path in log_segments(partition))
+    # A first load keeps imports and codec compilation out of the measurement.
     load_directory(tmp_path)
     tracemalloc.start()
     try:
@@ -356,4 +382,5 @@ def test_topic_records_are_loaded_beside_registrations(tmp_path: Path) -> None:
         write_cluster_directory(tmp_path, extra_records=[TopicRecord(name="t", topic_id=uuid.UUID(int=9))])
     )
     assert result.end_offset == END_OFFSET + 1
+    assert result.image.topics.find("t") is not None
     assert isinstance(result.image.registrations[1].record(), RegisterControllerRecord)

@@ -69,10 +69,8 @@ def running_with_snapshot(data_dir: Path, **options: Any) -> Iterator[MockContro
 
 @pytest.mark.usefixtures("small_fetches")
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_remote_read_equals_the_directory_and_leaves_no_trace(tmp_path: Path, quorum: str) -> None:
+def test_remote_read_equals_the_directory(tmp_path: Path, quorum: str) -> None:
     with running_with_snapshot(tmp_path, release="4.2", quorum=quorum, voters=[3000, 3001]) as mock:
-        mock.clear()
-        record_count = len(mock.records)
         remote = read_cluster(mock.bootstrap)
         directory = MetadataDirectory.find(tmp_path)
         on_disk = load(directory)
@@ -83,8 +81,16 @@ def test_remote_read_equals_the_directory_and_leaves_no_trace(tmp_path: Path, qu
         assert remote.loaded.timestamp == on_disk.timestamp
         assert remote.directory.meta is not None
         assert remote.directory.meta.cluster_id == mock.cluster_id
-        assert [voter.voter_id for voter in remote.directory.quorum_state.current_voters or ()] == [3000, 3001]  # type: ignore[union-attr]
+        assert [voter.voter_id for voter in remote.directory.quorum_state.current_voters] == [3000, 3001]
 
+
+@pytest.mark.usefixtures("small_fetches")
+@pytest.mark.parametrize("quorum", ["dynamic", "static"])
+def test_remote_read_leaves_no_record_or_observer(tmp_path: Path, quorum: str) -> None:
+    with running_with_snapshot(tmp_path, release="4.2", quorum=quorum, voters=[3000, 3001]) as mock:
+        mock.clear()
+        record_count = len(mock.records)
+        read_cluster(mock.bootstrap)
         assert len(mock.records) == record_count
         assert {request.api_key for request in mock.received} <= {
             ApiKey.FETCH,
@@ -111,12 +117,13 @@ def test_leader_change_during_a_snapshot_restarts_the_read(tmp_path: Path) -> No
 
 
 @pytest.mark.usefixtures("small_fetches")
-@pytest.mark.parametrize("action", ["elect", "kill"])
-def test_leader_change_during_the_log_continues_at_the_new_leader(action: str) -> None:
+@pytest.mark.parametrize(
+    "change_leader", [lambda cluster: cluster.elect(3001), lambda cluster: cluster.kill(3000)], ids=["elect", "kill"]
+)
+def test_leader_change_during_the_log_continues_at_the_new_leader(change_leader) -> None:
     """Only the first leader's address is given."""
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", topic=TOPICS) as cluster:
-        actions = {"kill": lambda: cluster.kill(3000), "elect": lambda: cluster.elect(3001)}
-        interrupter = ReadInterrupter(actions[action], after_records=10)
+        interrupter = ReadInterrupter(lambda: change_leader(cluster), after_records=10)
         remote = read_cluster(cluster.nodes[3000].bootstrap, report=interrupter)
         assert interrupter.attempts == 1
         assert len(remote.loaded.image.topics) == len(TOPICS)
@@ -136,39 +143,50 @@ def test_only_nodes_that_fetched_recently_count_as_running() -> None:
         }
 
 
-def test_controllers_are_discovered_through_a_broker() -> None:
-    """The leader is used wherever it is in the list. An empty list or a missing permission is reported."""
+@contextmanager
+def serve_broker(*controllers: Node, cluster_id: str = "cluster", error_code: int = ErrorCode.NONE) -> Iterator[str]:
+    """Yield the address of a broker whose DescribeQuorum lists these controllers, with 3000 as the leader."""
+    partition = PartitionData(leader_id=3000, error_code=error_code)
+    quorum = DescribeQuorumResponse(topics=[TopicData(partitions=[partition])], nodes=list(controllers))
+    broker = ScriptedNode(
+        apis={**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2)},
+        handlers={
+            ApiKey.DESCRIBE_QUORUM: [quorum],
+            ApiKey.DESCRIBE_CLUSTER: [DescribeClusterResponse(cluster_id=cluster_id)],
+        },
+    )
+    with serve_over_tcp(broker) as [address]:
+        yield str(address)
 
-    def build_response(*controllers: tuple[int, str, int], code: int = ErrorCode.NONE) -> DescribeQuorumResponse:
-        partition = PartitionData(leader_id=3000, error_code=code)
-        nodes = [
-            Node(node_id=node_id, listeners=[Listener(host=host, port=port)]) for node_id, host, port in controllers
-        ]
-        return DescribeQuorumResponse(topics=[TopicData(partitions=[partition])], nodes=nodes)
 
+def test_leader_is_discovered_anywhere_in_a_brokers_list_of_controllers() -> None:
     with running() as mock:
-        responses = [
-            build_response((2999, "nowhere.invalid", 1), (3000, mock.host, mock.port)),
-            build_response(),
-            build_response(code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
-        ]
-        broker = ScriptedNode(
-            apis={**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2)},
-            handlers={
-                ApiKey.DESCRIBE_QUORUM: list(responses),
-                ApiKey.DESCRIBE_CLUSTER: [DescribeClusterResponse(cluster_id=mock.cluster_id)],
-            },
-        )
-        with serve_over_tcp(broker) as [address]:
-            assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(
-                mock.cluster_id, node_id=3000
-            )
-            with pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"):
-                read_cluster(str(address), brokers=True)
-            with pytest.raises(AdminError, match="DESCRIBE permission on the cluster"):
-                read_cluster(str(address), brokers=True)
-            with pytest.raises(UnsupportedByServerError, match="it is a broker"):
-                read_cluster(str(address))
+        follower = Node(node_id=2999, listeners=[Listener(host="nowhere.invalid", port=1)])
+        leader = Node(node_id=3000, listeners=[Listener(host=mock.host, port=mock.port)])
+        with serve_broker(follower, leader, cluster_id=mock.cluster_id) as address:
+            remote = read_cluster(address, brokers=True)
+    assert remote.directory.meta == MetaProperties(mock.cluster_id, node_id=3000)
+
+
+def test_broker_that_lists_no_controllers_is_reported() -> None:
+    with (
+        serve_broker() as address,
+        pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"),
+    ):
+        read_cluster(address, brokers=True)
+
+
+def test_missing_describe_permission_at_a_broker_is_reported() -> None:
+    with (
+        serve_broker(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED) as address,
+        pytest.raises(AdminError, match="DESCRIBE permission on the cluster"),
+    ):
+        read_cluster(address, brokers=True)
+
+
+def test_broker_given_as_a_controller_is_rejected() -> None:
+    with serve_broker() as address, pytest.raises(UnsupportedByServerError, match="it is a broker"):
+        read_cluster(address)
 
 
 def test_copy_of_a_running_cluster_survives_a_restart(tmp_path: Path) -> None:
@@ -199,14 +217,22 @@ def test_copy_below_metadata_version_15_gets_the_given_or_a_new_cluster_id() -> 
             assert copy.cluster_id != mock.cluster_id
 
 
-def test_unreadable_cluster_is_reported_with_the_reason() -> None:
-    with running(authorizer="standard") as mock:
-        with pytest.raises(AdminError, match="the permission CLUSTER_ACTION on the cluster"):
-            read_cluster(mock.bootstrap)
-        with pytest.raises(UnsupportedByServerError, match="it is a controller"):
-            read_cluster(mock.bootstrap, brokers=True)
+def test_missing_cluster_action_permission_is_reported() -> None:
+    with (
+        running(authorizer="standard") as mock,
+        pytest.raises(AdminError, match="the permission CLUSTER_ACTION on the cluster"),
+    ):
+        read_cluster(mock.bootstrap)
 
-    # The mock has stopped by now.
+
+def test_controller_given_as_a_broker_is_rejected() -> None:
+    with running(authorizer="standard") as mock, pytest.raises(UnsupportedByServerError, match="it is a controller"):
+        read_cluster(mock.bootstrap, brokers=True)
+
+
+def test_stopped_cluster_is_reported_with_at_most_one_notice() -> None:
+    with running() as mock:
+        pass
     notices: list[str] = []
     with pytest.raises((DeadlineError, NodeUnreachableError), match="can't reach"):
         read_cluster(mock.bootstrap, config=SHORT_TIMEOUTS, say=notices.append)
