@@ -116,6 +116,10 @@ def build_describe_configs(*names):
     return Request(messages.DescribeConfigsRequest(resources=resources), version=4)
 
 
+def build_time_row(title, *, own_ms, baseline_ms, against, case):
+    return Row(title, unit="ms", own=own_ms, yardstick=baseline_ms, against=against, case=case, operation="scale")
+
+
 def compare(case, servers, against, *build_requests):
     """Time two servers in alternating rounds, and keep the best. Each builder returns a request and its version."""
 
@@ -132,7 +136,7 @@ def compare(case, servers, against, *build_requests):
         for _ in range(ROUNDS):
             server_ms.append(server.measure_cpu_ms(partial(send, server_client)) / REQUESTS_PER_ROUND)
             baseline_ms.append(baseline.measure_cpu_ms(partial(send, baseline_client)) / REQUESTS_PER_ROUND)
-    return Row(case, "ms", min(server_ms), min(baseline_ms), against=against, case=case, operation="scale")
+    return build_time_row(case, own_ms=min(server_ms), baseline_ms=min(baseline_ms), against=against, case=case)
 
 
 def compare_with_kfake(kfake):
@@ -157,16 +161,8 @@ def compare_with_kfake(kfake):
 
 def compare_sizes(small, large):
     """Yield the rows that compare a large cluster with a small one, and with its own loading time."""
-    command = [
-        *SERVER_COMMAND,
-        "--authorizer",
-        "standard",
-        "--super-users",
-        "User:ANONYMOUS",
-        "--control",
-        "127.0.0.1:0",
-        "--from",
-    ]
+    authorizer_options = ["--authorizer", "standard", "--super-users", "User:ANONYMOUS"]
+    command = [*SERVER_COMMAND, *authorizer_options, "--control", "127.0.0.1:0", "--from"]
     with (
         serve(*command, large) as mock,
         serve(*command, small) as smaller,
@@ -179,16 +175,10 @@ def compare_sizes(small, large):
         }
         for case, build_request in builders.items():
             yield compare(case, (mock, smaller), "20,000 partitions", build_request)
-        yield Row(
-            "GET /state",
-            "ms",
-            mock.measure_cpu_ms(lambda: mock.call_control_api("state")),
-            without_authorizer.start_ms,
-            against="loading",
-            case="state",
-            operation="scale",
-        )
-        yield from measure_waits(mock, loading_ms=without_authorizer.start_ms)
+        loading_ms = without_authorizer.start_ms
+        state_ms = mock.measure_cpu_ms(lambda: mock.call_control_api("state"))
+        yield build_time_row("GET /state", own_ms=state_ms, baseline_ms=loading_ms, against="loading", case="state")
+        yield from measure_waits(mock, loading_ms=loading_ms)
 
 
 def join_as_broker(client):
@@ -217,21 +207,14 @@ def measure_waits(mock, *, loading_ms):
         }
         for name, job in jobs.items():
             title = f"longest wait during {name}"
-            yield Row(
-                title, "ms", mock.measure_wait(job), loading_ms, against="loading", case="wait", operation="scale"
-            )
+            wait_ms = mock.measure_wait(job)
+            yield build_time_row(title, own_ms=wait_ms, baseline_ms=loading_ms, against="loading", case="wait")
 
 
 def measure_every_fault(directory):
     """CPU time of the command and its clients, in ms."""
-    client = [
-        Path(sys.executable).with_name("kafka-cluster"),
-        "unregister-controller",
-        "--id",
-        "9990",
-        "-C",
-        "{bootstrap_controller}",
-    ]
+    program = Path(sys.executable).with_name("kafka-cluster")
+    client = [program, "unregister-controller", "--id", "9990", "-C", "{bootstrap_controller}"]
     before = read_child_cpu_seconds()
     command = [*MOCK_COMMAND, "every-fault", "--from", directory, "--", *client]
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
@@ -244,6 +227,20 @@ def read_peak_memory_kb(pid):
     return int(after_label.split()[0])
 
 
+def compare_every_fault(*, small, tiny):
+    small_ms = measure_every_fault(small)
+    tiny_ms = measure_every_fault(tiny)
+    title = "every-fault at 20,000 partitions"
+    return build_time_row(title, own_ms=small_ms, baseline_ms=tiny_ms, against="10 partitions", case="every-fault")
+
+
+def measure_peak_memory(directory):
+    with serve(*SERVER_COMMAND, "--from", directory) as mock:
+        peak_mb = read_peak_memory_kb(mock.pid) * 1024 / 1e6
+    title = "peak memory for 1,000,000 partitions"
+    return Row(title, unit="MB", own=peak_mb, yardstick=1000, against="1 GB", case="memory", operation="scale")
+
+
 def measure_rows():
     """Generate clusters of four sizes, and yield all rows of this part."""
     with tempfile.TemporaryDirectory() as root:
@@ -251,25 +248,5 @@ def measure_rows():
             yield from compare_with_kfake(kfake)
         tiny, small, large, huge = (write_cluster(Path(root, str(size)), size) for size in (10, 20_000, 200_000, 10**6))
         yield from compare_sizes(small, large)
-        small_ms = measure_every_fault(small)
-        tiny_ms = measure_every_fault(tiny)
-        yield Row(
-            "every-fault at 20,000 partitions",
-            "ms",
-            small_ms,
-            tiny_ms,
-            against="10 partitions",
-            case="every-fault",
-            operation="scale",
-        )
-        with serve(*SERVER_COMMAND, "--from", huge) as mock:
-            peak_kb = read_peak_memory_kb(mock.pid)
-        yield Row(
-            "peak memory for 1,000,000 partitions",
-            "MB",
-            peak_kb * 1024 / 1e6,
-            yardstick=1000,
-            against="1 GB",
-            case="memory",
-            operation="scale",
-        )
+        yield compare_every_fault(small=small, tiny=tiny)
+        yield measure_peak_memory(huge)

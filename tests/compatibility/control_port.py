@@ -30,6 +30,31 @@ def select_unstable_keys(request, status):
     return UNSTABLE_KEYS
 
 
+def record_fault_routes(record_request, cluster_path, *, leader):
+    """Inject a fault, trigger it at the address ``leader``, and then read, release and delete it."""
+    fault = record_request(f"POST {cluster_path}/faults", {"api": "UnregisterController", "error": "NOT_CONTROLLER"})
+    record_request(f"POST {cluster_path}/faults", {"api": "Unknown"}, "invalid")
+    # The first request triggers the fault, and the second succeeds.
+    send_request(leader)
+    send_request(leader)
+    record_request(f"GET {cluster_path}/faults")
+    record_request(f"GET {cluster_path}/faults/{fault['id']}")
+    record_request(f"POST {cluster_path}/faults/{fault['id']}/release")
+    record_request(f"DELETE {cluster_path}/faults/{fault['id']}")
+
+
+def record_lifecycle_routes(record_request, cluster_path):
+    """Elect, kill and start nodes, and then fork, reset and delete the cluster. Node 77 does not exist."""
+    for action in ("2/elect", "3/kill", "77/kill"):
+        record_request(f"POST {cluster_path}/nodes/{action}")
+    record_request(f"GET {cluster_path}/state")
+    record_request(f"POST {cluster_path}/nodes/3/start")
+    record_request(f"POST {cluster_path}/fork", {})
+    record_request(f"POST {cluster_path}/reset")
+    record_request(f"DELETE {cluster_path}")
+    record_request(f"GET {cluster_path}", note="deleted")
+
+
 def record_control_port():
     """Call every route, and return the status and masked body by request."""
     results = {}
@@ -56,17 +81,7 @@ def record_control_port():
         record_request(f"GET {cluster_path}/upgrade?release_version=4.2", note="blocked")
         record_request(f"GET {cluster_path}/upgrade?release_version=invalid")
 
-        fault = record_request(
-            f"POST {cluster_path}/faults", {"api": "UnregisterController", "error": "NOT_CONTROLLER"}
-        )
-        record_request(f"POST {cluster_path}/faults", {"api": "Unknown"}, "invalid")
-        # The first request triggers the fault, and the second succeeds.
-        send_request(leader)
-        send_request(leader)
-        record_request(f"GET {cluster_path}/faults")
-        record_request(f"GET {cluster_path}/faults/{fault['id']}")
-        record_request(f"POST {cluster_path}/faults/{fault['id']}/release")
-        record_request(f"DELETE {cluster_path}/faults/{fault['id']}")
+        record_fault_routes(record_request, cluster_path, leader=leader)
         for resource in (
             "requests",
             "requests/0",
@@ -77,14 +92,7 @@ def record_control_port():
             record_request(f"GET {cluster_path}/{resource}")
         record_request(f"DELETE {cluster_path}/requests")
 
-        for action in ("2/elect", "3/kill", "77/kill"):
-            record_request(f"POST {cluster_path}/nodes/{action}")
-        record_request(f"GET {cluster_path}/state")
-        record_request(f"POST {cluster_path}/nodes/3/start")
-        record_request(f"POST {cluster_path}/fork", {})
-        record_request(f"POST {cluster_path}/reset")
-        record_request(f"DELETE {cluster_path}")
-        record_request(f"GET {cluster_path}", note="deleted")
+        record_lifecycle_routes(record_request, cluster_path)
     with control_port("a-token-for-this-test") as port:
         record_request("GET /clusters", note="without the token")
     return results

@@ -82,20 +82,23 @@ def list_class_members(cls):
     return sorted(names)
 
 
+def list_module_definitions(name):
+    """Return the parameters of a module's public definitions and pinned class members, by name."""
+    module = import_module(name)
+    exported = vars(module).get("__all__", ())
+    members = {}
+    for key in sorted({*exported, *iter_defined_names(module)}):
+        value = getattr(module, key)
+        members[key] = list_parameters(value)
+        if inspect.isclass(value) and (name in PACKAGES or key in CLASSES_WITH_PINNED_MEMBERS):
+            for member in list_class_members(value):
+                members[f"{key}.{member}"] = list_parameters(getattr(value, member))
+    return members
+
+
 def list_definitions(modules):
     """Every public class and function by module, and the members of the classes that a package exports."""
-    definitions = {}
-    for name, _ in modules:
-        module = import_module(name)
-        exported = vars(module).get("__all__", ())
-        members = definitions[name] = {}
-        for key in sorted({*exported, *iter_defined_names(module)}):
-            value = getattr(module, key)
-            members[key] = list_parameters(value)
-            if inspect.isclass(value) and (name in PACKAGES or key in CLASSES_WITH_PINNED_MEMBERS):
-                for member in list_class_members(value):
-                    members[f"{key}.{member}"] = list_parameters(getattr(value, member))
-    return definitions
+    return {name: list_module_definitions(name) for name, _ in modules}
 
 
 def read_scripts(root):

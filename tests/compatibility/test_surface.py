@@ -45,18 +45,23 @@ def accepts_same_calls(released, current):
     return keeps_positions and new.required <= old.required and old.names <= new.names
 
 
+def iter_broken_definitions(module, members):
+    """Yield a description of each released member that is missing, or no longer accepts the same calls."""
+    for name, released in members.items():
+        try:
+            current = list_parameters(attrgetter(name)(import_module(module)))
+        except (ImportError, AttributeError):
+            yield f"{module}.{name} is missing"
+            continue
+        if released is not None and not accepts_same_calls(released, current or ""):
+            yield f"{module}.{name}({released}) became ({current})"
+
+
 @pytest.mark.parametrize("release", sorted(SURFACES))
 def test_definitions_import_and_accept_the_same_calls(release):
     broken = []
     for module, members in SURFACES[release]["definitions"].items():
-        for name, released in members.items():
-            try:
-                current = list_parameters(attrgetter(name)(import_module(module)))
-            except (ImportError, AttributeError):
-                broken.append(f"{module}.{name} is missing")
-                continue
-            if released is not None and not accepts_same_calls(released, current or ""):
-                broken.append(f"{module}.{name}({released}) became ({current})")
+        broken += iter_broken_definitions(module, members)
     assert not broken, "\n".join(broken)
 
 
@@ -98,10 +103,11 @@ def test_flags_routes_and_json_keys_remain(kind, list_current):
 
 @pytest.mark.parametrize("aliases", [kafkaproto._aliases, mockcontroller._aliases])
 def test_old_module_name_imports_the_new_module_or_a_package(aliases):
-    for old, new in aliases.MODULES.items():
-        if not old.endswith("__main__"):
-            module = import_module(old)
-            assert module is import_module(new) or hasattr(module, "__path__"), old
+    """``__main__`` modules are left out, since they are run instead of imported."""
+    importable = {old: new for old, new in aliases.MODULES.items() if not old.endswith("__main__")}
+    for old, new in importable.items():
+        module = import_module(old)
+        assert module is import_module(new) or hasattr(module, "__path__"), old
 
 
 @pytest.mark.parametrize("aliases", [kafkaproto._aliases, mockcontroller._aliases])

@@ -58,10 +58,11 @@ def draw_release_cases(release: str, rng: random.Random) -> Iterator[Case]:
     """Draw a framed request and response for every stable API version of a release."""
     for api in release_facts(release).apis.values():
         for message_class in (BUNDLED.request(api.key), BUNDLED.response(api.key)):
-            for version in message_class.schema().valid_versions:
-                if api.min <= version <= api.max:
-                    valid_case, *_ = _draw_framed_cases(rng, random_message(rng, message_class.NAME, version), version)
-                    yield valid_case
+            versions = [version for version in message_class.schema().valid_versions if api.min <= version <= api.max]
+            for version in versions:
+                message = random_message(rng, message_class.NAME, version)
+                valid_case, *_ = _draw_framed_cases(rng, message, version)
+                yield valid_case
 
 
 def _draw_framed_cases(rng: random.Random, message: Message, version: int) -> Iterator[Case]:

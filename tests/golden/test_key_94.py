@@ -33,76 +33,105 @@ def with_each_vector(section, *, having=None):
     return pytest.mark.parametrize(("document", "vector"), vectors, ids=[name_vector(*pair) for pair in vectors])
 
 
-def find_class(schemas, message_type, key):
-    lookup = {"request": schemas.request, "response": schemas.response, "metadata-record": schemas.record}
-    return lookup[message_type](key)
+class MessageType:
+    """The codec's operations for one ``type`` of the fixtures. Subclasses supply the class lookup and the framing."""
+
+    def __init__(self, schemas):
+        self.schemas = schemas
+
+    def check_encoding(self, key, encoding):
+        """Assert that the value, the header, the body and the frame are one message, in both directions."""
+        version = encoding["version"]
+        body = bytes.fromhex(encoding["body"])
+        message = self.schemas.decode(self.find_class(key), version, body)
+        assert format_value(self.schemas, message, version) == encoding["value"]
+        assert self.schemas.encode(message, version) == body
+        self.check_frame(message, encoding)
 
 
-def decode_frame(schemas, message_type, frame):
-    if message_type == "request":
-        return schemas.decode_request(frame)
-    if message_type == "response":
-        return schemas.decode_response(frame, KEY, version=0)
-    return decode_metadata_record(schemas, frame)
+class MetadataRecordType(MessageType):
+    def find_class(self, key):
+        return self.schemas.record(key)
 
+    def decode_frame(self, frame):
+        return decode_metadata_record(self.schemas, frame)
 
-def check_encoding(schemas, message_type, key, encoding):
-    """Assert that the value, the header, the body and the frame are one message, in both directions."""
-    version = encoding["version"]
-    body = bytes.fromhex(encoding["body"])
-    frame = bytes.fromhex(encoding["frame"])
-    message = schemas.decode(find_class(schemas, message_type, key), version, body)
-    assert format_value(schemas, message, version) == encoding["value"]
-    assert schemas.encode(message, version) == body
-
-    decoded = decode_frame(schemas, message_type, frame)
-    assert decoded.trailing == 0
-    if message_type == "metadata-record":
+    def check_frame(self, message, encoding):
+        frame = bytes.fromhex(encoding["frame"])
+        decoded = self.decode_frame(frame)
+        assert decoded.trailing == 0
         assert decoded.message == message
-        assert decoded.version == version
-        assert encode_metadata_record(schemas, message, version) == frame
-    else:
+        assert decoded.version == encoding["version"]
+        assert encode_metadata_record(self.schemas, message, encoding["version"]) == frame
+
+
+class RpcType(MessageType):
+    """A request or response, whose frame has a length and a header."""
+
+    def check_frame(self, message, encoding):
+        body = bytes.fromhex(encoding["body"])
+        frame = bytes.fromhex(encoding["frame"])
+        decoded = self.decode_frame(frame)
+        assert decoded.trailing == 0
         assert decoded.body == message
-        check_header(schemas, message_type, decoded=decoded, encoding=encoding)
+        assert decoded.header_version == encoding["headerVersion"]
+        assert format_value(self.schemas, decoded.header, decoded.header_version) == encoding["header"]
+        assert with_length(self.schemas.encode(decoded.header, decoded.header_version) + body) == frame
+        # The functions for whole frames have no argument for a header's tags.
+        if not decoded.header.unknown_tagged_fields:
+            assert self.encode_frame(decoded) == frame
 
 
-def check_header(schemas, message_type, *, decoded, encoding):
-    """Assert that a decoded request or response has the fixture's header, and encodes to the fixture's frame."""
-    body = bytes.fromhex(encoding["body"])
-    frame = bytes.fromhex(encoding["frame"])
-    assert decoded.header_version == encoding["headerVersion"]
-    assert format_value(schemas, decoded.header, decoded.header_version) == encoding["header"]
-    assert with_length(schemas.encode(decoded.header, decoded.header_version) + body) == frame
-    # The functions for whole frames have no argument for a header's tags.
-    if not decoded.header.unknown_tagged_fields:
-        assert encode_frame(schemas, message_type, decoded) == frame
+class RequestType(RpcType):
+    def find_class(self, key):
+        return self.schemas.request(key)
 
+    def decode_frame(self, frame):
+        return self.schemas.decode_request(frame)
 
-def encode_frame(schemas, message_type, decoded):
-    if message_type == "request":
-        return schemas.encode_request(
+    def encode_frame(self, decoded):
+        return self.schemas.encode_request(
             decoded.body, version=0, correlation_id=decoded.correlation_id, client_id=decoded.client_id
         )
-    return schemas.encode_response(decoded.body, version=0, correlation_id=decoded.correlation_id)
+
+
+class ResponseType(RpcType):
+    def find_class(self, key):
+        return self.schemas.response(key)
+
+    def decode_frame(self, frame):
+        return self.schemas.decode_response(frame, KEY, version=0)
+
+    def encode_frame(self, decoded):
+        return self.schemas.encode_response(decoded.body, version=0, correlation_id=decoded.correlation_id)
+
+
+MESSAGE_TYPES = {"request": RequestType, "response": ResponseType, "metadata-record": MetadataRecordType}
+
+
+@pytest.fixture
+def message_type(schemas, document):
+    type_class = MESSAGE_TYPES[document["type"]]
+    return type_class(schemas)
 
 
 @with_both_definitions
 @with_each_vector("valid")
-def test_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(schemas, document, vector):
-    check_encoding(schemas, document["type"], document["apiKey"], vector)
+def test_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(message_type, document, vector):
+    message_type.check_encoding(document["apiKey"], vector)
 
 
 @with_both_definitions
 @with_each_vector("invalid")
-def test_invalid_frame_is_rejected(schemas, document, vector):
+def test_invalid_frame_is_rejected(message_type, vector):
     with pytest.raises(DecodeError):
-        decode_frame(schemas, document["type"], bytes.fromhex(vector["frame"]))
+        message_type.decode_frame(bytes.fromhex(vector["frame"]))
 
 
 @with_both_definitions
 @with_each_vector("invalid", having="body")
-def test_invalid_body_is_rejected(schemas, document, vector):
-    message_class = find_class(schemas, document["type"], document["apiKey"])
+def test_invalid_body_is_rejected(schemas, message_type, document, vector):
+    message_class = message_type.find_class(document["apiKey"])
     with pytest.raises(DecodeError):
         schemas.decode_prefix(message_class, vector["version"], bytes.fromhex(vector["body"]))
 
@@ -110,11 +139,11 @@ def test_invalid_body_is_rejected(schemas, document, vector):
 @with_each_exchange
 def test_values_of_an_exchange_match_its_bytes(exchange):
     for step in exchange["steps"]:
-        check_encoding(UPSTREAM, "request", KEY, step["request"])
+        RequestType(UPSTREAM).check_encoding(KEY, step["request"])
         if step["response"] is not None:
-            check_encoding(UPSTREAM, "response", KEY, step["response"])
+            ResponseType(UPSTREAM).check_encoding(KEY, step["response"])
         for record in step["records"]:
-            check_encoding(UPSTREAM, "metadata-record", UPSTREAM.schema(record["name"]).api_key, record)
+            MetadataRecordType(UPSTREAM).check_encoding(UPSTREAM.schema(record["name"]).api_key, record)
 
 
 @with_each_exchange

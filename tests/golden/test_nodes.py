@@ -124,9 +124,12 @@ class Replay:
                 mock_ids = {topic: topic_id for topic_id, topic in self.mock_log.topics.items()}
                 setattr(value, name, mock_ids[self.real_log.topics[field_value]])
             elif isinstance(field_value, list):
-                for element in field_value:
-                    if isinstance(element, Struct):
-                        self._translate(element)
+                self._translate_elements(field_value)
+
+    def _translate_elements(self, elements: list[object]) -> None:
+        for element in elements:
+            if isinstance(element, Struct):
+                self._translate(element)
 
     def _assign_replicas(self, request: CreateTopicsRequest | CreatePartitionsRequest) -> None:
         """Request exactly the replicas that the real controller chose."""

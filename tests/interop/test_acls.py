@@ -98,6 +98,23 @@ def _normalize(result: Completed) -> tuple[int, list[str], list[str]]:
     return result.returncode, sorted(map(str.strip, result.stdout.splitlines())), sorted(result.stderr.splitlines())
 
 
+def check_acls_output_matches(tools, arguments, *, real, mock):
+    """Run ``kafka-acls`` against both controllers, and compare the results."""
+
+    def run_acls(bootstrap: str) -> Completed:
+        return tools.acls("--bootstrap-controller", bootstrap, *arguments)
+
+    with ThreadPoolExecutor() as pool:
+        real_result, mock_result = pool.map(run_acls, (real.bootstrap, mock.bootstrap))
+    # A real controller publishes a change shortly after it responds. The calls are idempotent, so retry.
+    for _ in range(3):
+        if _normalize(mock_result) == _normalize(real_result):
+            break
+        real_result = run_acls(real.bootstrap)
+    assert _normalize(mock_result) == _normalize(real_result), arguments
+    assert mock_result.stdout or "--add" not in arguments, "--add printed nothing"
+
+
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
 def test_kafka_acls_output_matches_real_controller(
     version: str,
@@ -109,20 +126,7 @@ def test_kafka_acls_output_matches_real_controller(
     real = make_real_controller("4.4.0", properties=STANDARD_AUTHORIZER)
     mock = make_mock_controller(behaviour="vanilla", authorizer="standard", super_users="User:ANONYMOUS")
     for arguments in ACL_SEQUENCE:
-
-        def run_acls(bootstrap: str, arguments: tuple[str, ...] = arguments) -> Completed:
-            return tools.acls("--bootstrap-controller", bootstrap, *arguments)
-
-        with ThreadPoolExecutor() as pool:
-            real_result, mock_result = pool.map(run_acls, (real.bootstrap, mock.bootstrap))
-        # A real controller publishes a change shortly after it responds. The calls are idempotent, so retry.
-        for _ in range(3):
-            if _normalize(mock_result) == _normalize(real_result):
-                break
-            real_result = run_acls(real.bootstrap)
-        assert _normalize(mock_result) == _normalize(real_result), arguments
-        if "--add" in arguments:
-            assert mock_result.stdout
+        check_acls_output_matches(tools, arguments, real=real, mock=mock)
 
 
 def test_kafka_acls_reports_security_disabled_without_authorizer(

@@ -142,6 +142,20 @@ def start_broker() -> Iterator[StartBroker]:
         yield make
 
 
+def check_downgrade_is_blocked_until_fixed(cluster, start_broker, *, mock, broker):
+    """A downgrade is audited against the lower level's constraints. ``broker`` runs with background.threads=30."""
+    cluster.alter_configs("--broker-defaults", "--add-config", "background.threads=25")
+    static_1 = "broker 1, static background.threads=30: must be at most 20"
+    default = "the default of all brokers, dynamic background.threads=25: must be at most 20"
+    cluster.assert_rejected("downgrade", 30, static_1, default)
+    cluster.alter_configs("--broker-defaults", "--delete-config", "background.threads")
+    cluster.assert_rejected("downgrade", 30, static_1)
+    stop_broker(broker)
+    cluster.assert_rejected("downgrade", 30, static_1)
+    start_broker(mock, 1, "background.threads=20")
+    cluster.assert_accepted("downgrade", 30)
+
+
 def test_upgrade_and_downgrade_are_blocked_until_every_violation_is_fixed(
     kafka_tools: GetKafkaTools, start_broker: StartBroker, tmp_path: Path
 ) -> None:
@@ -179,17 +193,7 @@ def test_upgrade_and_downgrade_are_blocked_until_every_violation_is_fixed(
         assert result.returncode == 0, result.stderr
         cluster.assert_accepted("upgrade", 31)
 
-        # A downgrade is audited against the constraints of the lower level.
-        cluster.alter_configs("--broker-defaults", "--add-config", "background.threads=25")
-        static_1 = "broker 1, static background.threads=30: must be at most 20"
-        default = "the default of all brokers, dynamic background.threads=25: must be at most 20"
-        cluster.assert_rejected("downgrade", 30, static_1, default)
-        cluster.alter_configs("--broker-defaults", "--delete-config", "background.threads")
-        cluster.assert_rejected("downgrade", 30, static_1)
-        stop_broker(first)
-        cluster.assert_rejected("downgrade", 30, static_1)
-        start_broker(mock, 1, "background.threads=20")
-        cluster.assert_accepted("downgrade", 30)
+        check_downgrade_is_blocked_until_fixed(cluster, start_broker, mock=mock, broker=first)
 
 
 def test_broker_that_reports_no_static_configs_is_not_audited(

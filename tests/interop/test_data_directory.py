@@ -120,6 +120,18 @@ def _is_segment_start_warning(line: str) -> bool:
     return line.startswith(("Non-consecutive offsets in ", "  -1 is followed by "))
 
 
+def check_real_controller_takes_over(controller: RealController, *, mock_options, marked_record) -> None:
+    """The real controller replays the log, keeps the marker, and locks the mock out."""
+    start(controller)
+    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
+    with pytest.raises(DirectoryError, match="another process uses it"), running(**mock_options):
+        pass
+    controller.stop()
+    image = load_image(controller.data_folder)
+    assert image.registrations[MARKED_ID].record() == marked_record
+    assert image.features.metadata_version == 21
+
+
 @pytest.mark.parametrize(
     ("version", "quorum"), [("4.0.2", "static"), ("4.2.1", "dynamic"), ("4.4.0", "static"), ("4.4.0", "dynamic")]
 )
@@ -139,18 +151,11 @@ def test_real_controller_continues_the_mocks_directory(
         with Client(mock.port) as client:
             assert client.retire(MARKED_ID) == ErrorCode.NONE
         before = mock.registrations[MARKED_ID]
+        # The dynamic cases cover a directory with a snapshot, and the static cases one without.
         if quorum == "dynamic":
             assert mock.snapshot() is not None
 
-    # The real controller replays the log, keeps the marker, and locks the mock out.
-    start(controller)
-    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
-    with pytest.raises(DirectoryError, match="another process uses it"), running(**options):
-        pass
-    controller.stop()
-    image = load_image(controller.data_folder)
-    assert image.registrations[MARKED_ID].record() == before
-    assert image.features.metadata_version == 21
+    check_real_controller_takes_over(controller, mock_options=options, marked_record=before)
 
     # The mock continues in turn, and locks the real controller out.
     with running(**options) as mock:
@@ -159,11 +164,40 @@ def test_real_controller_continues_the_mocks_directory(
             assert client.retire(MARKED_ID) == ErrorCode.NONE
             assert client.retire(STALE_ID) == ErrorCode.NONE
         assert [record.NAME for record in mock.records[-2:]] == ["RegisterControllerRecord"] * 2
-        if (version, quorum) == (NEWEST, "dynamic"):
+        if (version, quorum) == (NEWEST, "dynamic"):  # One case suffices, since each attempt starts a JVM.
             with pytest.raises(NodeFailedError, match="lock"):
                 start(controller)
     start(controller)
     assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
+
+
+def start_from_copy(controller: RealController, copy: Path) -> None:
+    """Replace the directory of a stopped controller by ``copy``, and start the controller."""
+    shutil.rmtree(controller.data_folder)
+    copy.rename(controller.data_folder)
+    start(controller)
+
+
+def check_mock_starts_from_running_node(controller: RealController) -> None:
+    with running(from_=controller.data_folder.parent, release="4.4") as mock:
+        assert mock.cluster_id == CLUSTER_ID
+        assert mock.node_id == 3000
+        assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
+
+
+def check_retiring_deletes(kafka_tools: GetKafkaTools, mock: MockController) -> None:
+    retire(kafka_tools, mock, STALE_ID)
+    assert set(mock.registrations) == {3000, MARKED_ID}
+
+
+def check_retiring_marks(kafka_tools: GetKafkaTools, mock: MockController) -> None:
+    retire(kafka_tools, mock, MARKED_ID)
+    assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
+    assert DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[MARKED_ID].features]
+
+
+RETIREMENT_CHECKS = {"4.0.2": check_retiring_marks, "4.2.1": check_retiring_marks, "4.4.0": check_retiring_deletes}
+"""By Kafka version. From metadata.version 33 on, the patched controller deletes a registration."""
 
 
 @pytest.mark.parametrize(("version", "quorum"), VERSIONS_AND_QUORUMS)
@@ -179,11 +213,8 @@ def test_mock_continues_a_copy_of_a_real_directory(
     start(controller)
     add_stale_registration(controller, MARKED_ID)
     add_stale_registration(controller, STALE_ID)
-    if quorum == "static":
-        with running(from_=controller.data_folder.parent, release="4.4") as mock:
-            assert mock.cluster_id == CLUSTER_ID
-            assert mock.node_id == 3000
-            assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
+    if quorum == "static":  # Once for each version.
+        check_mock_starts_from_running_node(controller)
 
     controller.stop()
     before = fingerprint_files(controller.data_folder)
@@ -192,23 +223,14 @@ def test_mock_continues_a_copy_of_a_real_directory(
     with running(from_=controller.data_folder, data_dir=copy, release=strip_patch_version(version)) as mock:
         assert mock.cluster_id == CLUSTER_ID
         assert mock.node_id == 3000
-        if version == NEWEST:
-            # At metadata.version 33 the patched controller deletes.
-            retire(kafka_tools, mock, STALE_ID)
-            assert set(mock.registrations) == {3000, MARKED_ID}
-        else:
-            retire(kafka_tools, mock, MARKED_ID)
-            assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
-            assert DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[MARKED_ID].features]
+        check_retirement = RETIREMENT_CHECKS[version]
+        check_retirement(kafka_tools, mock)
         registered = mock.registrations
         result = kafka_tools(NEWEST).metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
         assert ["LeaderId:", "3000"] in [line.split() for line in result.stdout.splitlines()]
     assert fingerprint_files(controller.data_folder) == before
 
-    # The real controller starts from the copy that the mock changed.
-    shutil.rmtree(controller.data_folder)
-    copy.rename(controller.data_folder)
-    start(controller)
+    start_from_copy(controller, copy)
     assert controller.registered().keys() == set(registered)
     controller.stop()
     final_image = load_image(controller.data_folder)
@@ -229,6 +251,24 @@ def create_metadata(tools: KafkaTools, broker: RealBroker) -> None:
         class_name, *arguments = command.split()
         result = tools.run(f"org.apache.kafka.tools.{class_name}", "--bootstrap-server", broker.bootstrap, *arguments)
         assert result.returncode == 0, result.stderr
+
+
+def check_has_one_entity_of_each_kind(image: Image) -> None:
+    assert len(image.brokers) == 1
+    assert len(image.topics) == 1
+    assert len(image.acls) == 1
+    assert len(image.quotas) == 1
+    assert len(image.credentials) == 1
+
+
+def stop_after_next_snapshot(controller: RealController) -> list:
+    """Stop the controller once it has written another snapshot, and return that snapshot's metadata records."""
+    partition = controller.data_folder / METADATA_PARTITION
+    newest = snapshots(partition)[-1]
+    wait_until(lambda: snapshots(partition)[-1] != newest, "the real controller has written a snapshot")
+    controller.stop()
+    with SnapshotReader(snapshots(partition)[-1]) as snapshot:
+        return [entry.message for entry in snapshot if entry.control is None]
 
 
 def test_copied_directory_preserves_every_kind_of_record(
@@ -253,11 +293,7 @@ def test_copied_directory_preserves_every_kind_of_record(
     before = fingerprint_files(controller.data_folder)
     image = load_image(controller.data_folder)
     assert len(snapshots(partition)) > 1
-    assert len(image.brokers) == 1
-    assert len(image.topics) == 1
-    assert len(image.acls) == 1
-    assert len(image.quotas) == 1
-    assert len(image.credentials) == 1
+    check_has_one_entity_of_each_kind(image)
 
     # The mock changes a copy.
     with running(from_=controller.data_folder, data_dir=tmp_path / "copy") as mock:
@@ -267,15 +303,8 @@ def test_copied_directory_preserves_every_kind_of_record(
         assert str(STALE_ID) not in result.stdout
     assert fingerprint_files(controller.data_folder) == before
 
-    # The real controller starts from the copy and writes its own snapshot.
-    shutil.rmtree(controller.data_folder)
-    (tmp_path / "copy").rename(controller.data_folder)
-    start(controller)
-    newest = snapshots(partition)[-1]
-    wait_until(lambda: snapshots(partition)[-1] != newest, "the real controller has written a snapshot")
-    controller.stop()
-    with SnapshotReader(snapshots(partition)[-1]) as snapshot:
-        snapshot_records = [entry.message for entry in snapshot if entry.control is None]
+    start_from_copy(controller, tmp_path / "copy")
+    snapshot_records = stop_after_next_snapshot(controller)
     # Node addresses are not copied.
     image.leave_addresses_out()
     expected = [record for record in image.records() if not isinstance(record, RegisterControllerRecord)]

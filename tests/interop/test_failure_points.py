@@ -61,6 +61,18 @@ def test_every_fault_reports_the_known_outcomes(
     assert {f"{case['fault']}@{case['api']}#{case['nth']}": case["outcome"] for case in cases} == faults
 
 
+def replace_leader(quorum, leader) -> None:
+    """Pause the leader until a follower is elected, and wait for the quorum to have an active controller."""
+    os.kill(leader.pid, signal.SIGSTOP)
+    try:
+        followers = [node for node in quorum.controllers if node is not leader]
+        follower_ids = {node.node_id for node in followers}
+        wait_until(lambda: all(node.active_id() in follower_ids for node in followers), "a follower is elected")
+    finally:
+        os.kill(leader.pid, signal.SIGCONT)
+    quorum.active()
+
+
 def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """A proxy holds the tool's request, and pauses the leader until another controller is elected."""
     tools = kafka_tools("4.4.0")
@@ -68,19 +80,9 @@ def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, t
         leader = quorum.active()
         register(leader, controller_id=9990, ranges=RANGES_4_4)
 
-        def change_leader() -> None:
-            os.kill(leader.pid, signal.SIGSTOP)
-            try:
-                followers = [node for node in quorum.controllers if node is not leader]
-                follower_ids = {node.node_id for node in followers}
-                wait_until(lambda: all(node.active_id() in follower_ids for node in followers), "a follower is elected")
-            finally:
-                os.kill(leader.pid, signal.SIGCONT)
-            quorum.active()
-
         async def on_request(exchange: Exchange) -> None:
             if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
-                await trio.to_thread.run_sync(change_leader)
+                await trio.to_thread.run_sync(replace_leader, quorum, leader)
 
         async def unregister_through_proxy() -> Completed:
             async with trio.open_nursery() as nursery:

@@ -78,6 +78,16 @@ def describe_wire_format(layout: Layout) -> list[object]:
     return fields
 
 
+def list_differing_versions(schema, counterpart) -> list[int]:
+    """Return the versions that both schemas support, but with different wire formats."""
+    common_versions = [version for version in schema.valid_versions if version in counterpart.valid_versions]
+    return [
+        version
+        for version in common_versions
+        if describe_wire_format(resolve(schema, version)) != describe_wire_format(resolve(counterpart, version))
+    ]
+
+
 @pytest.mark.parametrize("release", DEFINITIONS)
 def test_wire_formats_match_the_bundled_set(release: str) -> None:
     """One set serves all releases, except for one unstable response of 4.0."""
@@ -90,11 +100,7 @@ def test_wire_formats_match_the_bundled_set(release: str) -> None:
             continue
         # By key: key 74 got another name in 4.1.
         counterpart = bundled.definitions.by_key(schema.kind, schema.api_key or 0)
-        for version in schema.valid_versions:
-            if version not in counterpart.valid_versions:
-                continue
-            if describe_wire_format(resolve(schema, version)) != describe_wire_format(resolve(counterpart, version)):
-                differences.add((schema.name, version))
+        differences.update((schema.name, version) for version in list_differing_versions(schema, counterpart))
     assert differences == UNSTABLE_FORMATS.get(release, set())
 
 

@@ -119,17 +119,23 @@ def run_command(line):
     return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
-@pytest.mark.parametrize("forwards", ["each controller", "the leader alone"])
-def test_three_commands_upgrade_the_cluster_through_forwards(deployment, forwards):
+def restore_stuck_nodes(deployment):
+    """Return the voters by id, each with a fresh copy of the directory whose upgrade is blocked."""
     nodes = {node_id: deployment.make_node(node_id, VOTER_IDS) for node_id in VOTER_IDS}
     for node in nodes.values():
         node.configure()
         shutil.rmtree(node.data_folder, ignore_errors=True)
         shutil.copytree(node.folder / "stuck", node.data_folder)
+    return nodes
+
+
+@pytest.mark.parametrize("forwards_followers", [True, False], ids=["each controller", "the leader alone"])
+def test_three_commands_upgrade_the_cluster_through_forwards(deployment, forwards_followers):
+    nodes = restore_stuck_nodes(deployment)
     with deployment.run(nodes.values()) as admin, ExitStack() as stack:
         leader_id = admin.describe_metadata_quorum().leader_id
         follower_ids = [node_id for node_id in VOTER_IDS if node_id != leader_id]
-        forwarded_ids = [*follower_ids, leader_id] if forwards == "each controller" else [leader_id]
+        forwarded_ids = [*follower_ids, leader_id] if forwards_followers else [leader_id]
         local_addresses = {
             node_id: stack.enter_context(forwarding(nodes[node_id].bootstrap)).address for node_id in forwarded_ids
         }

@@ -58,6 +58,21 @@ def test_valid_files_have_the_same_lines(dump_with_both):
             assert our_dump.stdout == kafka_dump.stdout, SEED
 
 
+def check_exit_code_agrees(*, our_dump, kafka_dump, context):
+    """Kafka exits with 0 after an error in a snapshot, and silently ignores an index's truncated last entry."""
+    kafka_rejects = kafka_dump.exit_code != 0 or kafka_dump.stderr != ""
+    is_truncated_index = "an entry of 34 bytes" in our_dump.stderr
+    assert our_dump.exit_code == (1 if kafka_rejects or is_truncated_index else 0), context
+
+
+def check_output_agrees(*, our_dump, kafka_dump, context):
+    if kafka_dump.exit_code == 0:
+        assert our_dump.stdout == kafka_dump.stdout, context
+    else:
+        # At an invalid index entry Kafka prints nothing, and we have printed the earlier ones.
+        assert our_dump.stdout.startswith(kafka_dump.stdout), context
+
+
 def test_damaged_files_are_rejected_when_kafka_rejects_them(dump_with_both):
     rng = random.Random(SEED)
     valid = {SNAPSHOT_NAME: BROKER_SNAPSHOT, INDEX_NAME: build_aborted_transaction() * 3}
@@ -66,12 +81,5 @@ def test_damaged_files_are_rejected_when_kafka_rejects_them(dump_with_both):
     for name, data in files:
         our_dump, kafka_dump = dump_with_both(name, data)
         context = (SEED, data.hex())
-        # Kafka exits with 0 after an error in a snapshot, and silently ignores an index's truncated last entry.
-        kafka_rejects = kafka_dump.exit_code != 0 or kafka_dump.stderr != ""
-        is_truncated_index = "an entry of 34 bytes" in our_dump.stderr
-        assert our_dump.exit_code == (1 if kafka_rejects or is_truncated_index else 0), context
-        if kafka_dump.exit_code == 0:
-            assert our_dump.stdout == kafka_dump.stdout, context
-        else:
-            # At an invalid index entry Kafka prints nothing, and we have printed the earlier ones.
-            assert our_dump.stdout.startswith(kafka_dump.stdout), context
+        check_exit_code_agrees(our_dump=our_dump, kafka_dump=kafka_dump, context=context)
+        check_output_agrees(our_dump=our_dump, kafka_dump=kafka_dump, context=context)

@@ -68,20 +68,20 @@ def test_describe_through_a_follower_matches_kafkas_tool(
     """The quorum has two running voters, a missing voter and an observer."""
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003")
     connection = ("--bootstrap-controller", cluster.nodes[3001].bootstrap)
-    for command in (
-        ("describe", "--status"),
-        ("describe", "--replication"),
-        ("describe", "--replication", "--human-readable"),
-    ):
+    replication_roles = {"Follower": 2, "Observer": 1}
+    role_counts_by_command = {
+        ("describe", "--status"): {},
+        ("describe", "--replication"): replication_roles,
+        ("describe", "--replication", "--human-readable"): replication_roles,
+    }
+    for command, role_counts in role_counts_by_command.items():
         expected = kafka_tools(version).metadata_quorum(*connection, *command)
         assert expected.returncode == 0, expected.stderr
         actual = run_our_tool(*connection, *command)
         assert actual.returncode == 0
         assert actual.stderr == ""
         assert _normalize(actual.stdout) == _normalize(expected.stdout)
-        if "--replication" in command:
-            assert expected.stdout.count("Follower") == 2
-            assert expected.stdout.count("Observer") == 1
+        assert {role: expected.stdout.count(role) for role in role_counts} == role_counts
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])

@@ -79,17 +79,18 @@ def test_dump_of_a_real_directory_matches_kafkas_tool(
 ) -> None:
     add_stale_registration(real_controller, controller_id)
     directory = copy_complete_log(real_controller, tmp_path)
-    files = [*snapshots(directory), directory / segment_name(0)]
+    segment = directory / segment_name(0)
+    files = [*snapshots(directory), segment]
     assert len(files) >= 2
-    record_count = 0
+    outputs = {}
     for file in files:
         kafka_result = kafka_tools(NEWEST).dump_log("--cluster-metadata-decoder", "--files", str(file))
         code, output = run_our_dump(file)
         assert code == 0
         assert output.splitlines() == kafka_result.stdout.splitlines()
-        if file.suffix != ".checkpoint":
-            assert f'"controllerId":{controller_id}' in output
-        record_count += output.count("| offset: ")
+        outputs[file] = output
+    assert f'"controllerId":{controller_id}' in outputs[segment]
+    record_count = sum(output.count("| offset: ") for output in outputs.values())
     assert record_count > 15
 
 

@@ -117,20 +117,24 @@ def test_documented_tshark_commands_work(tmp_path: Path) -> None:
         Reader(tmp_path, session).read(page)
 
 
+def add_random_exchange(frames: CaptureBuilder, rng: random.Random, *, api_key: int, version: int) -> None:
+    request = random_message(rng, BUNDLED.request(api_key).NAME, version)
+    response = random_message(rng, BUNDLED.response(api_key).NAME, version)
+    if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
+        # This code would switch an ApiVersions response to version 0.
+        response.error_code = 0  # type: ignore[attr-defined]
+    correlation_id = len(frames.explanations)
+    frames.add_request(request, version, correlation_id, client_id="é")
+    frames.add_response(response, api_key, version, correlation_id)
+
+
 def test_random_frames_are_read_as_by_the_codec(tmp_path: Path, seed: int) -> None:
     """Every request and response in every version."""
     frames = CaptureBuilder()
     for number in range(ROUNDS):
         for api_key, version in REQUESTS:
             rng = random.Random(f"{seed} wireshark {api_key} {version} {number}")
-            request = random_message(rng, BUNDLED.request(api_key).NAME, version)
-            response = random_message(rng, BUNDLED.response(api_key).NAME, version)
-            if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
-                # This code would switch an ApiVersions response to version 0.
-                response.error_code = 0  # type: ignore[attr-defined]
-            correlation_id = len(frames.explanations)
-            frames.add_request(request, version, correlation_id, client_id="é")
-            frames.add_response(response, api_key, version, correlation_id)
+            add_random_exchange(frames, rng, api_key=api_key, version=version)
     tshark = Tshark(tmp_path, frames.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []
     messages = list(tshark.messages())

@@ -145,25 +145,31 @@ def list_odd_values(message: Message) -> tuple[Any, ...]:
     )  # fmt: skip
 
 
+def iter_odd_assignments(rng: random.Random, message: Message) -> Iterator[tuple[str, object]]:
+    """Set up to four random fields to an odd value, one at a time. Yield field and value while each is in place."""
+    for _ in range(4):
+        _, target = rng.choice(list(walk_structs(message)))
+        field = rng.choice((*target.FIELDS, "unknown_tagged_fields"))
+        original = getattr(target, field)
+        setattr(target, field, rng.choice(list_odd_values(message)))
+        if _contains(message, message):  # A cyclic message has no encoding to compare.
+            setattr(target, field, original)
+            continue
+        yield field, getattr(target, field)
+        if rng.random() >= 0.8:
+            break
+        setattr(target, field, original)
+
+
 def test_codecs_agree_on_odd_values_in_any_field() -> None:
     """This includes fields that the version lacks, which are dropped if ignorable and rejected otherwise."""
     verdicts = {"accepted": 0, "rejected": 0}
     for name, version, case_number, rng in iter_cases("odd"):
         message = random_message(rng, name, version)
-        for _ in range(4):
-            _, target = rng.choice(list(walk_structs(message)))
-            field = rng.choice((*target.FIELDS, "unknown_tagged_fields"))
-            original = getattr(target, field)
-            setattr(target, field, rng.choice(list_odd_values(message)))
-            if _contains(message, message):
-                setattr(target, field, original)
-                continue
-            with note_case(name, version, case_number, (field, getattr(target, field))):
+        for assignment in iter_odd_assignments(rng, message):
+            with note_case(name, version, case_number, assignment):
                 result = encode_with_all(message, version)
                 verdicts["accepted" if isinstance(result, bytes) else "rejected"] += 1
-            if rng.random() >= 0.8:
-                break
-            setattr(target, field, original)
     assert min(verdicts.values()) > 1000, verdicts
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import random
+from collections.abc import Iterator
 from pathlib import Path
 
 from hypothesis import given, settings
@@ -59,6 +60,16 @@ def try_encode(message: kafkaproto.Message, version: int) -> bytes | None:
         return None
 
 
+@contextlib.contextmanager
+def note_input(name: str, version: int, data: bytes) -> Iterator[None]:
+    """Add to any failure the seed and the input that reproduce it."""
+    try:
+        yield
+    except Exception as error:
+        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex():.4000}")
+        raise
+
+
 def test_damaged_message_decodes_or_raises_decode_error() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     outcomes = {"decoded": 0, "rejected": 0}
@@ -67,11 +78,8 @@ def test_damaged_message_decodes_or_raises_decode_error() -> None:
             rng = random.Random(f"{SEED} damage {name} {version} {round_number}")
             intact = kafkaproto.encode(random_message(rng, name, version), version)
             data = random_damage(rng, intact)
-            try:
+            with note_input(name, version, data):
                 is_decoded = check_decode(name, version, data)
-            except Exception as error:
-                error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex():.4000}")
-                raise
             outcomes["decoded" if is_decoded else "rejected"] += 1
     assert min(outcomes.values()) > 100, outcomes
 
@@ -82,11 +90,8 @@ def test_random_bytes_decode_or_raise_decode_error_in_every_version() -> None:
         rng = random.Random(f"{SEED} bytes {name} {version}")
         for size in (0, 1, 5, 40, 200):
             data = random_bytes(rng, size)
-            try:
+            with note_input(name, version, data):
                 check_decode(name, version, data)
-            except Exception as error:
-                error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}: {data.hex()}")
-                raise
 
 
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)

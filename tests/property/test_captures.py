@@ -232,18 +232,23 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
         assert capture.notes == [], seed
 
 
+def damage_packets(rng, intact, *, rate):
+    """Drop each packet with probability ``rate``, and damage each remaining one with the same probability."""
+    packets = []
+    for packet in intact:
+        is_lost = rng.random() <= rate
+        if is_lost:
+            continue
+        data = random_damage(rng, packet.data) if rng.random() < rate else packet.data
+        packets.append(packet._replace(data=data))
+    return packets
+
+
 @pytest.mark.usefixtures("windows")
 def test_every_packet_of_a_damaged_capture_has_one_outcome():
     for rng, seed in iter_rounds(40):
         intact = shuffle_together(rng, [random_connection(rng, port=1000), ORDINARY])
-        rate = rng.choice([0.02, 0.3])
-        packets = []
-        for packet in intact:
-            is_lost = rng.random() <= rate
-            if is_lost:
-                continue
-            data = random_damage(rng, packet.data) if rng.random() < rate else packet.data
-            packets.append(packet._replace(data=data))
+        packets = damage_packets(rng, intact, rate=rng.choice([0.02, 0.3]))
         capture = read_capture(BUNDLED, packets)
         harmless = sum(capture.packets[kind] for kind in (Outcome.READ, Outcome.NO_PAYLOAD, Outcome.NETWORK_CONTROL))
         assert harmless + count_noted(capture.notes, r"^skipped (\d+) packet") == len(packets), seed

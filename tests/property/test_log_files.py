@@ -87,6 +87,17 @@ def test_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
                 read_producer_snapshot(path)
 
 
+def rebuild_transaction_index(path):
+    """Return the readable entries, encoded again, and the position at which reading ended."""
+    rebuilt = b""
+    try:
+        for version, entry in read_transaction_index(path):
+            rebuilt += build_aborted_transaction(*get_field_values(entry), version)
+    except LogError as error:
+        return rebuilt, error.position
+    return rebuilt, path.stat().st_size
+
+
 def test_transaction_index_accounts_for_every_byte(tmp_path):
     rng = random.Random(SEED)
     path = tmp_path / "index"
@@ -94,11 +105,5 @@ def test_transaction_index_accounts_for_every_byte(tmp_path):
         entries = [build_aborted_transaction(*rng.sample(range(2**40), 4)) for _ in range(rng.randrange(4))]
         data = random_damage(rng, b"".join(entries))
         path.write_bytes(data)
-        rebuilt = b""
-        valid_bytes = len(data)
-        try:
-            for version, entry in read_transaction_index(path):
-                rebuilt += build_aborted_transaction(*get_field_values(entry), version)
-        except LogError as error:
-            valid_bytes = error.position
+        rebuilt, valid_bytes = rebuild_transaction_index(path)
         assert rebuilt == data[:valid_bytes], SEED

@@ -51,8 +51,7 @@ def compile_unless_unsupported(pattern: str) -> Pattern | None:
 def test_random_patterns_match_like_re() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} patterns")
-    accepted = 0
-    rejected = 0
+    verdict_counts = {True: 0, False: 0}
     for _ in range(3000 * ROUNDS):
         pattern = rng.choice(("", "", "(?i)", "(?m)", "(?s)")) + random_pattern(rng)
         with warnings.catch_warnings():
@@ -65,8 +64,5 @@ def test_random_patterns_match_like_re() -> None:
             text = "".join(rng.choices("ab1-\nAé ", k=rng.randrange(7)))
             expected = reference.fullmatch(text) is not None
             assert compiled.matches(text) is expected, f"{pattern!r} and {text!r}"
-            if expected:
-                accepted += 1
-            else:
-                rejected += 1
-    assert min(accepted, rejected) > 1000
+            verdict_counts[expected] += 1
+    assert min(verdict_counts.values()) > 1000

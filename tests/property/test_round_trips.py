@@ -52,17 +52,22 @@ def check_json_round_trip(message: Message, version: int) -> None:
     kafkaproto.from_json(message_class, version, kafkaproto.to_json(message, version))
 
 
+def check_random_message(name: str, version: int, *, number: int) -> None:
+    """Check the round trips of one random message, and add to any failure how to reproduce it."""
+    message = random_message(random.Random(f"{SEED} {name} {version} {number}"), name, version)
+    try:
+        check_round_trips(message, version)
+    except Exception as error:
+        error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {message!r:.2000}")
+        raise
+
+
 def test_every_message_version_round_trips() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     assert len(PAIRS) == 744
     for name, version in PAIRS:
         for number in range(PER_PAIR * ROUNDS):
-            message = random_message(random.Random(f"{SEED} {name} {version} {number}"), name, version)
-            try:
-                check_round_trips(message, version)
-            except Exception as error:
-                error.add_note(f"KAFKAPROTO_SEED={SEED}: {name} version {version}, number {number}: {message!r:.2000}")
-                raise
+            check_random_message(name, version, number=number)
 
 
 @settings(

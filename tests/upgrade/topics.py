@@ -94,9 +94,10 @@ class Topics:
         try:
             consumer.assign([confluent_kafka.TopicPartition(topic, partition=0, offset=0) for topic in missing])
             while any(missing.values()) and time.monotonic() < deadline:
-                for message in consumer.consume(num_messages=10_000, timeout=0.2):
-                    if message.error() is None:
-                        missing[message.topic()].discard(message.value())
+                batch = consumer.consume(num_messages=10_000, timeout=0.2)
+                records = [message for message in batch if message.error() is None]
+                for record in records:
+                    missing[record.topic()].discard(record.value())
         finally:
             consumer.close()
         return {topic: sorted(values) for topic, values in missing.items() if values}

@@ -81,15 +81,29 @@ def test_network_thread_count_is_limited_only_for_an_existing_listener(server):
 
 
 def test_group_configs_are_accepted_from_4_0_on(server, release):
-    expected_code = ErrorCode.INVALID_REQUEST if release == "3.9" else ErrorCode.NONE
-    assert alter(server, "consumer.session.timeout.ms", "50000", ConfigResourceType.GROUP) == expected_code
+    expected_codes = {
+        "3.9": ErrorCode.INVALID_REQUEST,
+        "4.0": ErrorCode.NONE,
+        "4.1": ErrorCode.NONE,
+        "4.2": ErrorCode.NONE,
+        "4.3": ErrorCode.NONE,
+        "4.4": ErrorCode.NONE,
+    }
+    assert alter(server, "consumer.session.timeout.ms", "50000", ConfigResourceType.GROUP) == expected_codes[release]
 
 
 def test_client_metrics_description_honours_the_requested_keys_from_4_1_on(server, release):
     assert alter(server, "interval.ms", "5000", ConfigResourceType.CLIENT_METRICS) == ErrorCode.NONE
     (entry,) = describe(server, "match", ConfigResourceType.CLIENT_METRICS)
-    expected_name = "interval.ms" if release < "4.1" else "match"
-    assert entry.name == expected_name
+    expected_names = {
+        "3.9": "interval.ms",
+        "4.0": "interval.ms",
+        "4.1": "match",
+        "4.2": "match",
+        "4.3": "match",
+        "4.4": "match",
+    }
+    assert entry.name == expected_names[release]
 
 
 @pytest.fixture(scope="module")
@@ -113,15 +127,22 @@ def commit_offset(server):
 
 
 def test_commit_with_a_generation_is_rejected_for_an_unknown_group(commit_offset, release):
-    expected_code = ErrorCode.ILLEGAL_GENERATION if release == "3.9" else ErrorCode.GROUP_ID_NOT_FOUND
-    assert commit_offset("unknown", generation=3) == expected_code
+    expected_codes = {
+        "3.9": ErrorCode.ILLEGAL_GENERATION,
+        "4.0": ErrorCode.GROUP_ID_NOT_FOUND,
+        "4.1": ErrorCode.GROUP_ID_NOT_FOUND,
+        "4.2": ErrorCode.GROUP_ID_NOT_FOUND,
+        "4.3": ErrorCode.GROUP_ID_NOT_FOUND,
+        "4.4": ErrorCode.GROUP_ID_NOT_FOUND,
+    }
+    assert commit_offset("unknown", generation=3) == expected_codes[release]
 
 
 def test_group_state_filter_ignores_case_and_spaces_from_4_0_on(server, commit_offset, release):
     assert commit_offset("empty", generation=-1) == ErrorCode.NONE
     response = send(server, "ListGroups", version=5, states_filter=[" EMPTY "])
-    expected_count = 0 if release == "3.9" else 1
-    assert len(response.groups) == expected_count
+    expected_counts = {"3.9": 0, "4.0": 1, "4.1": 1, "4.2": 1, "4.3": 1, "4.4": 1}
+    assert len(response.groups) == expected_counts[release]
 
 
 @pytest.mark.parametrize(

@@ -54,16 +54,20 @@ def test_declared_length_is_not_allocated(name: str, version: int, data: str) ->
     assert measure_peak_memory(decode_and_format_error) < FIXED_OVERHEAD
 
 
+def check_decodes_or_fails_within_input(name: str, version: int, data: bytes) -> None:
+    try:
+        kafkaproto.decode(name, version, data)
+    except DecodeError as error:
+        assert 0 <= error.offset <= len(data)  # noqa: PT017
+
+
 @pytest.mark.parametrize("array_length", [b"\x7f\xff\xff\xff", b"\xff\xff\xff\xff\x07"])
 def test_every_request_handles_a_maximal_array_length_without_elements(array_length: bytes) -> None:
     bundled = kafkaproto.SchemaSet.bundled()
     request_names = [name for name in bundled.names if name.endswith("Request")]
     for name in request_names:
         for version in bundled.schema(name).valid_versions:
-            try:
-                kafkaproto.decode(name, version, array_length)
-            except DecodeError as error:
-                assert 0 <= error.offset <= len(array_length)  # noqa: PT017
+            check_decodes_or_fails_within_input(name, version, array_length)
 
 
 def encode_compact_array(element: bytes, count: int) -> bytes:

@@ -112,14 +112,19 @@ def test_every_truncated_request_raises_decode_error() -> None:
         catch_decode_error(lambda size=size: kafkaproto.decode_request(build_frame(payload[:size])))  # type: ignore[misc]
 
 
+def check_request_decodes_or_fails_within_frame(frame: bytes) -> None:
+    try:
+        kafkaproto.decode_request(frame)
+    except kafkaproto.DecodeError as error:
+        assert 0 <= error.offset <= len(frame)  # noqa: PT017
+
+
 def test_request_with_any_changed_byte_decodes_or_raises_decode_error() -> None:
     payload = REQUEST[LENGTH_PREFIX_BYTES:]
     for offset in range(len(payload)):
         for byte in (0, 1, 0x7F, 0x80, 0xFF):
-            try:
-                kafkaproto.decode_request(build_frame(payload[:offset] + bytes((byte,)) + payload[offset + 1 :]))
-            except kafkaproto.DecodeError as error:
-                assert 0 <= error.offset <= len(REQUEST)  # noqa: PT017
+            changed = payload[:offset] + bytes((byte,)) + payload[offset + 1 :]
+            check_request_decodes_or_fails_within_frame(build_frame(changed))
 
 
 def test_trailing_bytes_are_counted() -> None:

@@ -412,7 +412,7 @@ def test_missing_standard_stream_is_replaced_by_the_null_device(descriptor: int,
     shell_command = ["sh", "-c", f'exec "$@" {descriptor}>&-', "sh", *command]
     with running_process(shell_command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         wait_until_serving(process, port)
-        if sys.platform == "linux":
+        if sys.platform == "linux":  # Other systems have no /proc to show the descriptor's target.
             assert Path(f"/proc/{process.pid}/fd/{descriptor}").readlink() == Path(os.devnull)
         process.terminate()
     assert process.returncode == 0

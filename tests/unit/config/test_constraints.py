@@ -20,10 +20,10 @@ LEVELS = [version.level for version in release_facts("4.4").metadata_versions]
 
 @pytest.mark.parametrize("configs", [BROKER_EXAMPLES, TOPIC_EXAMPLES])
 def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> None:
+    constrained_keys = [key for key in configs.keys.values() if key.mv_validators]
     for level in LEVELS:
-        for key in configs.keys.values():
-            if key.mv_validators:
-                assert configs.violations(key.name, key.default_text, level) == []
+        for key in constrained_keys:
+            assert configs.violations(key.name, key.default_text, level) == []
 
 
 def test_every_example_has_a_source() -> None:

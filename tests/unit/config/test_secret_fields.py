@@ -55,16 +55,20 @@ each_secret = pytest.mark.parametrize(
 )
 
 
+def iter_field_types(schema):
+    """Yield ``message.struct.field`` and the type of each field. For an array, that is the type of its elements."""
+    for struct in (schema.root, *schema.structs.values()):
+        for spec in struct.fields:
+            field_type = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
+            yield f"{schema.name}.{struct.name}.{spec.attribute}", field_type
+
+
 def find_fields(*types: Primitive) -> set[str]:
     """Return ``message.struct.field`` for every field that has one of the types, or is an array of one."""
     paths = set()
     for name in CODEC.names:
         schema = CODEC.schema(name)
-        for struct in (schema.root, *schema.structs.values()):
-            for spec in struct.fields:
-                field_type = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
-                if field_type in types:
-                    paths.add(f"{schema.name}.{struct.name}.{spec.attribute}")
+        paths.update(path for path, field_type in iter_field_types(schema) if field_type in types)
     return paths
 
 

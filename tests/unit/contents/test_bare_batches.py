@@ -31,13 +31,25 @@ CREDENTIAL_VALUE = encode_metadata_record(BUNDLED, CREDENTIAL, version=0)
 NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), version=0)
 
 
-def explain(capsys, *arguments):
-    """Run ``explain --json``, check that it recognizes record batches, and return the parsed output."""
-    exit_code = main(["explain", "--json", *map(str, arguments)])
-    output = json.loads(capsys.readouterr().out)
-    assert output["subject"] == "record batches"
-    assert exit_code == (0 if output["fault"] is None else 1)
-    return output
+@pytest.fixture
+def explain(capsys):
+    """A function that runs ``explain --json`` and returns the parsed output.
+
+    After the test, every run must have recognized record batches, and exited with 1 exactly if it reported a fault.
+    """
+    runs = []
+
+    def run(*arguments):
+        exit_code = main(["explain", "--json", *map(str, arguments)])
+        output = json.loads(capsys.readouterr().out)
+        runs.append((exit_code, output))
+        return output
+
+    yield run
+    for exit_code, output in runs:
+        assert output["subject"] == "record batches"
+        has_fault = output["fault"] is not None
+        assert (exit_code, has_fault) in {(0, False), (1, True)}
 
 
 def list_values(output):
@@ -57,23 +69,23 @@ def shows_secret(data):
     return "hunt" in output or b"hunt".hex() in output
 
 
-def test_consecutive_batches_show_their_records(capsys):
-    output = explain(capsys, (BATCH * 2).hex())
+def test_consecutive_batches_show_their_records(explain):
+    output = explain((BATCH * 2).hex())
     assert list_values(output) == ["hello"] * 2
     assert output["fault"] is None
     assert output["rest"] is None
 
 
-def test_segment_with_every_format_is_covered_completely(capsys):
-    output = explain(capsys, "--file", SEGMENT)
+def test_segment_with_every_format_is_covered_completely(explain):
+    output = explain("--file", SEGMENT)
     assert output["fault"] is None
     assert "".join(row["raw"] for row in output["rows"]) == SEGMENT.read_bytes().hex()
 
 
-def test_invalid_checksum_is_an_error_in_every_format(capsys):
+def test_invalid_checksum_is_an_error_in_every_format(explain):
     for batch in iter_batches(SEGMENT.read_bytes(), legacy=True):
         damaged = replace_byte(batch.raw, batch.CRC_AT, batch.raw[batch.CRC_AT] ^ 1)
-        output = explain(capsys, (damaged + BATCH).hex())
+        output = explain((damaged + BATCH).hex())
         assert output["fault"]["path"] == "crc"
         assert output["fault"]["offset"] == batch.CRC_AT
         assert list_values(output)[-1] == "hello"
@@ -81,29 +93,29 @@ def test_invalid_checksum_is_an_error_in_every_format(capsys):
 
 @pytest.mark.parametrize("preceding", [b"", BATCH], ids=["first", "last"])
 @pytest.mark.parametrize("size", [23, 60, len(BATCH) - 1])
-def test_truncated_batch_is_an_error(preceding, size, capsys):
-    output = explain(capsys, (preceding + BATCH[:size]).hex())
+def test_truncated_batch_is_an_error(preceding, size, explain):
+    output = explain((preceding + BATCH[:size]).hex())
     assert output["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
     assert output["rest"]["offset"] == len(preceding)
 
 
-def test_length_that_was_never_filled_in_is_an_error(capsys):
+def test_length_that_was_never_filled_in_is_an_error(explain):
     zero_length = replace_byte(BATCH, LENGTH_AT + 3, value=0)
-    output = explain(capsys, zero_length.hex())
+    output = explain(zero_length.hex())
     assert output["fault"]["path"] == "length"
 
 
-def test_invalid_compressed_record_is_an_error(capsys):
+def test_invalid_compressed_record_is_an_error(explain):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
     overcounted = seal(replace_byte(batch, position=RECORDS_AT - 1, value=2))  # the low byte of the record count
-    output = explain(capsys, overcounted.hex())
+    output = explain(overcounted.hex())
     assert output["fault"]["path"] == "records"
     assert output["fault"]["offset"] == RECORDS_AT
 
 
-def test_records_option_explains_an_unrecognized_batch(capsys):
+def test_records_option_explains_an_unrecognized_batch(explain):
     unknown_magic = replace_byte(BATCH, MAGIC_AT, value=9)
-    output = explain(capsys, "--records", unknown_magic.hex())
+    output = explain("--records", unknown_magic.hex())
     assert output["fault"]["path"] == "magic"
 
 
@@ -116,15 +128,15 @@ def test_options_for_messages_are_rejected(arguments, capsys):
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
-def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
+def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, explain):
     batch = encode_batch([Record(encode_metadata_record(BUNDLED, PASSWORD, version=0))], compression=compression)
-    assert "ssl.key.password" in json.dumps(explain(capsys, batch.hex()))
-    assert "hunter2" in json.dumps(explain(capsys, "--show-secrets", batch.hex()))
+    assert "ssl.key.password" in json.dumps(explain(batch.hex()))
+    assert "hunter2" in json.dumps(explain("--show-secrets", batch.hex()))
     damaged_checksum = replace_byte(batch, RecordBatch.CRC_AT, batch[RecordBatch.CRC_AT] ^ 1)
     # The length of the config value now exceeds the record.
     damaged_record = batch.replace(b"\x10hunter2", b"\x7fhunter2")
     for data in (batch, batch[:-1], batch + batch[:-1], damaged_checksum, damaged_record):
-        output = json.dumps(explain(capsys, data.hex()))
+        output = json.dumps(explain(data.hex()))
         assert "hunter2" not in output
         assert b"hunter2".hex() not in output
 
@@ -147,11 +159,11 @@ def test_no_changed_byte_reveals_a_secret(batch, preceding):
             assert not shows_secret(preceding + replace_byte(batch, position, changed)), (position, changed)
 
 
-def test_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
+def test_invalid_checksum_hides_only_the_records_of_its_batch(explain):
     damaged = BATCH.replace(b"hello", b"jello")
     data = (BATCH + damaged + BATCH).hex()
-    assert list_values(explain(capsys, data)) == ["hello", "[hidden]", "hello"]
-    assert list_values(explain(capsys, "--show-secrets", data)) == ["hello", "jello", "hello"]
+    assert list_values(explain(data)) == ["hello", "[hidden]", "hello"]
+    assert list_values(explain("--show-secrets", data)) == ["hello", "jello", "hello"]
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
@@ -190,8 +202,8 @@ def test_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
     [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")],
     ids=["alone", "in a log"],
 )
-def test_invalid_metadata_record_is_only_a_note(preceding, note, capsys):
-    output = explain(capsys, build_batch([*preceding, PASSWORD_VALUE[:-3]]).hex())
+def test_invalid_metadata_record_is_only_a_note(preceding, note, explain):
+    output = explain(build_batch([*preceding, PASSWORD_VALUE[:-3]]).hex())
     value_row = output["rows"][-2]
     assert output["fault"] is None
     assert value_row["value"] == "[hidden]"

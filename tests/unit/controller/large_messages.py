@@ -87,6 +87,7 @@ def build_large_message(
                 nested_size = size if nested else 0
                 for item_index in range(size):
                     items.append(build_value(element, item_index, nested_size))
+                    # Only the first item has large nested arrays, or the size would grow quadratically.
                     nested_size = min(nested_size, 1)
                 return items
             case nodes.Struct():

@@ -115,6 +115,14 @@ async def test_reads_see_committed_state_and_errors_do_not_wait() -> None:
         assert await peer.list_controller_ids() == [SELF]
 
 
+def check_log_gained_only_a_leader_change(log, *, log_before, epoch) -> None:
+    *earlier_batches, last_batch = log
+    assert earlier_batches == log_before
+    assert last_batch.epoch == epoch
+    assert last_batch.control is True
+    assert isinstance(last_batch.records[0].message, LeaderChangeMessage)
+
+
 async def test_failed_commit_leaves_no_trace() -> None:
     """U1: waiting requests fail, the log and images are rolled back, and writes succeed in a new epoch."""
     committer = HeldCommitter(holding=False)
@@ -141,11 +149,7 @@ async def test_failed_commit_leaves_no_trace() -> None:
         assert state.is_active is True
         assert state.epoch == 2
         assert state.leader_id == SELF
-        *earlier_batches, last_batch = list(peer.controller.log)
-        assert earlier_batches == log_before
-        assert last_batch.epoch == 2
-        assert last_batch.control is True
-        assert isinstance(last_batch.records[0].message, LeaderChangeMessage)
+        check_log_gained_only_a_leader_change(peer.controller.log, log_before=log_before, epoch=2)
         assert state.committed == state.pending
         assert state.committed.same_content(image_before)
         assert state.committed.registrations.counts_for_upgrades(STALE)

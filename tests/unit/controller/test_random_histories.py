@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import random
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import NamedTuple
 
 import pytest
@@ -32,11 +32,6 @@ STEPS = 150
 FIRST_WRITTEN_ID = 100_000
 """Each write registers a new controller, with ids that count up from this one."""
 ABSENT_VOTER = 3009
-WEIGHTS = {
-    "write": 10, "elect": 3, "resign": 2, "kill": 3, "start": 4, "remove": 1, "add": 1, "hold": 3, "release": 4,
-    "fail": 3,
-}  # fmt: skip
-"""How often each step is taken."""
 
 
 class Shape(NamedTuple):
@@ -118,6 +113,10 @@ class InvariantChecker(trio.abc.Instrument):
             self.violations.append(violation)
 
 
+class NoCandidateError(Exception):
+    """No node is in the state that an action needs."""
+
+
 class History:
     """Takes random steps on one quorum, and keeps a model of the expected state."""
 
@@ -135,8 +134,20 @@ class History:
 
     async def run(self, steps: int) -> None:
         """Take ``steps`` steps, most of which overlap, and wait until all have finished."""
+        weights = {
+            self._write_to_any_node: 10,
+            self._elect: 3,
+            self._resign: 2,
+            self._kill: 3,
+            self._start: 4,
+            self._remove_voter: 1,
+            self._add_voter: 1,
+            self._hold_commits: 3,
+            self._release_commits: 4,
+            self._fail_commits: 3,
+        }
         async with trio.open_nursery() as nursery:
-            for action in self._random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=steps):
+            for action in self._random.choices(list(weights), list(weights.values()), k=steps):
                 nursery.start_soon(self._step, action)
                 match self._random.choice(["settle", "sleep", "overlap"]):
                     case "settle":
@@ -186,47 +197,71 @@ class History:
             written_ids = {node_id for node_id in state.committed.registrations if node_id > FIRST_WRITTEN_ID}
             assert written_ids == self._acknowledged
 
-    async def _step(self, action: str) -> None:
-        running = sorted(self._quorum.peers)
-        stopped = sorted(self._killed)
-        if action == "start" and stopped:
-            node_id = self._random.choice(stopped)
-            self._killed.remove(node_id)
-            with contextlib.suppress(trio.ClosedResourceError):
-                await self._quorum.start(node_id)
-        elif action != "start" and running:
-            peer = self._quorum[self._random.choice(running)]
-            leader = self._quorum.peers.get(self._quorum.raft.leader_id, peer)
-            # The node may be killed meanwhile.
-            with contextlib.suppress(trio.ClosedResourceError):
-                await self._perform(action, peer=peer, leader=leader)
+    async def _step(self, action: Callable[[], Awaitable[None]]) -> None:
+        """Perform an action, unless it finds no suitable node or its node is killed meanwhile."""
+        with contextlib.suppress(NoCandidateError, trio.ClosedResourceError):
+            await action()
 
-    async def _perform(self, action: str, *, peer: Peer, leader: Peer) -> None:
-        """Perform one action of ``WEIGHTS``. ``peer`` is a random node, and also ``leader`` if no leader runs."""
-        node_id = peer.controller.node_id
-        match action:
-            case "write":
-                await self._write(self._random.choice([leader, leader, peer]))
-            case "elect":
-                await peer.controller.lead()
-            case "resign":
-                leader.controller.hand_over()
-            case "kill":
-                await self._quorum.kill(node_id)
-                self._killed.add(node_id)
-            case "remove" if node_id in list_voter_ids(leader):
-                if await remove_voter(leader, node_id) == ErrorCode.NONE:
-                    self._voters.remove(node_id)
-            case "add":
-                directory_id = self._quorum.raft.directory_id(node_id, self._random)
-                if await add_voter(leader, voter_id=node_id, voter_directory_id=directory_id) == ErrorCode.NONE:
-                    self._voters.add(node_id)
-            case "hold":
-                self._committers[node_id].hold()
-            case "release":
-                self._committers[node_id].release()
-            case "fail":
-                self._committers[leader.controller.node_id].fail()
+    def _draw_id(self, node_ids: Iterable[int]) -> int:
+        candidates = sorted(node_ids)
+        if not candidates:
+            raise NoCandidateError
+        return self._random.choice(candidates)
+
+    def _draw_running_id(self) -> int:
+        return self._draw_id(self._quorum.peers)
+
+    def _find_leader(self, *, fallback_id: int) -> Peer:
+        """Return the leader, or the node ``fallback_id`` if no leader runs."""
+        return self._quorum.peers.get(self._quorum.raft.leader_id, self._quorum[fallback_id])
+
+    async def _write_to_any_node(self) -> None:
+        node_id = self._draw_running_id()
+        leader = self._find_leader(fallback_id=node_id)
+        await self._write(self._random.choice([leader, leader, self._quorum[node_id]]))
+
+    async def _elect(self) -> None:
+        peer = self._quorum[self._draw_running_id()]
+        await peer.controller.lead()
+
+    async def _resign(self) -> None:
+        leader = self._find_leader(fallback_id=self._draw_running_id())
+        leader.controller.hand_over()
+
+    async def _kill(self) -> None:
+        node_id = self._draw_running_id()
+        await self._quorum.kill(node_id)
+        self._killed.add(node_id)
+
+    async def _start(self) -> None:
+        node_id = self._draw_id(self._killed)
+        self._killed.remove(node_id)
+        await self._quorum.start(node_id)
+
+    async def _remove_voter(self) -> None:
+        node_id = self._draw_running_id()
+        leader = self._find_leader(fallback_id=node_id)
+        if node_id not in list_voter_ids(leader):
+            return
+        if await remove_voter(leader, node_id) == ErrorCode.NONE:
+            self._voters.remove(node_id)
+
+    async def _add_voter(self) -> None:
+        node_id = self._draw_running_id()
+        leader = self._find_leader(fallback_id=node_id)
+        directory_id = self._quorum.raft.directory_id(node_id, self._random)
+        if await add_voter(leader, voter_id=node_id, voter_directory_id=directory_id) == ErrorCode.NONE:
+            self._voters.add(node_id)
+
+    async def _hold_commits(self) -> None:
+        self._committers[self._draw_running_id()].hold()
+
+    async def _release_commits(self) -> None:
+        self._committers[self._draw_running_id()].release()
+
+    async def _fail_commits(self) -> None:
+        leader = self._find_leader(fallback_id=self._draw_running_id())
+        self._committers[leader.controller.node_id].fail()
 
     async def _write(self, peer: Peer) -> int:
         self._last_written_id += 1

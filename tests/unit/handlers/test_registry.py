@@ -74,11 +74,8 @@ def test_every_module_handles_the_api_that_it_is_named_after():
     """A misspelled file would never be imported, and its API would appear to have no handler."""
     file_names = {path.stem for path in Path(registry.__file__).parent.glob("*.py")} - MODULES_WITHOUT_OWN_API
 
-    registered = set()
-    for table in HANDLERS.values():
-        for key, handler in table.items():
-            if handler.function.__module__ not in MODULES_WITH_MANY_APIS:
-                registered.add((handler.function.__module__, ApiKey(key).name.lower()))
+    entries = [(handler.function.__module__, key) for table in HANDLERS.values() for key, handler in table.items()]
+    registered = {(module, ApiKey(key).name.lower()) for module, key in entries if module not in MODULES_WITH_MANY_APIS}
 
     assert registered == {(f"mockcontroller.handlers.{name}", name) for name in file_names}
 

@@ -175,6 +175,20 @@ print("done")
     assert output == "done\n"
 
 
+def run_interleaved(*targets: Callable[[], None]) -> None:
+    """Run each function in a thread, with thread switches as frequent as possible, until all have returned."""
+    switch_interval = sys.getswitchinterval()
+    sys.setswitchinterval(1e-6)
+    try:
+        threads = [threading.Thread(target=target) for target in targets]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+    finally:
+        sys.setswitchinterval(switch_interval)
+
+
 def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
     """Each writer encodes the message as it was at one moment: with all its topics, or with none."""
     topics = [MetadataRequestTopic(name=f"topic-{number}") for number in range(50)]
@@ -194,16 +208,7 @@ def test_encoding_is_atomic_while_another_thread_changes_the_message() -> None:
             message.topics = []
             message.topics = topics[:]
 
-    switch_interval = sys.getswitchinterval()
-    sys.setswitchinterval(1e-6)
-    try:
-        threads = [threading.Thread(target=target) for target in (write, write, change)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
-    finally:
-        sys.setswitchinterval(switch_interval)
+    run_interleaved(write, write, change)
     assert written <= {whole, empty}
 
 
