@@ -307,7 +307,11 @@ NAMES = {
         "cases": "build_cases",
         "pairs": "sample_pairs",
     },
-    "mockcontroller.failure_points.report": {"sentence": "describe_result"},
+    "mockcontroller.failure_points.report": {
+        "sentence": "describe_result",
+        "strip_control_codes": "mockcontroller.failure_points.client_output:strip_control_codes",
+        "write_junit": "mockcontroller.failure_points.junit:write_junit",
+    },
     "mockcontroller.failure_points.runner": {
         "UndisturbedError": "BaselineFailedError",
         "try_every_fault": "run_every_fault",

@@ -321,7 +321,7 @@ def _write_reports(
     rerun_commands = {result.name: _format_rerun_command(result, kept_arguments, command) for result in report.results}
 
     if junit_xml is not None:
-        from mockcontroller.failure_points.report import write_junit
+        from mockcontroller.failure_points.junit import write_junit
 
         write_junit(report, junit_xml, shlex.join(command))
     if html is not None:

@@ -6,7 +6,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 
-from mockcontroller.failure_points.report import strip_control_codes
+from mockcontroller.failure_points.client_output import strip_control_codes
 
 # Kafka's form: 22 characters of base64, of which the last has only two bits. A capital tells it from a long word.
 _BASE64_UUID = r"(?=[\w-]*[A-Z])[\w-]{21}[AQgw]"

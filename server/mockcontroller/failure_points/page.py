@@ -13,14 +13,13 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.client_output import last_lines, strip_control_codes
 from mockcontroller.failure_points.report import (
     MEANINGS,
     OFFLINE,
     OFFLINE_MEANING,
     Outcome,
     describe_result,
-    last_lines,
-    strip_control_codes,
 )
 
 if TYPE_CHECKING:

@@ -4,17 +4,23 @@ from __future__ import annotations
 
 import enum
 import io
-import os
-import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from mockcontroller.failure_points.client_output import last_lines
 from mockcontroller.failure_points.points import Case, Point, format_case
 
 if TYPE_CHECKING:
     from rich.console import Console
 
     from mockcontroller.embedded.json_views import RequestShape
+
+WIDE = 1000
+"""The width outside a terminal, so that nothing is truncated."""
+_MAX_SHOWN_ITEMS = 3
+
+OFFLINE = "offline"
+OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
 
 
 class Outcome(enum.Enum):
@@ -35,27 +41,38 @@ class Outcome(enum.Enum):
         return "ok" if self is Outcome.SAME else self.value
 
 
+MEANINGS = {
+    Outcome.SAME: "same result as without the fault",
+    Outcome.CLEAN_FAILURE: "it failed and changed nothing",
+    Outcome.FALSE_FAILURE: "it failed although the change was made",
+    Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
+    Outcome.HALF_DONE: "it failed, and left the cluster half changed",
+    Outcome.HUNG: "it timed out",
+    Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
+    Outcome.NOT_MET: "the request was not sent",
+}
+
+
 class Result(NamedTuple):
-    """The result of a case.
-
-    ``wrong`` of its ``tries`` runs failed. The other fields describe the first failing run, or else the first: the exit
-    code, the requests and the difference from the expected state. After a failure the client runs again: ``rerun`` is
-    whether that reached the expected state, and ``rerun_exit`` its exit code.
-
-    ``offline`` has the partitions, such as ``orders-0``, that excuse a failure: the fault left them without a replica.
-    """
+    """The result of a case. The fields about one run describe the first incorrect run, or the first if all passed."""
 
     case: Case
     outcome: Outcome
     wrong: int
+    """The number of runs in which the client behaved incorrectly."""
     tries: int
+    """The number of runs."""
     exit: int | None
+    """The client's exit code, or ``None`` if it timed out."""
     output: str
     requests: Sequence[RequestShape]
     difference: Sequence[str]
+    """Lines that describe how the state or the output differs from the expected one."""
     rerun: bool | None = None
+    """Whether a further run without faults reached the expected state, or ``None`` if none was needed."""
     rerun_exit: int | None = None
     offline: Sequence[str] = ()
+    """The partitions, such as ``orders-0``, that the fault left without a replica. The client is then not blamed."""
 
     @property
     def is_counted(self) -> bool:
@@ -113,8 +130,10 @@ class Report(NamedTuple):
     results: Sequence[Result]
     seconds: float
     changes_state: bool = True
+    """Whether the client changes the cluster when there is no fault."""
     compares_output: bool = False
     has_output: bool = True
+    """Whether the client prints or returns anything that can be compared."""
 
     @property
     def judged(self) -> list[str]:
@@ -128,7 +147,7 @@ class Report(NamedTuple):
 
     @property
     def wrong(self) -> list[Result]:
-        """The failed cases."""
+        """The cases in which the client behaved incorrectly."""
         return [result for result in self.results if not result.right]
 
     @property
@@ -213,35 +232,6 @@ class Report(NamedTuple):
         return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
 
 
-WIDE = 1000
-"""The width outside a terminal, so that nothing is truncated."""
-_MAX_SHOWN_ITEMS = 3
-
-_CONTROL_CODE = re.compile(
-    r"""
-    \x1b\[ [0-?]* [ -/]* [@-~]           # a control sequence, such as a colour
-    | \x1b\] [^\a\x1b\n]* (\a|\x1b\\)    # an operating system command, such as a link
-    | \x1b\(B                            # the selection of ASCII
-    | [\x00-\x08\x0b\x0c\x0e-\x1f\x7f]   # a control character, except tabs and line ends
-    """,
-    re.VERBOSE,
-)
-
-OFFLINE = "offline"
-OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
-
-MEANINGS = {
-    Outcome.SAME: "same result as without the fault",
-    Outcome.CLEAN_FAILURE: "it failed and changed nothing",
-    Outcome.FALSE_FAILURE: "it failed although the change was made",
-    Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
-    Outcome.HALF_DONE: "it failed, and left the cluster half changed",
-    Outcome.HUNG: "it timed out",
-    Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
-    Outcome.NOT_MET: "the request was not sent",
-}
-
-
 def describe_result(one: Result) -> str:
     """Describe a result in one sentence."""
     sentence = MEANINGS[one.outcome]
@@ -278,50 +268,3 @@ def _format_cell(result: Result | None) -> tuple[str, str]:
     if not result.is_counted:
         return result.shown, "dim"
     return result.shown, "green" if result.right else "red"
-
-
-def strip_control_codes(output: str) -> str:
-    """Return a client's output without terminal escape sequences and control characters."""
-    return _CONTROL_CODE.sub("", output)
-
-
-def last_lines(output: str) -> list[str]:
-    """Return the last meaningful lines. Indented ones belong to stack traces, so the others are preferred."""
-    output = strip_control_codes(output)
-    lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
-    unindented_lines = [line for line in lines if not line[0].isspace()]
-    return (unindented_lines or lines)[-_MAX_SHOWN_ITEMS:]
-
-
-def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
-    """Write the report as JUnit XML, with a test case for each case."""
-    from xml.etree import ElementTree
-
-    missed = [result for result in report.results if not result.is_counted]
-    suite = ElementTree.Element(
-        "testsuite",
-        name=name,
-        tests=str(len(report.results)),
-        failures=str(len(report.wrong)),
-        skipped=str(len(missed)),
-        time=f"{report.seconds:.3f}",
-    )
-    for result in report.results:
-        case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
-        if not result.is_counted:
-            ElementTree.SubElement(case, "skipped", message=describe_result(result))
-        elif not result.right:
-            failure = ElementTree.SubElement(
-                case, "failure", type=result.outcome.value, message=describe_result(result)
-            )
-            failure.text = _replace_control_characters(
-                "\n".join((*result.difference, strip_control_codes(result.output)))
-            )
-    for element in suite.iter():
-        element.attrib = {key: _replace_control_characters(value) for key, value in element.attrib.items()}
-    ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
-
-
-def _replace_control_characters(text: str) -> str:
-    """Replace the characters that XML does not allow."""
-    return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

@@ -55,6 +55,7 @@ class ArchiveWriter:
     """
 
     def __init__(self, tools: KafkaTools) -> None:
+        # A copy, since each JVM of the writer needs its own ``jvm_options``.
         self._tools = copy.copy(tools)
         self._archive = tools.class_archive
         self._env = java_environment({DISABLING_VARIABLE: "1"})

@@ -11,7 +11,7 @@ _TOOLS = "org.apache.kafka.tools"
 
 
 class _MainClass(NamedTuple):
-    """A Java class, and the major and minor version of the first release whose script runs it."""
+    """A Java class, and the major and minor version of the oldest supported release whose script runs it."""
 
     name: str
     since: tuple[int, int]

@@ -1,0 +1,39 @@
+"""The report as JUnit XML, for CI servers."""
+
+import os
+from xml.etree import ElementTree
+
+from mockcontroller.failure_points.client_output import strip_control_codes
+from mockcontroller.failure_points.report import Report, describe_result
+
+
+def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:
+    """Write the report as JUnit XML, with a test case for each case."""
+    skipped = [result for result in report.results if not result.is_counted]
+    suite = ElementTree.Element(
+        "testsuite",
+        name=name,
+        tests=str(len(report.results)),
+        failures=str(len(report.wrong)),
+        skipped=str(len(skipped)),
+        time=f"{report.seconds:.3f}",
+    )
+    for result in report.results:
+        test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
+        if not result.is_counted:
+            ElementTree.SubElement(test_case, "skipped", message=describe_result(result))
+        elif not result.right:
+            failure = ElementTree.SubElement(
+                test_case, "failure", type=result.outcome.value, message=describe_result(result)
+            )
+            failure.text = _replace_control_characters(
+                "\n".join((*result.difference, strip_control_codes(result.output)))
+            )
+    for element in suite.iter():
+        element.attrib = {key: _replace_control_characters(value) for key, value in element.attrib.items()}
+    ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
+
+
+def _replace_control_characters(text: str) -> str:
+    """Replace the characters that XML does not allow."""
+    return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)
