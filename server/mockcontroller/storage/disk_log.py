@@ -11,7 +11,7 @@ Flushed batches survive a crash of the process and of the machine. Batches appen
 part or entirely. The quorum state of an epoch is on the disk before the epoch's first record.
 
 Only the controller's task may call ``append`` and ``truncate``, and read batches. Everything else may be called from
-any thread.
+any thread, including the function that a read returns for batches that are only on the disk.
 """
 
 from __future__ import annotations
@@ -245,7 +245,8 @@ class DiskLog(InMemoryLog):
 
         if raw_batches:
             while len(self._read_positions) >= _MAX_READ_POSITIONS:
-                oldest_offset = next(iter(self._read_positions))
+                # A copy, since an iterator fails if another reader thread changes the dict.
+                oldest_offset = next(iter(self._read_positions.copy()))
                 # Another reader thread may have removed the entry already.
                 self._read_positions.pop(oldest_offset, None)
             self._read_positions[offset] = (segment, position)
