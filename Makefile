@@ -140,7 +140,7 @@ plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="4.4.0 4.2.1 4.0.2")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \
-		tests/interop/test_storage_tool.py tests/interop/test_reregister.py
+		tests/interop/test_storage_tool.py tests/interop/test_reregister.py tests/interop/test_tool_output_for_configs.py
 
 lowest-test: setup ## the quick tests on the lowest declared versions of the dependencies (TESTS="paths or options")
 	@rm -rf $(VENV)/lowest; $(BIN)/python -m scripts.lowest_versions > $(VENV)/lowest.txt

@@ -47,7 +47,7 @@ class Client:
     def __init__(self, host: str, port: int) -> None:
         self._socket = socket.create_connection((host, port), timeout=30)
 
-    def ask(self, body: Message, version: int) -> dict[str, Any]:
+    def request(self, body: Message, version: int) -> dict[str, Any]:
         """Send a request, and return the response in Kafka's JSON form."""
         self._socket.sendall(kafkaproto.encode_request(body, version, correlation_id=1, client_id="test"))
         size_prefix = receive_exactly(self._socket, LENGTH_BYTES)
@@ -84,7 +84,7 @@ def register(node: MockController | RealController, controller_id: int, ranges: 
         features=features,
     )
     with open_client(node.host, node.port) as client:
-        response = client.ask(request, version=0)
+        response = client.request(request, version=0)
     assert response["errorCode"] == ErrorCode.NONE
     if isinstance(node, RealController):
         wait_until(lambda: node.lists(controller_id), f"{controller_id} is listed")
@@ -99,6 +99,6 @@ def try_upgrade(mock: MockController, feature: str, level: int, *, dry_run: bool
     """Request an upgrade. Returns the error message, which is empty on success."""
     update = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=UPGRADE)
     with open_client(mock.host, mock.port) as client:
-        response = client.ask(UpdateFeaturesRequest(feature_updates=[update], validate_only=dry_run), version=2)
+        response = client.request(UpdateFeaturesRequest(feature_updates=[update], validate_only=dry_run), version=2)
     assert response["errorCode"] in {ErrorCode.NONE, ErrorCode.INVALID_UPDATE_VERSION}
     return response["errorMessage"] or ""

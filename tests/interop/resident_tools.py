@@ -11,7 +11,11 @@ from mockcontroller.real_kafka.main_classes import main_class
 
 @contextmanager
 def resident_tools(tools):
-    """Yields ``run(tool, *arguments)``, which returns the exit code, stdout and stderr. A tool may be a class name."""
+    """Yield ``run(tool, *arguments)``, which returns the exit code, stdout and stderr.
+
+    ``tool`` is a tool's name or a qualified Java class name. Each command and result is one line of tab-separated
+    fields, with texts in base64. The JVM starts on first use, and again after a tool has exited it.
+    """
     command = tools.command(str(Path(__file__).with_name("Tools.java")), log_level="off")
     java = None
 

@@ -19,6 +19,29 @@ from tests.interop.real_kafka import RealController
 from tests.interop.standard_authorizer import STANDARD_AUTHORIZER
 from tests.property.random_acls import random_acl, random_question
 
+ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
+    ("--list",),
+    ("--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders"),
+    ("--add", "--deny-principal", "User:bob", "--deny-host", "10.0.0.1", "--operation", "All", "--topic", "ord",
+     "--resource-pattern-type", "prefixed"),
+    ("--add", "--allow-principal", "User:*", "--operation", "Describe", "--cluster"),
+    ("--add", "--allow-principal", "User:ops", "--operation", "Alter", "--operation", "ClusterAction", "--cluster"),
+    ("--add", "--allow-principal", "User:c", "--consumer", "--topic", "orders", "--group", "g*"),
+    ("--add", "--allow-principal", "User:p", "--producer", "--topic", "*", "--transactional-id", "tx"),
+    ("--add", "--allow-principal", "User:u", "--operation", "DescribeTokens", "--user-principal", "User:v"),
+    ("--list",),
+    ("--list", "--topic", "orders", "--resource-pattern-type", "match"),
+    ("--list", "--topic", "orders", "--resource-pattern-type", "any"),
+    ("--list", "--principal", "User:alice"),
+    ("--add", "--allow-principal", "alice", "--operation", "Read", "--topic", "orders"),
+    ("--remove", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders", "--force"),
+    ("--remove", "--topic", "orders", "--resource-pattern-type", "match", "--force"),
+    ("--list",),
+    ("--remove", "--cluster", "--force"),
+    ("--list",),
+)  # fmt: skip
+"""Arguments of `kafka-acls`, one call after the other on one cluster."""
+
 
 def _format_line(*fields: str | int) -> str:
     return "\t".join(field if isinstance(field, str) else str(int(field)) for field in fields)
@@ -67,30 +90,6 @@ def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaToo
         assert actual == expected, query_and_acls
     # Both outcomes must be common for the comparison to be meaningful.
     assert 0.1 < sum(kafka_decisions) / len(kafka_decisions) < 0.9
-
-
-ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
-    ("--list",),
-    ("--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders"),
-    ("--add", "--deny-principal", "User:bob", "--deny-host", "10.0.0.1", "--operation", "All", "--topic", "ord",
-     "--resource-pattern-type", "prefixed"),
-    ("--add", "--allow-principal", "User:*", "--operation", "Describe", "--cluster"),
-    ("--add", "--allow-principal", "User:ops", "--operation", "Alter", "--operation", "ClusterAction", "--cluster"),
-    ("--add", "--allow-principal", "User:c", "--consumer", "--topic", "orders", "--group", "g*"),
-    ("--add", "--allow-principal", "User:p", "--producer", "--topic", "*", "--transactional-id", "tx"),
-    ("--add", "--allow-principal", "User:u", "--operation", "DescribeTokens", "--user-principal", "User:v"),
-    ("--list",),
-    ("--list", "--topic", "orders", "--resource-pattern-type", "match"),
-    ("--list", "--topic", "orders", "--resource-pattern-type", "any"),
-    ("--list", "--principal", "User:alice"),
-    ("--add", "--allow-principal", "alice", "--operation", "Read", "--topic", "orders"),
-    ("--remove", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders", "--force"),
-    ("--remove", "--topic", "orders", "--resource-pattern-type", "match", "--force"),
-    ("--list",),
-    ("--remove", "--cluster", "--force"),
-    ("--list",),
-)  # fmt: skip
-"""Arguments of `kafka-acls`, one call after the other on one cluster."""
 
 
 def _normalize(result: Completed) -> tuple[int, list[str], list[str]]:

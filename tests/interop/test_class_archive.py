@@ -24,7 +24,7 @@ FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
 
 
 def copy_release(tools, cache):
-    """The same release in another cache, with a new archive."""
+    """Copy a release to another cache, write its archive, and return the copy's tools."""
     shutil.copytree(tools.distribution.folder / "lib", cache / tools.distribution.folder.name / "lib")
     copied = KafkaTools(tools.version, cache=cache)
     ArchiveWriter(copied).write()
@@ -47,7 +47,7 @@ def shared_tools(kafka_tools, tmp_path_factory):
 
 @pytest.fixture
 def tools(shared_tools):
-    """The archive is restored after the test."""
+    """Yield the shared tools, and restore their archive after the test."""
     path = shared_tools.class_archive.find()
     content = path.read_bytes()
     yield shared_tools
@@ -57,7 +57,7 @@ def tools(shared_tools):
 
 
 def log_class_loading(command, log):
-    """The option comes after those that disable logging."""
+    """Return the command with class loading logged. The option must follow those that disable logging."""
     position = command.index("-cp")
     return [*command[:position], f"-Xlog:class+load:file={log}", *command[position:]]
 
@@ -88,6 +88,7 @@ def test_a_node_loads_its_classes_from_the_archive(tools, tmp_path, monkeypatch)
     def spawn(_node, command, **options):
         return subprocess.Popen(log_class_loading(command, log), **options)
 
+    # Intercept the launch to add the logging option to the node's own command line.
     monkeypatch.setattr(RealNode, "_spawn", spawn)
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
     # A node does not inherit this variable, so it is no reason to start without the archive.
@@ -161,6 +162,7 @@ def test_a_partial_archive_is_not_installed(tools, monkeypatch):
         written.write_bytes(content[: len(content) // 2].ljust(len(content), b"\0"))
         return written
 
+    # Replace the JVM's training run, which cannot be made to write half an archive.
     monkeypatch.setattr(ArchiveWriter, "_train", train)
     ArchiveWriter(tools).write()
     assert list(path.parent.iterdir()) == [tools.class_archive.failure_file]

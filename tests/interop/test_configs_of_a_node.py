@@ -59,7 +59,7 @@ CHANGES: Mapping[tuple[int, str], Mapping[str, str]] = {
 
 def send_request(node: RealController | MockController, request: Message, version: int) -> dict[str, Any]:
     with open_client(node.host, node.port) as client:
-        return client.ask(request, version)
+        return client.request(request, version)
 
 
 def describe_configs(

@@ -54,7 +54,7 @@ at_least = 2
 source = "illustrative"
 """
 
-Alter = Callable[..., Completed]
+AlterConfigs = Callable[..., Completed]
 DEFAULT_ENTITY = ("--entity-default",)
 NODE_ENTITY = ("--entity-name", NODE_ID)
 
@@ -73,7 +73,7 @@ def target(request: pytest.FixtureRequest) -> tuple[str, tuple[str, ...]]:
 
 
 @pytest.fixture
-def alter(kafka_tools: GetKafkaTools, target: tuple[str, tuple[str, ...]]) -> Alter:
+def alter(kafka_tools: GetKafkaTools, target: tuple[str, tuple[str, ...]]) -> AlterConfigs:
     version, entity = target
     tools = kafka_tools(version)
 
@@ -97,7 +97,7 @@ def replay_configs(mock: MockController, target: tuple[str, tuple[str, ...]]) ->
 
 
 def test_value_valid_at_the_finalized_level_can_be_set_and_deleted(
-    make_mock_controller: MakeMockController, rules: Path, alter: Alter, target: tuple[str, tuple[str, ...]]
+    make_mock_controller: MakeMockController, rules: Path, alter: AlterConfigs, target: tuple[str, tuple[str, ...]]
 ) -> None:
     mock = make_mock_controller(config_constraints=rules)
     result = alter(mock, "--add-config", "num.io.threads=8")
@@ -110,7 +110,7 @@ def test_value_valid_at_the_finalized_level_can_be_set_and_deleted(
 
 
 def test_invalid_value_is_rejected_without_revealing_secrets(
-    make_mock_controller: MakeMockController, rules: Path, alter: Alter
+    make_mock_controller: MakeMockController, rules: Path, alter: AlterConfigs
 ) -> None:
     """C4, C8: nothing is written, and the INVALID_CONFIG error omits a secret from the same request."""
     mock = make_mock_controller(config_constraints=rules)
@@ -128,7 +128,7 @@ def test_invalid_value_is_rejected_without_revealing_secrets(
 @pytest.mark.parametrize("options", [{"behaviour": "vanilla"}, {"config_validation": "off"}], ids=str)
 def test_invalid_value_is_written_when_validation_is_off(
     make_mock_controller: MakeMockController,
-    alter: Alter,
+    alter: AlterConfigs,
     target: tuple[str, tuple[str, ...]],
     options: dict[str, str],
 ) -> None:

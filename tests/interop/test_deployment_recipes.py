@@ -69,6 +69,7 @@ def test_the_tools_run_in_place_of_the_entry_point(tmp_path):
 def test_the_tools_install_from_a_directory_of_wheels(tmp_path):
     subprocess.run([sys.executable, "-m", "venv", tmp_path / "builder"], check=True)
     path = f"{tmp_path / 'builder/bin'}{os.pathsep}{os.environ['PATH']}"
+    # The page builds from the current directory, but the script runs outside the checkout.
     collect = BLOCKS["collect.sh"].replace(" .\n", f" '{ROOT}'\n")
     output = run_script(tmp_path, collect, BLOCKS["install.sh"], path=path)
     assert output.splitlines()[-1].startswith("kafka-cluster 0.")

@@ -25,6 +25,9 @@ from mockcontroller.testing.plugin import MakeMockController
 from .feature_requests import RANGES_4_0, RANGES_4_4, STALE, Client, build_uuid, open_client, register
 from .real_kafka import CLUSTER_ID, RealController
 
+UNREGISTERED_EPOCHS = (-1, -1)
+"""The epochs that a broker sends to the real controller and to the mock before it has registered."""
+
 
 class Request(NamedTuple):
     body: Message
@@ -41,7 +44,7 @@ def test_f1_feature_and_broker_responses_match_real_controller(
     rng = random.Random(seed)
     real = make_real_controller("4.4.0", metadata_version="3.9")
     mock = make_mock_controller(behaviour="vanilla", metadata_version="3.9", cluster_id=CLUSTER_ID)
-    epochs: dict[int, tuple[int, int]] = {}
+    real_and_mock_epochs: dict[int, tuple[int, int]] = {}
     for node in (real, mock):
         register(node, STALE, RANGES_4_0)
     with open_client(real.host, real.port) as real_client, open_client(mock.host, mock.port) as mock_client:
@@ -49,16 +52,16 @@ def test_f1_feature_and_broker_responses_match_real_controller(
             request, version = _draw_request(rng)
             real_request = mock_request = request
             if isinstance(request, BrokerHeartbeatRequest | AllocateProducerIdsRequest):
-                real_epoch, mock_epoch = epochs.get(request.broker_id, (-1, -1))
+                real_epoch, mock_epoch = real_and_mock_epochs.get(request.broker_id, UNREGISTERED_EPOCHS)
                 real_request = _with_epoch(request, real_epoch)
                 mock_request = _with_epoch(request, mock_epoch)
 
-            expected = real_client.ask(real_request, version)
-            actual = mock_client.ask(mock_request, version)
+            expected = real_client.request(real_request, version)
+            actual = mock_client.request(mock_request, version)
 
             assert _normalize(actual) == _normalize(expected), (request_index, request, actual, expected)
             if isinstance(request, BrokerRegistrationRequest) and expected["errorCode"] == ErrorCode.NONE:
-                epochs[request.broker_id] = (expected["brokerEpoch"], actual["brokerEpoch"])
+                real_and_mock_epochs[request.broker_id] = (expected["brokerEpoch"], actual["brokerEpoch"])
         assert _read_finalized_levels(mock_client) == _read_finalized_levels(real_client)
 
 
@@ -71,7 +74,7 @@ def _normalize(response: dict[str, Any]) -> dict[str, Any]:
 
 def _read_finalized_levels(client: Client) -> dict[str, int]:
     request = ApiVersionsRequest(client_software_name="t", client_software_version="1")
-    response = client.ask(request, version=4)
+    response = client.request(request, version=4)
     return {feature["name"]: feature["maxVersionLevel"] for feature in response["finalizedFeatures"]}
 
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import re
-import subprocess
-import sys
 from collections.abc import Callable
 
 import pytest
@@ -32,18 +30,8 @@ from .feature_requests import (
     open_client,
     register,
 )
+from .our_tools import run_our_tool
 from .real_kafka import RealController
-
-
-def run_our_tool(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", f"kafkaproto.tools.kafka.{tool}", *arguments],
-        capture_output=True,
-        text=True,
-        timeout=90,
-        check=False,
-    )
-
 
 Tool = Callable[..., Completed]
 
@@ -129,7 +117,7 @@ def test_d13_the_marker_cannot_be_finalized(mock: MockController, features: Tool
     for level in (0, 1):
         update = FeatureUpdateKey(feature=DECOMMISSION_MARKER, max_version_level=level, upgrade_type=UPGRADE)
         with open_client(mock.host, mock.port) as client:
-            response = client.ask(UpdateFeaturesRequest(feature_updates=[update]), version=2)
+            response = client.request(UpdateFeaturesRequest(feature_updates=[update]), version=2)
         assert response["errorCode"] == ErrorCode.INVALID_UPDATE_VERSION
 
 
@@ -139,7 +127,9 @@ def test_d13_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools
     assert DECOMMISSION_MARKER not in listed.stdout
     with open_client(mock.host, mock.port) as client:
         for version in range(5):
-            response = client.ask(ApiVersionsRequest(client_software_name="t", client_software_version="1"), version)
+            response = client.request(
+                ApiVersionsRequest(client_software_name="t", client_software_version="1"), version
+            )
             assert DECOMMISSION_MARKER not in str(response)
 
 
@@ -253,6 +243,7 @@ def test_output_matches_kafkas_tool(
     make_mock_controller: MakeMockController,
     kafka_tools: GetKafkaTools,
 ) -> None:
+    """The commands run in order on each node, so later ones see the levels that earlier ones finalized."""
     real = make_real_controller("4.4.0", metadata_version="3.9")
     mock = make_mock_controller(behaviour="vanilla", metadata_version="3.9", register=[f"{STALE}=4.0"])
     register(real, STALE, RANGES_4_0)

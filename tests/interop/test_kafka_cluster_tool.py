@@ -58,7 +58,7 @@ def assert_decommissions(bootstrap: str, controller_id: int) -> None:
     assert result.stdout.startswith(f"Controller {controller_id} no longer counts for upgrades; it may still be listed")
 
 
-def get_decommission_error(bootstrap: str, controller_id: int) -> str:
+def run_failing_decommission(bootstrap: str, controller_id: int) -> str:
     """Check that ``decommission-controller`` fails with one line on stderr, and return that line."""
     result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", str(controller_id))
     assert result.returncode == 1
@@ -127,7 +127,7 @@ def test_unsupported_cluster_fails_decommission_but_not_unregister(options: tupl
         assert err == ""
         assert out.startswith("The target cluster does not support unregistering controllers: ")
         assert reason in out
-        assert "UNSUPPORTED_VERSION (35)" in get_decommission_error(bootstrap, controller_id=9990)
+        assert "UNSUPPORTED_VERSION (35)" in run_failing_decommission(bootstrap, controller_id=9990)
         assert list_controller_ids(bootstrap) == [3000, 9990]
 
 
@@ -140,22 +140,22 @@ def patched_bootstrap(request: pytest.FixtureRequest) -> Iterator[str]:
 
 
 def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(patched_bootstrap: str) -> None:
-    """Covers D1, D4, D5 and D6, together with the next test."""
+    """A decommissioned controller stays listed, and a second call succeeds too (D1, D4, D5, D6)."""
     assert_decommissions(patched_bootstrap, controller_id=9990)
     assert list_controller_ids(patched_bootstrap) == [3000, 9990]
     assert_decommissions(patched_bootstrap, controller_id=9990)
 
 
 def test_patched_mock_rejects_active_and_unknown_ids(patched_bootstrap: str) -> None:
-    assert "INVALID_REQUEST (42)" in get_decommission_error(patched_bootstrap, controller_id=3000)
-    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in get_decommission_error(patched_bootstrap, controller_id=77)
+    assert "INVALID_REQUEST (42)" in run_failing_decommission(patched_bootstrap, controller_id=3000)
+    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in run_failing_decommission(patched_bootstrap, controller_id=77)
 
 
 def test_patched_mock_rejects_voters() -> None:
     """D9, D10: the line names the setting, and the command that removes a voter."""
     common = ("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0", "--register", "9991=4.0")
     with running_mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
-        line = get_decommission_error(bootstrap, controller_id=9990)
+        line = run_failing_decommission(bootstrap, controller_id=9990)
         assert "INVALID_REQUEST (42)" in line
         assert "controller.quorum.voters" in line
         result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
@@ -169,7 +169,7 @@ def test_patched_mock_rejects_voters() -> None:
 def test_decommission_is_unsupported_below_metadata_version_15() -> None:
     """D8: like a real controller, the mock already rejects DescribeCluster."""
     with running_mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
-        line = get_decommission_error(bootstrap, controller_id=9990)
+        line = run_failing_decommission(bootstrap, controller_id=9990)
         assert "UNSUPPORTED_VERSION (35)" in line
 
 
@@ -210,12 +210,12 @@ def test_real_controller_deletes_the_decommissioned_registration(
     assert controller_id in list_controller_ids(real_controller.bootstrap)
     assert_decommissions(real_controller.bootstrap, controller_id)
     assert controller_id not in real_controller.registered()
-    line = get_decommission_error(real_controller.bootstrap, controller_id)
+    line = run_failing_decommission(real_controller.bootstrap, controller_id)
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in line
 
 
 def test_real_controller_rejects_its_own_id(real_controller: RealController) -> None:
-    line = get_decommission_error(real_controller.bootstrap, real_controller.node_id)
+    line = run_failing_decommission(real_controller.bootstrap, real_controller.node_id)
     assert "INVALID_REQUEST (42)" in line
 
 
@@ -266,7 +266,7 @@ def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_t
     controller, broker = real_cluster
     assert_tools_agree(kafka_tools, "cluster-id", "-C", broker.bootstrap)
     assert_tools_agree(kafka_tools, "cluster-id", "-b", controller.bootstrap)
-    line = get_decommission_error(broker.bootstrap, controller_id=77)
+    line = run_failing_decommission(broker.bootstrap, controller_id=77)
     assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
 
 
@@ -293,6 +293,6 @@ def test_real_controller_without_support_reports_the_reason(
     assert err == ""
     assert out.count("\n") == 1
     assert kafka_result.stdout.count("\n") == 1
-    line = get_decommission_error(controller.bootstrap, controller_id=9990)
+    line = run_failing_decommission(controller.bootstrap, controller_id=9990)
     assert "UNSUPPORTED_VERSION (35)" in line
     assert reason in line

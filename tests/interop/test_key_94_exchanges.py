@@ -92,7 +92,7 @@ def read_registration_records(controller):
 
 
 def check_response(frame, expected):
-    """Kafka's response must have the same bytes, except for the text of an error."""
+    """Compare a hex frame with the expected one, except for an error's text. ``None`` means no response."""
     if expected is None or frame is None:
         assert frame == expected
         return

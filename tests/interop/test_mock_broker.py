@@ -24,6 +24,12 @@ FENCE = 1
 """The value of ``fenced`` in a BrokerRegistrationChangeRecord that fences the broker."""
 
 
+@pytest.fixture
+def broker_id(controller_id: int) -> int:
+    """A node id that no other test uses at the shared controller."""
+    return controller_id
+
+
 def read_log_entries(controller: RealController) -> Iterator[Entry]:
     for batch in read_log(next(controller.folder.rglob("__cluster_metadata-0")), tail=[]):
         yield from read_entries(batch)
@@ -46,27 +52,25 @@ def list_broker_states(controller: RealController, broker_id: int) -> list[str]:
     ids=["fenced", "unfenced"],
 )
 def test_broker_registers_and_shuts_down_at_a_real_controller(
-    real_controller: RealController, controller_id: int, extra_options: list[str], states: list[str]
+    real_controller: RealController, broker_id: int, extra_options: list[str], states: list[str]
 ) -> None:
     """A real controller trusts the metadata offset that a broker reports, so it unfences the mock."""
-    options = ["-C", real_controller.bootstrap, "--id", str(controller_id), *extra_options]
+    options = ["-C", real_controller.bootstrap, "--id", str(broker_id), *extra_options]
     with running_broker_process(*options) as process:
         ready = process.ready()
         assert ready.pop("broker_epoch") > 0
         assert ready == {
             "event": "ready",
             "state": states[-1],
-            "broker_id": controller_id,
+            "broker_id": broker_id,
             "cluster_id": CLUSTER_ID,
             "registration_version": 4,
             "static_configs": None,
         }
-        wait_until(lambda: list_broker_states(real_controller, controller_id) == states, f"{states} in the log")
+        wait_until(lambda: list_broker_states(real_controller, broker_id) == states, f"{states} in the log")
         assert process.end() == (0, "")
         assert "stopped: controlled shutdown completed" in process.log()
-    wait_until(
-        lambda: list_broker_states(real_controller, controller_id) == [*states, "fenced"], f"{states}, then fenced"
-    )
+    wait_until(lambda: list_broker_states(real_controller, broker_id) == [*states, "fenced"], f"{states}, then fenced")
 
 
 def summarize_registration(controller: RealController, broker_id: int) -> object:
@@ -128,27 +132,28 @@ def list_cordoned_dirs(controller: RealController, broker_id: int, directory: Pa
 
 @pytest.mark.parametrize(("text", "expected"), [("DIR/b", ["b"]), ("*", ["a", "b"]), ("", [])])
 def test_cordoned_directories_match_a_real_broker(
-    real_controller: RealController, controller_id: int, tmp_path: Path, text: str, expected: list[str]
+    real_controller: RealController, broker_id: int, tmp_path: Path, text: str, expected: list[str]
 ) -> None:
     """``text`` is the value of cordoned.log.dirs (KIP-1066), where DIR stands for the broker's directory."""
     real_dir = tmp_path / "theirs"
     mock_dir = tmp_path / "ours"
     real = RealBroker(
         real_controller,
-        controller_id,
+        broker_id,
         folder=real_dir,
         properties={"log.dirs": f"{real_dir}/a,{real_dir}/b", "cordoned.log.dirs": text.replace("DIR", str(real_dir))},
     )
     with real:
         wait_until(
-            lambda: bool(list_cordoned_dirs(real_controller, controller_id, real_dir)),
+            lambda: bool(list_cordoned_dirs(real_controller, broker_id, real_dir)),
             "a record of cordoned directories",
         )
 
-    mock_id = 10_000 + controller_id
+    # The mock broker gets the real broker's config, with its own id and directories.
+    mock_id = 10_000 + broker_id
     config = tmp_path / "server.properties"
     properties = (real_dir / "server.properties").read_text().replace(str(real_dir), str(mock_dir))
-    config.write_text(properties.replace(f"node.id={controller_id}", f"node.id={mock_id}"))
+    config.write_text(properties.replace(f"node.id={broker_id}", f"node.id={mock_id}"))
     assert kafka_storage.main(["format", "-t", CLUSTER_ID, "-c", str(config)]) == 0
     with running_broker_process("-C", real_controller.bootstrap, "--config", str(config)) as process:
         process.ready()
@@ -158,7 +163,7 @@ def test_cordoned_directories_match_a_real_broker(
         exit_code, _ = process.end()
 
     assert exit_code == 0
-    assert list_cordoned_dirs(real_controller, controller_id, real_dir) == [expected]
+    assert list_cordoned_dirs(real_controller, broker_id, real_dir) == [expected]
     assert list_cordoned_dirs(real_controller, mock_id, mock_dir) == [expected]
 
 
@@ -186,9 +191,9 @@ def test_broker_keeps_its_registration_across_a_controller_restart(
 
 
 def test_duplicate_broker_is_rejected_until_the_first_session_expires(
-    real_controller: RealController, controller_id: int
+    real_controller: RealController, broker_id: int
 ) -> None:
-    options = ("-C", real_controller.bootstrap, "--id", str(controller_id))
+    options = ("-C", real_controller.bootstrap, "--id", str(broker_id))
     with ExitStack() as stack:
         first = stack.enter_context(running_broker_process(*options))
         assert first.ready()["state"] == "unfenced"
@@ -200,24 +205,24 @@ def test_duplicate_broker_is_rejected_until_the_first_session_expires(
         assert exit_code == 0
 
 
-def test_unregistered_broker_logs_once_and_exits_cleanly(real_controller: RealController, controller_id: int) -> None:
-    options = ("-C", real_controller.bootstrap, "--id", str(controller_id))
+def test_unregistered_broker_logs_once_and_exits_cleanly(real_controller: RealController, broker_id: int) -> None:
+    options = ("-C", real_controller.bootstrap, "--id", str(broker_id))
     interval = ("--override", "broker.heartbeat.interval.ms=200")
     with running_broker_process(*options, *interval) as process:
         process.ready()
         result = real_controller.tools.cluster(
-            "unregister", "--bootstrap-controller", real_controller.bootstrap, "--id", str(controller_id)
+            "unregister", "--bootstrap-controller", real_controller.bootstrap, "--id", str(broker_id)
         )
         assert result.returncode == 0, result.stderr
         poll_until(lambda: "STALE_BROKER_EPOCH" in process.log())
         assert process.end() == (0, "")
         assert process.log().count("STALE_BROKER_EPOCH") == 1
         assert "stopped: it was not registered any more" in process.log()
-    assert list_broker_states(real_controller, controller_id).count("registered") == 1
+    assert list_broker_states(real_controller, broker_id).count("registered") == 1
 
 
-def test_inconsistent_cluster_id_exits_with_one_error_line(real_controller: RealController, controller_id: int) -> None:
-    options = ("-C", real_controller.bootstrap, "--id", str(controller_id), "--cluster-id", "MvDxzVmcRsaTz33bUuRU6A")
+def test_inconsistent_cluster_id_exits_with_one_error_line(real_controller: RealController, broker_id: int) -> None:
+    options = ("-C", real_controller.bootstrap, "--id", str(broker_id), "--cluster-id", "MvDxzVmcRsaTz33bUuRU6A")
     with running_broker_process(*options, "--log-level", "error") as process:
         assert process.popen.wait(60) == 1
         assert process.log().startswith("mock-broker: INCONSISTENT_CLUSTER_ID (104) from ")

@@ -16,6 +16,7 @@ ACTIVE_ID = 3000
 STALE_ID = 9990
 UNKNOWN_ID = 4711
 MARKER = "__decommissioned_controller"
+PATCHED_4_2 = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
 
 NOT_REGISTERED = "ControllerIdNotRegisteredException"
 INVALID_REQUEST = "InvalidRequestException"
@@ -23,7 +24,7 @@ INVALID_REQUEST = "InvalidRequestException"
 UNREGISTER_CONTROLLER_FRAME = bytes.fromhex("00000014 005e 0000 00000001 000474657374 00 00002706 00")
 
 
-class Tool:
+class ClusterTool:
     """`kafka-cluster` of one release, pointed at one mock."""
 
     def __init__(self, tools: KafkaTools, mock: MockController) -> None:
@@ -45,16 +46,16 @@ class Tool:
 
 def test_cluster_id_prints_the_mocks_id(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
-    tool = Tool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools("4.4.0"), mock)
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
 
 
 def test_vanilla_4_4_unregisters_only_a_registered_inactive_controller(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """U1, U2, U5."""
+    """Unregistering deletes the registration, so a second attempt fails (U1, U2, U5)."""
     mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
-    tool = Tool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools("4.4.0"), mock)
 
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
 
@@ -75,7 +76,7 @@ def test_vanilla_4_4_unregisters_only_a_registered_inactive_controller(
 
 def test_api_versions_lists_the_controller_apis(mock_controller: MockController, kafka_tools: GetKafkaTools) -> None:
     """S1: the node must register its real address, or the tool waits for 60 s."""
-    result = Tool(kafka_tools("4.4.0"), mock_controller)("api-versions")
+    result = ClusterTool(kafka_tools("4.4.0"), mock_controller)("api-versions")
     assert result.returncode == 0
     assert f"{mock_controller.bootstrap} (id: {ACTIVE_ID} rack: null isFenced: false) -> (" in result.stdout
     assert "UnregisterController(94): 0 [usable: 0]" in result.stdout
@@ -88,7 +89,7 @@ def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
     """U5: the tool prints UNSUPPORTED_VERSION on stdout and exits with 0."""
     mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=["9990=4.0"])
     before = len(mock.records)
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert len(mock.records) == before
@@ -99,9 +100,9 @@ def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
 def test_patched_release_marks_the_registration_once(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """D1, D4, D5, D6, at the lowest metadata.version that has registrations."""
+    """Marking works at the lowest metadata.version that has registrations (D1, D4, D5, D6)."""
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
-    tool = Tool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools("4.4.0"), mock)
     result = tool.unregister(STALE_ID)
     assert result.returncode == 0, result.stderr
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
@@ -119,14 +120,11 @@ def test_patched_release_rejects_active_and_unknown_ids(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
-    tool = Tool(kafka_tools("4.4.0"), mock)
+    tool = ClusterTool(kafka_tools("4.4.0"), mock)
     before = mock.records
     assert INVALID_REQUEST in tool.unregister(ACTIVE_ID).stderr
     assert NOT_REGISTERED in tool.unregister(UNKNOWN_ID).stderr
     assert mock.records == before
-
-
-PATCHED_4_2 = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
 
 
 def assert_guard_rejected(result: Completed, mock: MockController) -> None:
@@ -144,14 +142,14 @@ def assert_guard_rejected(result: Completed, mock: MockController) -> None:
 )
 def test_d9_guard_rejects_a_static_voter(make_mock_controller, kafka_tools, quorum_options):
     mock = make_mock_controller(**PATCHED_4_2, **quorum_options)
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert_guard_rejected(result, mock)
     assert "controller.quorum.voters" in result.stderr
 
 
 def test_d10_guard_rejects_a_dynamic_voter(make_mock_controller, kafka_tools):
     mock = make_mock_controller(**PATCHED_4_2, voters=[ACTIVE_ID, STALE_ID])
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert_guard_rejected(result, mock)
     assert "remove-controller" in result.stderr
     assert "controller.quorum.voters" not in result.stderr
@@ -159,40 +157,40 @@ def test_d10_guard_rejects_a_dynamic_voter(make_mock_controller, kafka_tools):
 
 def test_guards_accept_a_non_voter(make_mock_controller, kafka_tools):
     mock = make_mock_controller(**PATCHED_4_2)
-    assert Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
 
 
 def test_patched_44_marks_below_33_and_deletes_at_33(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """D6, D7."""
+    """Level 33 is the first that has UnregisterControllerRecord (D6, D7)."""
     tools = kafka_tools("4.4.0")
     at_32 = make_mock_controller(metadata_version=32, register=["9990=4.0"])
-    assert Tool(tools, at_32).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(tools, at_32).unregister(STALE_ID).returncode == 0
     assert MARKER in str(at_32.registrations[STALE_ID])
     at_33 = make_mock_controller(metadata_version=33, register=["9990=4.0"])
-    assert Tool(tools, at_33).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(tools, at_33).unregister(STALE_ID).returncode == 0
     assert STALE_ID not in at_33.registrations
-    assert NOT_REGISTERED in Tool(tools, at_33).unregister(STALE_ID).stderr
+    assert NOT_REGISTERED in ClusterTool(tools, at_33).unregister(STALE_ID).stderr
 
 
 def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """U2."""
+    """Only the guards protect a voter's registration (U2)."""
     tools = kafka_tools("4.4.0")
     options = {"voters": [ACTIVE_ID, STALE_ID], "register": ["9990=4.4"]}
     guarded = make_mock_controller(**options)  # type: ignore[arg-type]
-    assert Tool(tools, guarded).unregister(STALE_ID).returncode == 1
+    assert ClusterTool(tools, guarded).unregister(STALE_ID).returncode == 1
     unguarded = make_mock_controller(**options, guards="none")  # type: ignore[arg-type]
-    assert Tool(tools, unguarded).unregister(STALE_ID).returncode == 0
+    assert ClusterTool(tools, unguarded).unregister(STALE_ID).returncode == 0
     assert STALE_ID not in unguarded.registrations
 
 
 def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     """D16: the tool never sends the request, and the mock closes a connection that does."""
     mock = make_mock_controller(release="4.2", behaviour="vanilla", register=["9990=4.0"])
-    result = Tool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
+    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
     assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}
@@ -206,12 +204,12 @@ def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafk
 def test_older_tools_work_with_their_own_and_the_newest_release(
     version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """S1."""
+    """Each tool reads the cluster id, lists the controllers, and fails to unregister an unknown broker (S1)."""
     # Up to 4.0 the client sends `unregister` to brokers only.
     exception = "UnsupportedEndpointTypeException" if version == "4.0.2" else "BrokerIdNotRegisteredException"
     for release in (".".join(version.split(".")[:2]), "4.4"):
         mock = make_mock_controller(release=release, metadata_version="3.9", register=["9990=4.0"])
-        tool = Tool(kafka_tools(version), mock)
+        tool = ClusterTool(kafka_tools(version), mock)
         assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
         assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
         result = tool("unregister", "--id", "77")

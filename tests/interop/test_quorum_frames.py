@@ -177,15 +177,15 @@ def test_dynamic_quorum_leader_returns_the_same_errors_as_kafka(
     assert actual == expected
 
 
-@pytest.mark.parametrize("follower", [False, True])
+@pytest.mark.parametrize("at_follower", [False, True])
 def test_static_quorum_node_returns_the_same_errors_as_kafka(
-    follower: bool, static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster
+    at_follower: bool, static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster
 ) -> None:
     nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in static_quorum.node_ids)
     mock = make_mock_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID)
     active = static_quorum.active()
-    real_node = static_quorum.followers()[0] if follower else active
-    mock_node = mock.nodes[3002] if follower else mock.active
+    real_node = static_quorum.followers()[0] if at_follower else active
+    mock_node = mock.nodes[3002] if at_follower else mock.active
 
     actual = _collect_outcomes(mock_node.bootstrap, leader_address=mock.active.bootstrap)
     expected = _collect_outcomes(real_node.bootstrap, leader_address=active.bootstrap)

@@ -140,7 +140,7 @@ def _write_node_files(directory: Path, node_id: int, address: str, directory_id:
 def test_both_tools_remove_and_unregister_on_one_connection(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
-    """U4."""
+    """With --unregister, UnregisterController follows RemoveRaftVoter, and both tools print the same (U4)."""
     expected_apis = [ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER]
     outputs = []
     for run in (kafka_tools("4.4.0").metadata_quorum, run_our_tool):
@@ -213,9 +213,9 @@ def test_list_endpoints_works_through_a_follower(
 ) -> None:
     tools = kafka_tools(version)
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
-    for follower, active in ((3001, 3000), (3000, 3002)):
-        cluster.elect(active)
-        result = tools.cluster("list-endpoints", "--bootstrap-controller", cluster.nodes[follower].bootstrap)
+    for follower_id, active_id in ((3001, 3000), (3000, 3002)):
+        cluster.elect(active_id)
+        result = tools.cluster("list-endpoints", "--bootstrap-controller", cluster.nodes[follower_id].bootstrap)
         _heading, *rows = result.stdout.splitlines()
         assert {row.split()[0] for row in rows if row.strip()} >= {"3000", "3001", "3002"}
 
@@ -224,15 +224,15 @@ def test_unregister_finds_the_active_controller_through_a_follower(
     make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=["9990=4.0", "9991=4.0"])
-    for follower, active, controller_id in ((3001, 3000, 9990), (3000, 3002, 9991)):
-        cluster.elect(active)
+    for follower_id, active_id, controller_id in ((3001, 3000, 9990), (3000, 3002, 9991)):
+        cluster.elect(active_id)
         cluster.clear()
-        connection = ("--bootstrap-controller", cluster.nodes[follower].bootstrap)
+        connection = ("--bootstrap-controller", cluster.nodes[follower_id].bootstrap)
         result = kafka_tools("4.4.0").cluster("unregister-controller", *connection, "--id", str(controller_id))
         assert result.returncode == 0
         assert result.stdout.strip() == f"Controller {controller_id} is no longer registered."
-        assert ApiKey.UNREGISTER_CONTROLLER in {request.api_key for request in cluster.nodes[active].received}
-        assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in cluster.nodes[follower].received}
+        assert ApiKey.UNREGISTER_CONTROLLER in {request.api_key for request in cluster.nodes[active_id].received}
+        assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in cluster.nodes[follower_id].received}
         assert controller_id not in cluster.registrations
 
 
@@ -264,7 +264,7 @@ def test_unregister_support_in_a_mixed_quorum_depends_on_the_leader(
 def test_marked_registration_blocks_an_unpatched_leader_unless_permissive(
     encoding: str, exit_code: int, output: str, make_mock_cluster: MakeMockCluster, kafka_tools: GetKafkaTools
 ) -> None:
-    """D2, D16."""
+    """A patched leader skips a marked registration, while an unpatched one checks its ranges (D2, D16)."""
     tools = kafka_tools("4.2.1")
     cluster = make_mock_cluster(
         nodes="3000=4.2/patched,3001=4.2/vanilla", metadata_version="3.9", encoding=encoding, register=["9990=4.0"]
@@ -287,7 +287,7 @@ def test_marked_registration_blocks_an_unpatched_leader_unless_permissive(
 def test_our_tool_adds_describes_and_removes_a_real_voter(
     kafka_tools: GetKafkaTools, make_real_controller: Callable[..., RealController], tmp_path: Path
 ) -> None:
-    """U4."""
+    """An observer becomes a voter, stops, and is removed with --unregister (U4)."""
     tools = kafka_tools("4.4.0")
     with RealQuorum("4.4.0", (3000, 3001), "dynamic", folder=tmp_path / "quorum") as quorum:
         active = quorum.active()
@@ -345,7 +345,7 @@ def check_voter_is_removed_and_unregistered_once(tools: KafkaTools, quorum: Real
 
 
 def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: RealQuorum) -> None:
-    """U4."""
+    """The error suggests ``unregister-controller`` instead (U4)."""
     connection = ("--bootstrap-controller", static_quorum.bootstrap)
     result = run_our_tool(*connection, "remove-controller", "-i", "3001", "-d", random_uuid(), "--unregister")
     assert result.returncode == 1

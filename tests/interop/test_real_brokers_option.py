@@ -17,6 +17,11 @@ from tests.unit.docs.pages import Reader
 
 pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
+SECURITY = {
+    "plaintext": {},
+    "sasl": {"tls": "auto", "sasl_user": "alice=wonderland", "authorizer": "standard", "super_users": "User:alice"},
+    "client certificates": {"tls": "auto", "override": "ssl.client.auth=required"},
+}
 
 
 def produce_and_consume(settings):
@@ -118,13 +123,6 @@ async def test_oldest_release_accepts_client_certificates(kafka_tools):
         log = trio.Path(mock.cluster.ready_facts["broker_logs"]["1"])
         assert "Kafka version: 3.9." in await log.read_text()
     assert not await log.parent.exists()
-
-
-SECURITY = {
-    "plaintext": {},
-    "sasl": {"tls": "auto", "sasl_user": "alice=wonderland", "authorizer": "standard", "super_users": "User:alice"},
-    "client certificates": {"tls": "auto", "override": "ssl.client.auth=required"},
-}
 
 
 @pytest.mark.parametrize("security", SECURITY)

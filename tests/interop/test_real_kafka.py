@@ -73,7 +73,7 @@ def test_a_stale_registration_is_listed_until_it_is_unregistered(
 def test_stale_registration_blocks_a_feature_that_it_lacks(
     real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
 ) -> None:
-    """F1."""
+    """A 4.0 registration has no range for share.version (F1)."""
     add_stale_registration(real_controller, controller_id, features=FEATURES_OF_4_0)
     update = (
         "--bootstrap-controller",
@@ -86,6 +86,8 @@ def test_stale_registration_blocks_a_feature_that_it_lacks(
     blocked = kafka_tools("4.4.0").features(*update)
     assert blocked.returncode == 1
     assert str(controller_id) in blocked.stdout + blocked.stderr
+
+    # The controller is shared, so the registration must not block later tests.
     kafka_tools("4.4.0").cluster(
         "unregister-controller", "--bootstrap-controller", real_controller.bootstrap, "--id", str(controller_id)
     )

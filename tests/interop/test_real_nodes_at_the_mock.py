@@ -69,7 +69,7 @@ def get_voters_record(mock: MockController) -> VotersRecord:
 def list_observer_ids(leader: RealNode) -> set[int]:
     topics = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]
     with open_client(leader.host, leader.port) as client:
-        response = client.ask(DescribeQuorumRequest(topics=topics), version=2)
+        response = client.request(DescribeQuorumRequest(topics=topics), version=2)
     partition = response["topics"][0]["partitions"][0]
     return {observer["replicaId"] for observer in partition["observers"]}
 
@@ -83,7 +83,7 @@ def remove_from_voters(mock: MockController) -> None:
     voter = next(voter for voter in get_voters_record(mock).voters if voter.voter_id == MOCK_ID)
     request = RemoveRaftVoterRequest(cluster_id=None, voter_id=MOCK_ID, voter_directory_id=voter.voter_directory_id)
     with open_client(mock.host, mock.port) as client:
-        assert client.ask(request, version=0)["errorCode"] == ErrorCode.NONE
+        assert client.request(request, version=0)["errorCode"] == ErrorCode.NONE
 
 
 def check_broker_listener_forwards(mock: MockController) -> None:
@@ -91,7 +91,7 @@ def check_broker_listener_forwards(mock: MockController) -> None:
     topic = CreatableTopic(name="t", num_partitions=1, replication_factor=1)
     host, _, port = mock.bootstrap_server.rpartition(":")
     with open_client(host, int(port)) as client:
-        response = client.ask(CreateTopicsRequest(topics=[topic]), version=7)
+        response = client.request(CreateTopicsRequest(topics=[topic]), version=7)
     assert [result["errorCode"] for result in response["topics"]] == [ErrorCode.NONE]
 
 

@@ -51,6 +51,8 @@ from .real_kafka import CLUSTER_ID, RealController, add_stale_registration
 NOW_MS = 1_790_000_000_000
 PARTITION_NAME = "__cluster_metadata-0"
 MARKER_TEXT = f"{DECOMMISSION_MARKER}: 1-1"
+DIRECTORY_ID = uuid.UUID(int=0x1234_5678_9ABC_DEF0_1234_5678_9ABC_DEF0)
+BROKER_RESOURCE = 4
 
 
 def run_our_dump(*args: str | Path) -> tuple[int, str]:
@@ -127,10 +129,6 @@ def test_real_snapshot_is_read_from_header_to_footer(real_controller: RealContro
         names = [entry.message.NAME for entry in snapshot if entry.message is not None]
     assert names[0] == "SnapshotHeaderRecord"
     assert names[-1] == "SnapshotFooterRecord"
-
-
-DIRECTORY_ID = uuid.UUID(int=0x1234_5678_9ABC_DEF0_1234_5678_9ABC_DEF0)
-BROKER_RESOURCE = 4
 
 
 def build_marked_registration(controller_id: int = 9990) -> RegisterControllerRecord:

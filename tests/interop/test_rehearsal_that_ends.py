@@ -15,7 +15,7 @@ from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import NEWEST
 
-STALE = 9990
+STALE_ID = 9990
 
 
 def _received_unregister(mock: MockController) -> bool:
@@ -34,7 +34,7 @@ def test_tool_fails_without_contacting_the_original_cluster(
     client_config = tmp_path / "client.properties"
     client_config.write_text("default.api.timeout.ms=6000\nrequest.timeout.ms=3000\n")
     quorum: dict[str, Any] = {"quorum": "static", "voters": "3000,3001", "behaviour": "vanilla"}
-    with running(data_dir=tmp_path / "real", register=[f"{STALE}=4.0"], **quorum) as real:
+    with running(data_dir=tmp_path / "real", register=[f"{STALE_ID}=4.0"], **quorum) as original:
         options: dict[str, Any] = {"from_": tmp_path / "real", "node_id": 3001, "behaviour": "vanilla"}
         if restarted:
             options["data_dir"] = tmp_path / "copy"
@@ -51,7 +51,7 @@ def test_tool_fails_without_contacting_the_original_cluster(
                     "--bootstrap-controller",
                     rehearsal.bootstrap,
                     "--id",
-                    str(STALE),
+                    str(STALE_ID),
                     "--config",
                     str(client_config),
                 )
@@ -59,5 +59,5 @@ def test_tool_fails_without_contacting_the_original_cluster(
                 assert not tool_run.done(), tool_run.result().stderr
             assert tool_run.result().returncode == 1
 
-        assert real.received == []
-        assert STALE in real.registrations
+        assert original.received == []
+        assert STALE_ID in original.registrations

@@ -125,9 +125,10 @@ def test_n4_documented_rehearsal_leaves_the_source_cluster_untouched(
         create_unsynced_partition(cluster)
         before = count_registrations(cluster)
         assert before > 0
+        # Point the page's example paths at this cluster.
         page = PAGE.replace("/var/lib/kafka/data", str(cluster.broker.data_folder))
         page = page.replace("/var/lib/kafka/metadata", str(cluster.controller.data_folder))
-        directory = tmp_path / "my rehearsal"
+        directory = tmp_path / "my rehearsal"  # The space checks the quoting in the page's commands.
         directory.mkdir()
 
         with Session(directory) as session:

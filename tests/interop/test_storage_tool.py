@@ -1,37 +1,59 @@
-"""Starts real nodes on directories from our ``kafka-storage``, and compares ``kafka-configs`` with Kafka's (C6)."""
+"""Starts real nodes on directories that our ``kafka-storage`` formatted (C6)."""
 
 from __future__ import annotations
 
 import os
 import re
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Literal
 
 import pytest
+from javaproperties import join_key_value
 
 from kafkaproto.client import ClientConfig, PasswordCredentials
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.protocol.releases import release_of
 from mockcontroller.testing.plugin import GetKafkaTools
 
-from .conftest import NEWEST, RealCluster
+from .our_tools import run_our_tool
 from .real_kafka import RealBroker, RealController, Voter, free_port, random_uuid, wait_until
 
 Quorum = Literal["dynamic", "static"]
 KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
 
+# The first release that has each capability.
+KRAFT_VERSION_SINCE = (3, 9)
+GROUP_CONFIGS_SINCE = (4, 0)
+KRAFT_UPGRADE_SINCE = (4, 1)
 
-def run_our_tool(tool: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", f"kafkaproto.tools.kafka.{tool}", *arguments]
-    return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+SCRAM_PROPERTIES = {
+    "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+    "listener.name.sasl.scram-sha-512.sasl.jaas.config": (
+        "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+    ),
+}
+
+
+def parse_release(version: str) -> tuple[int, int]:
+    """Return the major and minor numbers of a version."""
+    major, minor, *_ = version.split(".")
+    return int(major), int(minor)
 
 
 def format_with_our_tool(node: RealController | RealBroker, *extra_options: str) -> subprocess.CompletedProcess[str]:
     config = str(node.folder / "server.properties")
     options = node.format_options()
     return run_our_tool("kafka_storage", "format", "-t", node.cluster_id, "-c", config, *options, *extra_options)
+
+
+def format_and_launch(node: RealController | RealBroker, *extra_options: str) -> None:
+    """Format the node's directory, which must succeed without warnings, and launch the node without waiting."""
+    result = format_with_our_tool(node, *extra_options)
+    assert result.returncode == 0
+    assert result.stderr == ""
+    node.launch()
 
 
 @pytest.mark.parametrize(
@@ -54,10 +76,7 @@ def test_real_controller_starts_with_the_formatted_levels(
 ) -> None:
     """``level`` is the value of --release-version. A release name or no value selects the latest matching level."""
     node = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False)
-    result = format_with_our_tool(node)
-    assert result.returncode == 0
-    assert result.stderr == ""
-    node.launch()
+    format_and_launch(node)
     node.wait_until_ready()
 
     described = kafka_tools(version).features("--bootstrap-controller", node.bootstrap, "describe")
@@ -71,19 +90,26 @@ def test_real_controller_starts_with_the_formatted_levels(
 def test_real_quorum_starts_from_our_format(
     make_unstarted_controller: Callable[..., RealController], version: str, level: str | None
 ) -> None:
-    """--initial-controllers on each of two voters, and --no-initial-controllers on an observer that joins them."""
+    """Two voters are formatted with --initial-controllers, and an observer with --no-initial-controllers."""
     voters = [Voter(3000 + number, free_port(), random_uuid()) for number in range(2)]
     options = {"metadata_version": level, "formatted": False}
     first, second = (make_unstarted_controller(version, voter.node_id, voters=voters, **options) for voter in voters)
     observer = make_unstarted_controller(version, node_id=3009, join=first, **options)
     for node in (first, second, observer):
-        result = format_with_our_tool(node)
-        assert result.returncode == 0
-        assert result.stderr == ""
-        node.launch()
+        format_and_launch(node)
     for node in (first, second, observer):
         node.wait_until_ready()
     wait_until(lambda: first.registered().keys() == {3000, 3001, 3009}, "all three are listed")
+
+
+def build_combined_config(controller: RealController) -> str:
+    """Return the controller's server.properties with the broker role added, since the constraint is for brokers."""
+    properties = controller.properties() | {
+        "process.roles": "broker,controller",
+        "listeners": f"PLAINTEXT://127.0.0.1:{free_port()},CONTROLLER://{controller.bootstrap}",
+        "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+    }
+    return "".join(f"{join_key_value(name, value)}\n" for name, value in properties.items())
 
 
 @pytest.mark.parametrize(("version", "level", "since"), [("4.4.0", None, "4.3-IV0"), ("4.2.1", "4.2", "4.2-IV0")])
@@ -94,13 +120,10 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
     level: str | None,
     since: str,
 ) -> None:
+    """The constraint applies from the metadata.version ``since``, which is below the formatted ``level``."""
     node = make_unstarted_controller(version, node_id=3000, quorum="dynamic", metadata_version=level, formatted=False)
     file = node.folder / "server.properties"
-    valid_config = file.read_text().replace("process.roles=controller", "process.roles=broker,controller")
-    valid_config = re.sub(
-        r"listeners=CONTROLLER", f"listeners=PLAINTEXT://127.0.0.1:{free_port()},CONTROLLER", valid_config, count=1
-    )
-    valid_config += "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n"
+    valid_config = build_combined_config(node)
     file.write_text(valid_config + "log.segment.bytes=1048576\n")
     constraints = tmp_path / "constraints.toml"
     constraints.write_text(f'[[constraint]]\nconfig="log.segment.bytes"\nfrom="{since}"\nat_least=16777216\n')
@@ -113,41 +136,38 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
     assert "nothing was formatted" in result.stderr
 
     file.write_text(valid_config)
-    result = format_with_our_tool(node, "--config-constraints", str(constraints))
-    assert result.returncode == 0
-    assert result.stderr == ""
-    node.launch()
+    format_and_launch(node, "--config-constraints", str(constraints))
     node.wait_until_ready()
 
 
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
 @pytest.mark.parametrize("version", os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split())
-def test_real_controller_and_separate_broker_start_from_our_format(
+def test_cluster_from_our_format_supports_the_admin_operations_of_its_release(
     make_unstarted_controller, tmp_path, version, quorum
 ):
-    """Our tools then work against that cluster in the areas where releases differ."""
-    release = version[:3]
-    level = min(release, "4.0") if quorum == "static" else release
+    """SCRAM users, group configs and the kraft.version upgrade are checked on one cluster, which is slow to start."""
+    level = release_of(version)
+    if quorum == "static":
+        # These cases also cover a newer release that starts from an older level.
+        level = min(level, "4.0", key=parse_release)
     controller = make_unstarted_controller(
         version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False
     )
-    module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
-    sasl = {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "listener.name.sasl.scram-sha-512.sasl.jaas.config": module}
-    broker = RealBroker(controller, folder=tmp_path, listeners={"SASL": "SASL_PLAINTEXT"}, properties=sasl)
+    broker = RealBroker(controller, folder=tmp_path, listeners={"SASL": "SASL_PLAINTEXT"}, properties=SCRAM_PROPERTIES)
     broker.configure()
     try:
         for node in (controller, broker):
-            result = format_with_our_tool(node, "--add-scram", "SCRAM-SHA-512=[name=alice,password=alice]")
-            assert result.returncode == 0
-            assert result.stderr == ""
-            node.launch()
+            format_and_launch(node, "--add-scram", "SCRAM-SHA-512=[name=alice,password=alice]")
         broker.wait_until_ready()
 
         check_scram_users_authenticate(controller, broker)
-        if release >= "4.0":  # The first release with group configs.
+        release = parse_release(version)
+        if release >= GROUP_CONFIGS_SINCE:
             check_group_can_be_described(broker)
-        if release >= "3.9":  # The first release with kraft.version, which can be upgraded from 4.1.
-            check_kraft_upgrade(broker, stays_static=quorum == "static" and release < "4.1")
+        if quorum == "static" and KRAFT_VERSION_SINCE <= release < KRAFT_UPGRADE_SINCE:
+            check_kraft_upgrade_reports_static_quorum(broker)
+        elif release >= KRAFT_VERSION_SINCE:
+            check_kraft_upgrade_succeeds(broker)
     finally:
         broker.kill()
 
@@ -163,11 +183,14 @@ def check_scram_users_authenticate(controller: RealController, broker: RealBroke
         lambda: "bob" in run_our_tool("kafka_configs", *connection, "--describe", "--user", "bob").stdout,
         "bob exists",
     )
-    port = re.search(r"name='SASL', host='127.0.0.1', port=(\d+)", controller.log())[1]
+    # The broker chose a free port, which the controller logs with the registration.
+    endpoint = re.search(r"name='SASL', host='127.0.0.1', port=(?P<port>\d+)", controller.log())
+    assert endpoint is not None
+    port = endpoint["port"]
     for user in ("alice", "bob"):
         config = ClientConfig(login=PasswordCredentials(user, user))
         with AdminClient(bootstrap_servers=f"127.0.0.1:{port}", config=config) as admin:
-            assert admin.describe_cluster().node(1)
+            assert admin.describe_cluster().node(broker.node_id)
 
 
 def check_group_can_be_described(broker: RealBroker) -> None:
@@ -175,58 +198,18 @@ def check_group_can_be_described(broker: RealBroker) -> None:
     assert result.returncode == 0
 
 
-def check_kraft_upgrade(broker: RealBroker, *, stays_static: bool) -> None:
-    """The tool must fail with an explanation exactly if the quorum stays static."""
+def upgrade_kraft_version(broker: RealBroker) -> subprocess.CompletedProcess[str]:
     connection = ("--bootstrap-server", broker.bootstrap)
-    result = run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
-    assert result.returncode == (1 if stays_static else 0), result
-    assert ("still static" in result.stderr) == stays_static, result
+    return run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
 
 
-def test_kafka_configs_output_matches_kafkas_tool(
-    kafka_tools: GetKafkaTools, real_cluster: RealCluster, tmp_path: Path
-) -> None:
-    # By default, Kafka's tool retries an unsupported request for a minute.
-    client_config = tmp_path / "client.properties"
-    client_config.write_text("default.api.timeout.ms=4000\nrequest.timeout.ms=3000\n")
-    broker = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    controller = ("--bootstrap-controller", real_cluster.controller.bootstrap)
+def check_kraft_upgrade_succeeds(broker: RealBroker) -> None:
+    result = upgrade_kraft_version(broker)
+    assert result.returncode == 0, result
+    assert "still static" not in result.stderr, result
 
-    def assert_tools_agree(connection: tuple[str, str], options: str) -> None:
-        arguments = (*connection, "--command-config", str(client_config), *options.split())
-        expected = kafka_tools(NEWEST).configs(*arguments)
-        actual = run_our_tool("kafka_configs", *arguments)
-        assert actual.returncode == expected.returncode, options
-        assert actual.stdout == expected.stdout, options
-        assert "Traceback" not in actual.stderr
 
-    for options in (
-        "--broker 1 --alter --add-config log.cleaner.threads=2,num.io.threads=[9]",
-        "--broker 1 --describe",
-        "--entity-type brokers --entity-default --alter --add-config background.threads=11",
-        "--entity-type brokers --describe",
-        "--entity-type brokers --entity-name 1 --describe --all",
-        "--broker-defaults --describe --all",
-        "--broker 1 --alter --delete-config log.cleaner.threads,nosuch",
-        "--broker 1 --alter --add-config log.cleaner.threads=abc",
-        "--broker 1 --alter --add-config a.b=1 --delete-config a.b",
-        "--broker 1 --alter --add-config ssl.keystore.password=abc",
-        "--broker 99 --describe",
-        "--entity-type topics --describe",
-        "--topic nosuch --describe",
-        "--topic nosuch --alter --add-config retention.ms=1",
-        "--broker x --describe",
-        "--broker 1 --alter",
-    ):
-        assert_tools_agree(broker, options)
-    for options in (
-        "--broker 1 --alter --add-config num.io.threads=8",
-        "--broker 1 --describe",
-        f"--broker {real_cluster.controller.node_id} --describe --all",
-        "--broker-defaults --describe",
-        "--broker-defaults --alter --delete-config background.threads",
-        "--broker 4711 --alter --add-config num.io.threads=8",
-        "--entity-type topics --describe",
-        "--topic nosuch --alter --add-config retention.ms=1",
-    ):
-        assert_tools_agree(controller, options)
+def check_kraft_upgrade_reports_static_quorum(broker: RealBroker) -> None:
+    result = upgrade_kraft_version(broker)
+    assert result.returncode == 1, result
+    assert "still static" in result.stderr, result

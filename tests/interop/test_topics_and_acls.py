@@ -68,7 +68,7 @@ async def wait_until(read, is_done):
             await trio.lowlevel.checkpoint()
 
 
-async def check_topic_changes(admin, name, *, broker, is_unverifiable):
+async def check_topic_changes(admin, name, *, broker_admin, is_unverifiable):
     """Create, grow and delete topics, leaving the topic ``name`` with three partitions."""
     temporary = f"{name}-gone"
     topics = [
@@ -80,7 +80,7 @@ async def check_topic_changes(admin, name, *, broker, is_unverifiable):
     errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
     unknown_items = [name, temporary, "old"] if is_unverifiable else []
     assert_results(await admin.create_topics(topics), {name: None, temporary: None, **errors}, unknown_items)
-    await wait_until(broker.list_topics, lambda names: temporary in names)
+    await wait_until(broker_admin.list_topics, lambda names: temporary in names)
 
     grown = await admin.create_partitions({name: 3, "old": 1})
     assert_results(grown, {name: None, "old": "INVALID_PARTITIONS"}, [name, "old"] if is_unverifiable else [])
@@ -89,7 +89,7 @@ async def check_topic_changes(admin, name, *, broker, is_unverifiable):
     assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown_items)
 
 
-async def check_acl_changes(admin, name, *, broker, is_lossy):
+async def check_acl_changes(admin, name, *, broker_admin, is_lossy):
     """Create and delete ACLs, leaving one that denies Bob the groups with the prefix ``name``."""
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
@@ -100,44 +100,47 @@ async def check_acl_changes(admin, name, *, broker, is_lossy):
     assert name_errors(created) == {read: None, invalid: "INVALID_REQUEST", deny: None}
     await wait_until(admin.describe_acls, lambda acls: deny in acls)
     assert_results(await admin.delete_acls([read]), {read: [read]}, [read] if is_lossy else [])
-    await wait_until(broker.describe_acls, lambda acls: deny in acls and read not in acls)
+    await wait_until(broker_admin.describe_acls, lambda acls: deny in acls and read not in acls)
 
 
-async def check_changes(admin, name, *, broker):
-    await check_topic_changes(admin, name, broker=broker, is_unverifiable=False)
-    await check_acl_changes(admin, name, broker=broker, is_lossy=False)
+async def check_changes(admin, name, *, broker_admin):
+    await check_topic_changes(admin, name, broker_admin=broker_admin, is_unverifiable=False)
+    await check_acl_changes(admin, name, broker_admin=broker_admin, is_lossy=False)
 
 
-async def check_changes_with_lost_responses(admin, name, *, broker):
+async def check_changes_with_lost_responses(admin, name, *, broker_admin):
     """The outcome of a retried topic change is known through a controller, but not through a broker."""
     with pytest.MonkeyPatch.context() as patch:
         lost_apis = lose_first_responses(patch)
-        await check_topic_changes(admin, name, broker=broker, is_unverifiable=admin is broker)
-        await check_acl_changes(admin, name, broker=broker, is_lossy=True)
+        await check_topic_changes(admin, name, broker_admin=broker_admin, is_unverifiable=admin is broker_admin)
+        await check_acl_changes(admin, name, broker_admin=broker_admin, is_lossy=True)
     assert tuple(lost_apis) == WRITE_APIS
 
 
 async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
+    """Changes go through both listeners, with and without lost responses. Only the broker's can describe topics."""
     tools = kafka_tools(any_release)
     # The shared nodes have no authorizer, and one combined node has both kinds of listener.
     with RealCombined(any_release, folder=tmp_path, properties=STANDARD_AUTHORIZER) as node:
         async with (
-            AdminClient(bootstrap_servers=node.bootstrap_server) as broker,
-            AdminClient(bootstrap_controllers=node.bootstrap) as controller,
+            AdminClient(bootstrap_servers=node.bootstrap_server) as broker_admin,
+            AdminClient(bootstrap_controllers=node.bootstrap) as controller_admin,
         ):
-            assert await broker.create_topics(["old"]) == {"old": None}
-            await wait_until(broker.list_topics, lambda names: "old" in names)
+            assert await broker_admin.create_topics(["old"]) == {"old": None}
+            await wait_until(broker_admin.list_topics, lambda names: "old" in names)
             names = []
-            for kind, admin in (("broker", broker), ("controller", controller)):
-                await check_changes(admin, kind, broker=broker)
-                await check_changes_with_lost_responses(admin, f"{kind}-lost", broker=broker)
+            for kind, admin in (("broker", broker_admin), ("controller", controller_admin)):
+                await check_changes(admin, kind, broker_admin=broker_admin)
+                await check_changes_with_lost_responses(admin, f"{kind}-lost", broker_admin=broker_admin)
                 names += [kind, f"{kind}-lost"]
 
             with pytest.raises(UnsupportedByServerError, match="only brokers"):
-                await controller.describe_topics(names)
-            await broker.request(DeleteTopicsRequest(topic_names=["old"], timeout_ms=30_000), DeleteTopicsResponse)
-            await wait_until(broker.list_topics, lambda listed: listed == sorted(names))
-            described = await broker.describe_topics(names)
+                await controller_admin.describe_topics(names)
+            await broker_admin.request(
+                DeleteTopicsRequest(topic_names=["old"], timeout_ms=30_000), DeleteTopicsResponse
+            )
+            await wait_until(broker_admin.list_topics, lambda listed: listed == sorted(names))
+            described = await broker_admin.describe_topics(names)
 
         bootstrap = ("--bootstrap-server", node.bootstrap_server)
         topics = tools.run("org.apache.kafka.tools.TopicCommand", *bootstrap, "--describe").stdout

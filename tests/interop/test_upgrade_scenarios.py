@@ -27,7 +27,7 @@ from .real_kafka import RealController, wait_until
 
 OLDER = "4.2.1"
 NEWEST = "4.4.0"
-GONE_VOTER = 9991
+DEAD_VOTER_ID = 9991
 Node = MockController | MockCluster | RealController
 
 
@@ -95,31 +95,31 @@ def check_stale_controller_blocks_until_marked(operator: Operator, mock: MockCon
 
 
 def check_dead_voter_blocks_until_removed_and_marked(operator: Operator, mock: MockController) -> None:
-    assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29)
-    rejected = operator.retire(mock, GONE_VOTER)
+    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=29)
+    rejected = operator.retire(mock, DEAD_VOTER_ID)
     assert rejected.returncode == 1
     assert "remove-controller" in rejected.stderr
 
     # Removal from the voter set leaves the registration in place.
-    assert operator.remove(mock, GONE_VOTER, "-d", find_directory_id(mock, GONE_VOTER)).returncode == 0
-    assert str(GONE_VOTER) in try_upgrade(mock, "metadata.version", level=29)
-    assert operator.retire(mock, GONE_VOTER).returncode == 0
+    assert operator.remove(mock, DEAD_VOTER_ID, "-d", find_directory_id(mock, DEAD_VOTER_ID)).returncode == 0
+    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=29)
+    assert operator.retire(mock, DEAD_VOTER_ID).returncode == 0
 
 
 def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operator, tmp_path: Path) -> None:
-    """D2, D7, D10, D16."""
+    """One data directory goes from level 3.7-IV0 to 4.4 despite two dead controllers (D2, D7, D10, D16)."""
     options: dict[str, Any] = {"data_dir": tmp_path / "data", "encoding": "A"}
     with running(
         **options,
         release="4.2",
         metadata_version="3.7-IV0",
-        voters=[3000, GONE_VOTER],
-        register=[f"{STALE}=4.0", f"{GONE_VOTER}=4.0"],
+        voters=[3000, DEAD_VOTER_ID],
+        register=[f"{STALE}=4.0", f"{DEAD_VOTER_ID}=4.0"],
     ) as mock:
         check_stale_controller_blocks_until_marked(operator, mock)
         check_dead_voter_blocks_until_removed_and_marked(operator, mock)
         assert operator.upgrade(mock, "4.2").succeeded
-        assert operator.list_ids(mock) == {3000, STALE, GONE_VOTER}
+        assert operator.list_ids(mock) == {3000, STALE, DEAD_VOTER_ID}
 
     # The same log blocks a vanilla controller, which ignores the marker.
     with running(from_=tmp_path / "data", release="4.4", behaviour="vanilla") as vanilla:
@@ -130,7 +130,7 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
             assert try_upgrade(mock, "metadata.version", level) == ""
         assert is_marked(mock)
         assert operator.upgrade_by_newest(mock, "4.4").succeeded, "marked registrations are still ignored at level 33"
-        for controller_id in (STALE, GONE_VOTER):
+        for controller_id in (STALE, DEAD_VOTER_ID):
             assert operator.retire(mock, controller_id).returncode == 0
         assert operator.list_ids(mock) == {3000}
 
@@ -266,10 +266,10 @@ def test_u4_remove_with_unregister_unblocks_the_upgrade(
 ) -> None:
     """The voter guard of a patched 4.4 does not apply, since the node is no longer a voter at the second step."""
     nodes = f"3000=4.4/{behaviour},3001=4.4/{behaviour}"
-    cluster = make_mock_cluster(nodes=nodes, voters=f"3000,3001,{GONE_VOTER}", register=[f"{GONE_VOTER}=4.0"])
-    assert str(GONE_VOTER) in try_upgrade(cluster.active, "share.version", level=2)
-    directory_id = find_directory_id(cluster, GONE_VOTER)
-    assert operator.remove(cluster, GONE_VOTER, "-d", directory_id, "--unregister").returncode == 0
+    cluster = make_mock_cluster(nodes=nodes, voters=f"3000,3001,{DEAD_VOTER_ID}", register=[f"{DEAD_VOTER_ID}=4.0"])
+    assert str(DEAD_VOTER_ID) in try_upgrade(cluster.active, "share.version", level=2)
+    directory_id = find_directory_id(cluster, DEAD_VOTER_ID)
+    assert operator.remove(cluster, DEAD_VOTER_ID, "-d", directory_id, "--unregister").returncode == 0
     assert try_upgrade(cluster.active, "share.version", level=2) == ""
 
 
@@ -292,24 +292,26 @@ def test_f2_report_and_rehearsal_agree_with_the_real_controller(
     """The controller reports only the first obstacle, while the report lists all of them."""
     real = make_real_controller(OLDER, metadata_version="3.9")
     register(real, STALE, RANGES_4_0)
-    register(real, GONE_VOTER, {"metadata.version": (7, 27), "transaction.version": RANGES_4_4["transaction.version"]})
+    register(
+        real, DEAD_VOTER_ID, {"metadata.version": (7, 27), "transaction.version": RANGES_4_4["transaction.version"]}
+    )
 
     code, report = _explain(real.data_folder, "4.2")
     assert code == 1
     assert report["blocked"] is True
     obstacles = {(obstacle["feature"], obstacle["nodeId"]) for obstacle in report["obstacles"]}
-    assert obstacles >= {("metadata.version", STALE), ("metadata.version", GONE_VOTER), ("share.version", STALE)}
+    assert obstacles >= {("metadata.version", STALE), ("metadata.version", DEAD_VOTER_ID), ("share.version", STALE)}
     result = operator.upgrade(real, "metadata.version=29")
     assert not result.succeeded
     assert str(STALE) in result.output
 
     with running(from_=real.data_folder, release="4.2") as mock:
         assert str(STALE) in try_upgrade(mock, "metadata.version", level=29)
-        for controller_id in (STALE, GONE_VOTER):
+        for controller_id in (STALE, DEAD_VOTER_ID):
             assert operator.retire(mock, controller_id).returncode == 0
         assert operator.upgrade(mock, "4.2").succeeded
 
-    for controller_id in (STALE, GONE_VOTER):
+    for controller_id in (STALE, DEAD_VOTER_ID):
         register(real, controller_id, RANGES_4_4)
     wait_until(lambda: _explain(real.data_folder, "4.2").exit_code == 0, "the later registrations are on the disk")
     assert operator.upgrade(real, "4.2").succeeded

@@ -117,28 +117,28 @@ def test_documented_tshark_commands_work(tmp_path: Path) -> None:
         Reader(tmp_path, session).read(page)
 
 
-def add_random_exchange(frames: CaptureBuilder, rng: random.Random, *, api_key: int, version: int) -> None:
+def add_random_exchange(capture: CaptureBuilder, rng: random.Random, *, api_key: int, version: int) -> None:
     request = random_message(rng, BUNDLED.request(api_key).NAME, version)
     response = random_message(rng, BUNDLED.response(api_key).NAME, version)
     if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
         # This code would switch an ApiVersions response to version 0.
         response.error_code = 0  # type: ignore[attr-defined]
-    correlation_id = len(frames.explanations)
-    frames.add_request(request, version, correlation_id, client_id="é")
-    frames.add_response(response, api_key, version, correlation_id)
+    correlation_id = len(capture.explanations)
+    capture.add_request(request, version, correlation_id, client_id="é")
+    capture.add_response(response, api_key, version, correlation_id)
 
 
 def test_random_frames_are_read_as_by_the_codec(tmp_path: Path, seed: int) -> None:
     """Every request and response in every version."""
-    frames = CaptureBuilder()
+    capture = CaptureBuilder()
     for number in range(ROUNDS):
         for api_key, version in REQUESTS:
             rng = random.Random(f"{seed} wireshark {api_key} {version} {number}")
-            add_random_exchange(frames, rng, api_key=api_key, version=version)
-    tshark = Tshark(tmp_path, frames.to_bytes())
+            add_random_exchange(capture, rng, api_key=api_key, version=version)
+    tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []
     messages = list(tshark.messages())
-    for explanation, message in zip(frames.explanations, messages, strict=True):
+    for explanation, message in zip(capture.explanations, messages, strict=True):
         assert list(list_dissected_fields(message)) == list(list_expected_fields(explanation)), explanation
 
 
@@ -157,24 +157,24 @@ def has_length_error(explanation: Explanation) -> bool:
 
 
 def build_damaged_requests(seed: int) -> CaptureBuilder:
-    frames = CaptureBuilder()
+    capture = CaptureBuilder()
     for number in range(400 * ROUNDS):
         rng = random.Random(f"{seed} wireshark damage {number}")
         api_key, version = rng.choice(REQUESTS)
         valid = kafkaproto.encode_request(random_message(rng, BUNDLED.request(api_key).NAME, version), version)
         # The header stays, or this would be a request of another kind.
         frame = with_length(valid[HEADER_START:BODY_START] + random_damage(rng, valid[BODY_START:]))
-        frames.add(frame, kafkaproto.explain_request(frame), by_client=True)
-    return frames
+        capture.add(frame, kafkaproto.explain_request(frame), by_client=True)
+    return capture
 
 
 def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
     """K5: any input yields fields, trailing bytes, or an error with an offset."""
-    frames = build_damaged_requests(seed)
-    tshark = Tshark(tmp_path, frames.to_bytes())
+    capture = build_damaged_requests(seed)
+    tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []
 
-    results = list(zip(frames.explanations, tshark.messages(), strict=True))
+    results = list(zip(capture.explanations, tshark.messages(), strict=True))
     readable = [(explanation, message) for explanation, message in results if explanation.fault is None]
     for explanation, message in readable:
         assert find_break_offset(message) is None, explanation
@@ -189,13 +189,13 @@ def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
 
 def build_interleaved_capture() -> bytes:
     """Capture an UnregisterController exchange with another request before its response."""
-    frames = CaptureBuilder()
+    capture = CaptureBuilder()
     request = UnregisterControllerRequest(controller_id=9990)
     response = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
-    frames.add_request(request, version=0, correlation_id=7)
-    frames.add_request(MetadataRequest(), version=12, correlation_id=8)
-    frames.add_response(response, ApiKey.UNREGISTER_CONTROLLER, version=0, correlation_id=7)
-    return frames.to_bytes()
+    capture.add_request(request, version=0, correlation_id=7)
+    capture.add_request(MetadataRequest(), version=12, correlation_id=8)
+    capture.add_response(response, ApiKey.UNREGISTER_CONTROLLER, version=0, correlation_id=7)
+    return capture.to_bytes()
 
 
 def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
@@ -229,14 +229,16 @@ def test_tls_is_not_dissected(tmp_path: Path) -> None:
 
 
 def test_raw_sasl_tokens_after_handshake_v0_are_recognized(tmp_path: Path) -> None:
-    frames = CaptureBuilder()
-    frames.add_request(SaslHandshakeRequest(mechanism="PLAIN"), version=0, correlation_id=1)
-    frames.add_response(SaslHandshakeResponse(mechanisms=["PLAIN"]), ApiKey.SASL_HANDSHAKE, version=0, correlation_id=1)
+    capture = CaptureBuilder()
+    capture.add_request(SaslHandshakeRequest(mechanism="PLAIN"), version=0, correlation_id=1)
+    capture.add_response(
+        SaslHandshakeResponse(mechanisms=["PLAIN"]), ApiKey.SASL_HANDSHAKE, version=0, correlation_id=1
+    )
     for token, by_client in ((b"\0alice\0secret", True), (b"", False)):
         frame = with_length(token)
-        frames.add(frame, kafkaproto.explain_request(frame), by_client=by_client)
-    frames.add_request(MetadataRequest(), version=12, correlation_id=2)
-    tshark = Tshark(tmp_path, frames.to_bytes())
+        capture.add(frame, kafkaproto.explain_request(frame), by_client=by_client)
+    capture.add_request(MetadataRequest(), version=12, correlation_id=2)
+    tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []
     summaries = tshark.run("-Y", "kafkaproto", "-T", "fields", "-e", "_ws.col.Info").splitlines()
     assert [summary.strip() for summary in summaries] == [
