@@ -15,18 +15,17 @@ _SAMPLES = Path(__file__).parent / "samples"
 
 @dataclass(frozen=True)
 class Case:
-    """A sample message.
-
-    The targets refer to it by ``letter``. With ``has_header`` it is a whole request instead of a message body.
-    Only `SHRUNKEN` has no ``file``, since it is derived from another sample.
-    """
+    """A sample message."""
 
     letter: str
+    """The id by which the targets refer to the sample."""
     title: str
-    file: str
+    file: str | None
+    """None only for `SHRUNKEN`, which is derived from another sample."""
     name: str
     version: int
     has_header: bool = False
+    """Whether the sample is a whole request instead of a message body."""
 
     @cached_property
     def data(self) -> bytes:
@@ -81,7 +80,7 @@ MESSAGES = (
 )
 
 SHRUNKEN = Case(
-    letter="c2", title="the same, one partition in ten shrunken", file="", name="MetadataResponse", version=12
+    letter="c2", title="the same, one partition in ten shrunken", file=None, name="MetadataResponse", version=12
 )
 """Case ``c`` with some shorter ISRs, which break up the runs of equally shaped items that the codec reads at once."""
 

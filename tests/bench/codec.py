@@ -30,6 +30,7 @@ def measure_rows(rounds: int) -> Iterator[Row]:
     java_times = java.measure()
     for case in (*MESSAGES, SHRUNKEN):
         pairs: dict[str, peers.Pair] = {OWN: _build_own_calls(case), REFERENCE: _build_reference_calls(case)}
+        # aiokafka is measured only on the record batch.
         pairs |= {peer: peers.build_message_calls(peer, case) for peer in installed if peer != "aiokafka"}
         title = f"{case.letter} {case.title} ({len(case.data):,} bytes)"
         yield from _measure_case(case.letter, title, pairs, rounds, java_times.get(case.letter))

@@ -59,7 +59,7 @@ def build_message_calls(peer: str, case: Case) -> Pair:
             return _prepare_kio_request(case)
         case "kio" if case.letter in _KIO_CLASSES:
             return _prepare_kio(case)
-        case "kafka-python" if case.letter != "d2":
+        case "kafka-python" if case.name != "RegisterControllerRecord":  # A metadata record is not an API message.
             return _prepare_kafka_python(case)
         case _:
             return None, None

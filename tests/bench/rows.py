@@ -7,18 +7,19 @@ from dataclasses import asdict, dataclass
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A measurement and its baseline from the same run. The field names are the keys in bench.json.
-
-    ``what`` is the title. ``own`` is our result and ``yardstick`` the baseline's, both in ``unit``. ``against`` names
-    the baseline. Targets select rows by ``case`` and ``operation``.
-    """
+    """A measurement and its baseline from the same run. The field names are the keys in bench.json."""
 
     what: str
+    """The row's title."""
     unit: str
     own: float
+    """Our result."""
     yardstick: float
+    """The baseline's result."""
     against: str = ""
+    """The baseline's name."""
     case: str = ""
+    """The measured input. A target selects its rows by baseline, case and operation."""
     operation: str = ""
 
     @property

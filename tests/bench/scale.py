@@ -54,8 +54,10 @@ class Server:
         return time.clock_gettime(~self.pid << 3 | 2) * 1000
 
     def connect(self, listener="bootstrap_server"):
+        # kfake reports only one address.
         address = self.ready.get(listener, self.ready["bootstrap_controller"])
         client = Client(Address.parse(address).port)
+        # The test client's own timeout is meant for small clusters.
         client._socket.settimeout(300)
         return client
 

@@ -14,20 +14,20 @@ from tests.bench.rows import Row
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A bound on the ``aggregate`` of the rows that match ``operation``, ``against`` and ``cases``.
-
-    It is a minimum for the speedup or, with ``at_most``, a maximum for the ratio to the baseline.
-    """
+    """A bound on the rows that match ``operation``, ``against`` and ``cases``."""
 
     title: str
     operation: str
     against: str
     cases: tuple[str, ...]
     aggregate: Callable[[Sequence[float]], float]
+    """Combines the rows' values into the one that is bounded."""
     must: float
     aim: float | None
     at_most: bool = False
+    """Whether the bounds are maximums for the ratio to the baseline, instead of minimums for the speedup."""
     part: str = "codec"
+    """The part of the benchmark that measures the rows."""
 
     def format_verdict(self, rows: Iterable[Row]) -> str:
         """Return this target's line of the report."""
@@ -52,6 +52,7 @@ class Target:
 
 
 _MESSAGES = ("a", "b", "c", "c2", "d")
+"""Letters of the samples in cases.py. Case "e" is the record batch."""
 TARGETS = (
     Target(
         "decode time against kio, a–d and c2, the most",

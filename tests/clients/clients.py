@@ -14,6 +14,7 @@ from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 
@@ -31,11 +32,13 @@ _MANIFESTS = {"Python": "pip", "Go": "go/go.mod", "Node": "node/package.json", "
 
 
 class Target(NamedTuple):
-    """The cluster's addresses, the clients' installation directory, and the properties file of a secured cluster."""
+    """The cluster that a client runs against."""
 
     bootstrap: str
     directory: Path
+    """Where the clients are installed."""
     properties: str | None = None
+    """The path of the client properties file, if the cluster is secured."""
 
 
 Commands = Callable[[Target, Sequence[str]], Mapping[tuple[str, ...], Sequence[str]]]
@@ -91,6 +94,7 @@ def _wrap_kafka_tools(version: str, listener: Listener) -> Commands:
         at_brokers = listener == "brokers"
         connection = ["--bootstrap-server" if at_brokers else "--bootstrap-controller", target.bootstrap]
         if target.properties is not None:
+            # Older releases of kafka-cluster have only --config.
             config_option = "--config" if operation in ("cluster", "unregister") else "--command-config"
             connection += [config_option, target.properties]
         entity = ["--topic", "orders"] if at_brokers else ["--entity-type", "brokers", "--entity-name", "3000"]
@@ -107,7 +111,7 @@ def _wrap_kafka_tools(version: str, listener: Listener) -> Commands:
         }[operation]
         if tool == "kafka-topics" and not at_brokers:
             return None
-        if operation == "unregister" and version < "4.4":
+        if operation == "unregister" and parse_version(version) < parse_version("4.4.0"):
             return None
         return _get_tools(version).command(main_class(tool, version), *arguments)
 

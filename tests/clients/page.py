@@ -24,12 +24,14 @@ _HEADER = f"| client | bootstrap | {' | '.join(COLUMN_TITLES[operation] for oper
 
 
 class Row(NamedTuple):
-    """A client's outcomes with the mock, by security protocol and operation, and with Kafka if any of them failed."""
+    """A client's outcomes at one listener."""
 
     client: str
     listener: str
     at_mock: Mapping[str, Mapping[str, str]]
+    """The outcomes with the mock, by security protocol and then by operation."""
     at_real: Mapping[str, str]
+    """The outcomes with real Kafka, by operation. Empty unless an operation failed with the mock."""
 
 
 def update_page(rows: Sequence[Row]) -> None:

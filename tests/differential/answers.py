@@ -30,7 +30,7 @@ _HARNESS_CONFIGS = {"log.dirs", "broker.session.timeout.ms", "controller.quorum.
 """The configs that the harness sets on the real node only."""
 
 
-def normalize(response: Response, ports: Sequence[int], epochs: Mapping[str, int]) -> Any:
+def normalize(response: Response, ports: Sequence[int], epochs: Mapping[str, int]) -> Response:
     """Normalize a response. ``ports`` are the node's own, and ``epochs`` are the last seen values by field name."""
     return response if isinstance(response, str) else _normalize_value(response, ports, epochs)
 

@@ -49,11 +49,11 @@ class Case:
 
 @dataclass(frozen=True, slots=True)
 class KnownDifference:
-    """An accepted kind of difference. ``allowed`` recognizes it from a case and Kafka's differing result."""
+    """An accepted kind of difference. ``matches`` recognizes it from a case and Kafka's differing result."""
 
     name: str
     reason: str
-    allowed: Callable[[Case, str], bool]
+    matches: Callable[[Case, str], bool]
     examples: Sequence[Case]
 
 
@@ -118,6 +118,6 @@ def _classify(case: Case, kafka_result: str, known_differences: Sequence[KnownDi
     if normalize_result(case.our_result) == normalize_result(kafka_result):
         return REJECTED_BY_BOTH if case.is_rejected else SAME
     for known in known_differences:
-        if known.allowed(case, kafka_result):
+        if known.matches(case, kafka_result):
             return _format_known_outcome(known)
     return _DIFFERENT

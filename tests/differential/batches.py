@@ -30,6 +30,19 @@ _LEADER_EPOCH_AT = 12
 _MAGIC_AT = 16
 _FIRST_OFFSET_DELTA_AT = RECORDS_AT + 3  # after the record's length, attributes and timestamp delta
 
+# Valid characters, then truncated, surrogate, overlong and out-of-range sequences.
+_UTF8_FRAGMENTS = (
+    "é".encode(), "日".encode(), "😀".encode(), b"a", b"\xc3", b"\xe6\x97", b"\xf0\x9f\x98", b"\x80", b"\xff",
+    b"\xed\xa0\x80", b"\xed\xb0", b"\xed", b"\xc0\x80", b"\xe0\x80\x80", b"\xf4\x90\x80\x80", b"\xf8\x88\x80\x80\x80",
+)  # fmt: skip
+_LAST_SEQUENCE_INDEX = 6
+"""The position of the last sequence among the fields of `_format_header`."""
+_SAMPLE = encode_batch([Record(b"v", offset=7)], base_offset=7, base_sequence=5)
+_GZIPPED = encode_batch([Record(b"v")], compression=Compression.GZIP)
+_VARINT_MINUS_ONE = b"\x01"
+_OVERFLOWING_RECORD_LENGTH = b"\x8e\x80\x80\x80\x10"
+"""The length of the sample's record, as a varint with bit 32 set."""
+
 
 def format_records(records: Iterable[Record]) -> str:
     """Format records as the Java program does."""
@@ -91,13 +104,6 @@ def draw_cases(rng: random.Random) -> Iterator[Case]:
             )
 
 
-# Valid characters, then truncated, surrogate, overlong and out-of-range sequences.
-_UTF8_FRAGMENTS = (
-    "é".encode(), "日".encode(), "😀".encode(), b"a", b"\xc3", b"\xe6\x97", b"\xf0\x9f\x98", b"\x80", b"\xff",
-    b"\xed\xa0\x80", b"\xed\xb0", b"\xed", b"\xc0\x80", b"\xe0\x80\x80", b"\xf4\x90\x80\x80", b"\xf8\x88\x80\x80\x80",
-)  # fmt: skip
-
-
 def build_read_case(subject: str, data: bytes) -> Case:
     """Build the case in which both sides read these bytes as batches."""
     try:
@@ -137,11 +143,11 @@ def _format_bytes(data: bytes | None) -> str:
 def _match_our_rejection(*reasons: str) -> Callable[[Case, str], bool]:
     """Match input that Kafka accepts and that we reject for one of these reasons."""
 
-    def allowed(case: Case, kafka_result: str) -> bool:
+    def matches(case: Case, kafka_result: str) -> bool:
         has_reason = case.is_rejected and any(reason in case.our_result for reason in reasons)
         return has_reason and normalize_result(kafka_result) != REJECTED
 
-    return allowed
+    return matches
 
 
 def _differs_by_negative_delta(case: Case, kafka_result: str) -> bool:
@@ -168,14 +174,6 @@ def _ends_before_begin(batch: str) -> bool:
     return int(last) < int(base)
 
 
-_LAST_SEQUENCE_INDEX = 6
-_SAMPLE = encode_batch([Record(b"v", offset=7)], base_offset=7, base_sequence=5)
-_GZIPPED = encode_batch([Record(b"v")], compression=Compression.GZIP)
-_VARINT_MINUS_ONE = b"\x01"
-_OVERFLOWING_RECORD_LENGTH = b"\x8e\x80\x80\x80\x10"
-"""The length of the sample's record, as a varint with bit 32 set."""
-
-
 def _patch_sample(position: int, data: bytes) -> bytes:
     return seal(_SAMPLE[:position] + data + _SAMPLE[position + len(data) :])
 
@@ -191,25 +189,25 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="invalid compressed data after the last record",
         reason="Kafka stops reading after the last record, while we validate the whole batch",
-        allowed=_match_our_rejection(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
+        matches=_match_our_rejection(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
         examples=[build_read_case(subject="", data=seal(_GZIPPED + b"\x8b\x08\x00"))],
     ),
     KnownDifference(
         name="bytes where a batch has no records",
         reason="Kafka does not look at them",
-        allowed=_match_our_rejection("left over after 0 records"),
+        matches=_match_our_rejection("left over after 0 records"),
         examples=[build_read_case(subject="", data=_patch_sample(COUNT_AT, bytes(4)))],
     ),
     KnownDifference(
         name="an offset below the base offset",
         reason="Kafka never writes such a record, and it has no valid position in a log",
-        allowed=_match_our_rejection("an offset below the base offset"),
+        matches=_match_our_rejection("an offset below the base offset"),
         examples=[build_read_case(subject="", data=_patch_sample(_FIRST_OFFSET_DELTA_AT, _VARINT_MINUS_ONE))],
     ),
     KnownDifference(
         name="a varint with bits beyond its 32 or 64",
         reason="Kafka drops them and reads another number",
-        allowed=_match_our_rejection("a varint of more than 32 bits", "a varint of more than 64 bits"),
+        matches=_match_our_rejection("a varint of more than 32 bits", "a varint of more than 64 bits"),
         examples=[
             build_read_case(
                 subject="", data=seal(_SAMPLE[:RECORDS_AT] + _OVERFLOWING_RECORD_LENGTH + _SAMPLE[RECORDS_AT + 1 :])
@@ -219,13 +217,13 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a batch of an older format",
         reason="Kafka still supports the formats before 0.11, and skips such a batch if it is truncated",
-        allowed=_match_our_rejection("is older than Kafka 0.11"),
+        matches=_match_our_rejection("is older than Kafka 0.11"),
         examples=[build_read_case(subject="", data=_build_truncated_legacy_batch())],
     ),
     KnownDifference(
         name="the last sequence of a batch that ends before it begins",
         reason="Kafka's arithmetic overflows, and no real batch has this form",
-        allowed=_differs_by_negative_delta,
+        matches=_differs_by_negative_delta,
         examples=[build_read_case(subject="", data=_patch_sample(_LAST_DELTA_AT, (-3).to_bytes(4, signed=True)))],
     ),
 )

@@ -60,6 +60,20 @@ _UNKNOWN_BROKER = 7
 # All ACL enums share these two codes.
 _UNKNOWN = 0
 _ANY = 1
+_INVALID_ACL_FIELDS: Sequence[tuple[str, object]] = (
+    ("resource_type", _UNKNOWN),
+    ("resource_type", _ANY),
+    ("resource_type", 99),
+    ("resource_name", ""),
+    ("principal", "alice"),
+    ("principal", ""),
+    ("resource_pattern_type", _ANY),
+    ("resource_pattern_type", PatternType.MATCH),
+    ("operation", _UNKNOWN),
+    ("operation", _ANY),
+    ("permission_type", _ANY),
+    ("host", ""),
+)
 
 
 def random_step(rng: random.Random) -> Step:
@@ -222,22 +236,6 @@ def _create_acls(rng: random.Random, _version: int) -> Message:
             setattr(creation, name, value)
         creations.append(creation)
     return CreateAclsRequest(creations=creations)
-
-
-_INVALID_ACL_FIELDS: Sequence[tuple[str, object]] = (
-    ("resource_type", _UNKNOWN),
-    ("resource_type", _ANY),
-    ("resource_type", 99),
-    ("resource_name", ""),
-    ("principal", "alice"),
-    ("principal", ""),
-    ("resource_pattern_type", _ANY),
-    ("resource_pattern_type", PatternType.MATCH),
-    ("operation", _UNKNOWN),
-    ("operation", _ANY),
-    ("permission_type", _ANY),
-    ("host", ""),
-)
 
 
 def _draw_acl_filter(rng: random.Random) -> dict[str, Any]:

@@ -42,6 +42,7 @@ _POOLS = {
     "states_filter state_filters": ["Empty", "empty", " EMPTY ", "Stable", "Ongoing", "Dead", "nope"],
     "types_filter": ["classic", "Classic", "consumer", "nope"],
     "transactional_id_pattern": [None, "", "a.*"],
+    # None stands for the broker's own log directory, which differs between the sides.
     "path": ["/nope", "relative", None, None],
 }
 _VALUES = {name: values for names, values in _POOLS.items() for name in names.split()}
@@ -136,7 +137,7 @@ def delete_topics(*names):
     return fixed_step(version=5, message=messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
 
 
-def await_followers():
+def build_follower_probe():
     """Build a no-op DeleteRecords, to which a leader responds once each follower has reported its log start offset."""
     structs = messages.DeleteRecordsRequest.STRUCTS
     partitions = [structs["DeleteRecordsPartition"](partition_index=index, offset=0) for index in (0, 1)]

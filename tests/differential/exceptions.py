@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Any
 
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.messages import (
@@ -48,6 +47,7 @@ from tests.differential.steps import (
 )
 
 _MIN_METADATA_VERSION = 7
+_BLOCKING_IDS = (4, 5, 6)
 
 
 class Effect(Enum):
@@ -63,20 +63,20 @@ class Effect(Enum):
 
 @dataclass(frozen=True, slots=True)
 class AvoidedRequest:
-    """A kind of request that the comparison skips.
-
-    ``example`` is such a request at kraft.version 0. The effect needs the steps in ``before`` and ``then`` around it.
-    Unless ``same_response`` is set, a real controller responds to the example with UNKNOWN_SERVER_ERROR.
-    """
+    """A kind of request that the comparison skips."""
 
     name: str
     reason: str
     effect: Effect
     matches: Callable[[Message, View], bool]
     example: Step
+    """A request of this kind, for a cluster at kraft.version 0."""
     before: Sequence[Step] = ()
+    """The steps that prepare the cluster for the example."""
     then: Sequence[Step] = ()
+    """The steps after the example that reveal its effect."""
     same_response: bool = True
+    """If false, only the real controller responds to the example with UNKNOWN_SERVER_ERROR."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,11 +91,11 @@ class Difference:
 
 @dataclass(frozen=True, slots=True)
 class AllowedDifference:
-    """A difference that ``allowed`` recognizes. The ``example`` steps produce it from any initial state."""
+    """A difference that ``matches`` recognizes. The ``example`` steps produce it from any initial state."""
 
     name: str
     reason: str
-    allowed: Callable[[Difference], bool]
+    matches: Callable[[Difference], bool]
     example: Sequence[Step]
 
 
@@ -120,7 +120,7 @@ def _has_incomplete_voter_endpoint(message: Message, _view: View) -> bool:
 
 
 def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
-    if not isinstance(message, UpdateFeaturesRequest) or message.validate_only or view.directory != NO_DIRECTORY:
+    if not isinstance(message, UpdateFeaturesRequest) or message.validate_only or view.directory_id != NO_DIRECTORY:
         return False
     features = [update.feature for update in message.feature_updates]
     return len(features) > 1 and KRAFT_VERSION in features
@@ -156,7 +156,7 @@ def _has_negative_broker_id(message: Message, _view: View) -> bool:
 
 
 def _loses_a_directory(message: Message, view: View) -> bool:
-    return isinstance(message, BrokerHeartbeatRequest) and bool(message.offline_log_dirs) and view.has_deleted
+    return isinstance(message, BrokerHeartbeatRequest) and bool(message.offline_log_dirs) and view.has_deleted_topics
 
 
 def _report_offline_directory(view: View) -> Message:
@@ -263,20 +263,19 @@ def _names_another_node(difference: Difference) -> bool:
     return any(real_mentions <= extract_mentions({"errorMessage": obstacle.text}) for obstacle in similar)
 
 
-def collect_error_codes(difference: Difference) -> set[Any]:
+def collect_error_codes(difference: Difference) -> set[int | None]:
+    """Return both sides' top-level error codes, with None for a side that sent no code."""
     return {
         None if isinstance(response, str) else response.get("errorCode")
         for response in (difference.real, difference.mock)
     }
 
 
-_BLOCKING_IDS = (4, 5, 6)
-
 ALLOWED_DIFFERENCES: Sequence[AllowedDifference] = (
     AllowedDifference(
         name="which of several nodes is named",
         reason="a real controller names the first node in hash order, and the mock the node with the lowest id",
-        allowed=_names_another_node,
+        matches=_names_another_node,
         example=[
             # Each supports a different maximum, all below the requested level.
             *(_register_controller(node_id, highest=21 + node_id) for node_id in _BLOCKING_IDS),

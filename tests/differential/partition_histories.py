@@ -42,13 +42,12 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
-from mockcontroller import MockController
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.metadata.image import Image
 from tests.differential import user_steps
 from tests.differential.pair import DifferenceError, Pair
 from tests.differential.steps import FAR_AHEAD, RANGES, Step, View, build_uuid
-from tests.interop.real_kafka import RealController, wait_until
+from tests.interop.real_kafka import wait_until
 
 SESSION_MS = 2000
 BROKER_IDS = (1, 2, 3, 4)
@@ -57,6 +56,12 @@ PREFERRED_ELECTION = 0
 UNCLEAN_ELECTION = 1
 FENCE = 1
 """The value of ``fenced`` in a BrokerRegistrationChangeRecord that fences the broker."""
+_UNORDERED_RECORDS = frozenset(
+    {"PartitionChangeRecord", "UserScramCredentialRecord", "RemoveUserScramCredentialRecord", "ClientQuotaRecord"}
+)
+
+NormalizedRecord = dict[str, Any]
+"""A record's JSON fields, with its type under "record" and its version under "version"."""
 
 
 @dataclass(slots=True)
@@ -73,17 +78,17 @@ class Broker:
 class History:
     """Applies random steps to both controllers, and compares the records that they write."""
 
-    def __init__(self, pair: Pair, real: RealController, mock: MockController, rng: random.Random) -> None:
+    def __init__(self, pair: Pair, rng: random.Random) -> None:
         self._pair = pair
-        self._real_log_dir = real.data_folder / METADATA_PARTITION
-        self._mock = mock
+        self._real_log_dir = pair.real_node.data_folder / METADATA_PARTITION
+        self._mock = pair.mock_node
         self._rng = rng
         self._brokers = {broker_id: Broker(broker_id) for broker_id in BROKER_IDS}
         self._real_offset = 0
         self._mock_offset = 0
         self._last_heartbeat_time = 0.0
         self._topic_count = 0
-        self._has_deleted = False
+        self._has_deleted_topics = False
         self.steps: list[str] = []
         # Skip the bootstrap records.
         self._read_new_records()
@@ -118,7 +123,7 @@ class History:
             except DifferenceError:
                 # A cancelled reassignment can leave a last known leader that is not a replica. Once ISR and ELR are
                 # empty, real Kafka fails to look up its directory and resigns. The mock skips that candidate.
-                if not (may_fail and "PartitionChangeBuilder.canElectLastKnownLeader" in self._pair.node.log()):
+                if not (may_fail and "PartitionChangeBuilder.canElectLastKnownLeader" in self._pair.real_node.log()):
                     raise
                 self._pair.tally.excluded["rest of a history: the last known leader is not a replica"] += 1
                 return
@@ -133,7 +138,7 @@ class History:
             # Stop the background heartbeats, which would unfence the brokers.
             for broker in self._brokers.values():
                 broker.is_running = False
-            response = self._send(CreateTopicsRequest(topics=topics, validate_only=True), version=7)
+            response = self._send_and_compare(CreateTopicsRequest(topics=topics, validate_only=True), version=7)
             highest[state] = sum(topic["errorCode"] == ErrorCode.NONE for topic in response["topics"])
         return highest
 
@@ -149,7 +154,7 @@ class History:
         self._send_heartbeat(2)
         assignment = CreatableReplicaAssignment(partition_index=0, broker_ids=[2])
         topic = CreatableTopic(name="led", num_partitions=-1, replication_factor=-1, assignments=[assignment])
-        self._send(CreateTopicsRequest(topics=[topic]), version=7)
+        self._send_and_compare(CreateTopicsRequest(topics=[topic]), version=7)
         yield "leader"
 
         self._send_heartbeat(2, want_shut_down=True)
@@ -160,7 +165,7 @@ class History:
         self._send_heartbeat(1, want_fence=True)
         yield "all fenced"
         self._send_heartbeat(1)
-        self._send(UnregisterBrokerRequest(broker_id=2), version=0)
+        self._send_and_compare(UnregisterBrokerRequest(broker_id=2), version=0)
         yield "unregistered"
 
     def _create_topic(self) -> None:
@@ -184,7 +189,7 @@ class History:
             assignments=assignments,
             configs=[CreatableTopicConfig(name=name, value=value) for name, value in configs.items() if value],
         )
-        self._send(CreateTopicsRequest(topics=[topic]), version=7)
+        self._send_and_compare(CreateTopicsRequest(topics=[topic]), version=7)
 
     def _configure(self) -> None:
         values = [("unclean.leader.election.enable", "true"), ("unclean.leader.election.enable", "false")]
@@ -197,7 +202,7 @@ class History:
         resource_type, resource = self._rng.choice(resources)
         config = AlterableConfig(name=name, value=value, config_operation=ConfigOperation.SET)
         change = AlterConfigsResource(resource_type=resource_type, resource_name=resource, configs=[config])
-        self._send(IncrementalAlterConfigsRequest(resources=[change]), version=1)
+        self._send_and_compare(IncrementalAlterConfigsRequest(resources=[change]), version=1)
 
     def _add_partition(self) -> None:
         replica_counts: dict[str, list[int]] = {}
@@ -211,7 +216,7 @@ class History:
         counts = replica_counts[name]
         assignment = CreatePartitionsAssignment(broker_ids=self._sample(self._list_registered(), counts[0]))
         topic = CreatePartitionsTopic(name=name, count=len(counts) + 1, assignments=[assignment])
-        self._send(CreatePartitionsRequest(topics=[topic], timeout_ms=30_000), version=3)
+        self._send_and_compare(CreatePartitionsRequest(topics=[topic], timeout_ms=30_000), version=3)
 
     def _alter_isr(self) -> None:
         online = [(name, partition) for name, partition in self._list_partitions() if partition.leader != NO_LEADER]
@@ -221,7 +226,7 @@ class History:
         isr = self._sample(partition.replicas, self._rng.randint(1, len(partition.replicas)))
         if partition.leader not in isr and self._rng.random() < 0.9:
             isr.insert(0, partition.leader)
-        epoch_error = self._rng.choice([0] * 12 + [1, -1])
+        epoch_delta = self._rng.choice([0] * 12 + [1, -1])
         recovery_state = self._rng.choice([0, 0, partition.leader_recovery_state])
 
         def build_request(view: View) -> Message:
@@ -233,7 +238,7 @@ class History:
                 partition_index=partition.partition_id,
                 leader_epoch=partition.leader_epoch,
                 new_isr_with_epochs=states,
-                partition_epoch=partition.partition_epoch + epoch_error,
+                partition_epoch=partition.partition_epoch + epoch_delta,
                 leader_recovery_state=recovery_state,
             )
             topic = alter_partition_request.TopicData(topic_id=view.topic_ids[name], partitions=[change])
@@ -241,7 +246,7 @@ class History:
                 broker_id=partition.leader, broker_epoch=view.brokers.get(partition.leader, -1), topics=[topic]
             )
 
-        self._send(build_request, version=3)
+        self._send_and_compare(build_request, version=3)
 
     def _start_reassignment(self) -> None:
         partitions = self._list_partitions()
@@ -269,7 +274,7 @@ class History:
         request = AlterPartitionReassignmentsRequest(
             topics=[topic], timeout_ms=30_000, allow_replication_factor_change=may_change_factor
         )
-        self._send(request, version=1)
+        self._send_and_compare(request, version=1)
 
     def _elect(self) -> None:
         partitions = self._list_partitions()
@@ -283,7 +288,7 @@ class History:
             topic_partitions=None if elect_all else list(elections.values()),
             timeout_ms=30_000,
         )
-        self._send(request, version=2)
+        self._send_and_compare(request, version=2)
 
     def _assign_directory(self) -> None:
         running = [self._brokers[broker_id] for broker_id in self._list_running()]
@@ -307,7 +312,7 @@ class History:
                 directories=[assign_replicas_to_dirs_request.DirectoryData(id=directory, topics=[topic])],
             )
 
-        self._send(build_request, version=0)
+        self._send_and_compare(build_request, version=0)
 
     def _stop(self) -> None:
         running = self._list_running()
@@ -363,7 +368,7 @@ class History:
                 previous_broker_epoch=view.brokers.get(broker_id, -1) if clean else -1,
             )
 
-        self._send(build_request, version=4)
+        self._send_and_compare(build_request, version=4)
         broker.is_running = True
         self._send_heartbeat(broker_id)
 
@@ -379,31 +384,32 @@ class History:
             broker.broker_id for broker in self._brokers.values() if not broker.is_running and broker.start_count
         ]
         if stopped:
-            self._send(UnregisterBrokerRequest(broker_id=self._rng.choice(stopped)), version=0)
+            self._send_and_compare(UnregisterBrokerRequest(broker_id=self._rng.choice(stopped)), version=0)
 
     def _delete_topic(self) -> None:
         # A real controller may keep stale references to deleted partitions that had changed, and fail on them later.
         changed = {name for name, partition in self._list_partitions() if partition.partition_epoch}
         unchanged_topics = [name for name in self._list_topics() if name not in changed]
         if unchanged_topics:
-            self._has_deleted = True
+            self._has_deleted_topics = True
             name = self._rng.choice(unchanged_topics)
-            self._send(DeleteTopicsRequest(topic_names=[name], timeout_ms=30_000), version=5)
+            self._send_and_compare(DeleteTopicsRequest(topic_names=[name], timeout_ms=30_000), version=5)
 
     def _lose_directory(self) -> None:
         candidates = [broker_id for broker_id in self._list_running() if len(self._brokers[broker_id].directories) > 1]
         # A real controller fails on a directory whose topics were deleted.
-        if candidates and not self._has_deleted:
+        if candidates and not self._has_deleted_topics:
             broker = self._brokers[self._rng.choice(candidates)]
             self._send_heartbeat(broker.broker_id, offline_log_dirs=[broker.directories.pop()])
 
     def _alter_quotas(self) -> None:
-        self._send(user_steps.alter_client_quotas(self._rng, 1), version=1)
+        self._send_and_compare(user_steps.alter_client_quotas(self._rng, 1), version=1)
 
     def _alter_credentials(self) -> None:
-        self._send(user_steps.alter_user_scram_credentials(self._rng, 0), version=0)
+        self._send_and_compare(user_steps.alter_user_scram_credentials(self._rng, 0), version=0)
 
     def _get_image(self) -> Image:
+        # The steps need whole partition records, with their epochs, so they read the mock's private image.
         return self._mock._node.controller.state.committed
 
     def _list_topics(self) -> list[str]:
@@ -428,12 +434,15 @@ class History:
     def _send_heartbeat(self, broker_id: int, *, offset: int = FAR_AHEAD, **fields: Any) -> Any:
         def build_request(view: View) -> Message:
             return BrokerHeartbeatRequest(
-                broker_id=broker_id, broker_epoch=view.brokers[broker_id], current_metadata_offset=offset, **fields
+                broker_id=broker_id,
+                broker_epoch=view.brokers[broker_id],
+                current_metadata_offset=offset,
+                **fields,
             )
 
-        return self._send(build_request, version=1)
+        return self._send_and_compare(build_request, version=1)
 
-    def _send_heartbeats(self, without: int = -1) -> None:
+    def _send_heartbeats(self, without: int | None = None) -> None:
         self._last_heartbeat_time = time.monotonic()
         for broker_id in self._list_running():
             if broker_id != without:
@@ -441,7 +450,7 @@ class History:
 
     def _wait_for_session_expiry(self, broker: Broker) -> None:
         """Wait until both controllers fence the broker, and keep the other sessions alive meanwhile."""
-        records_by_side: list[list[Any]] = [[], []]
+        records_by_side: list[list[NormalizedRecord]] = [[], []]
 
         def is_fenced_on_both_sides() -> bool:
             if time.monotonic() - self._last_heartbeat_time > HEARTBEAT_INTERVAL_S:
@@ -453,14 +462,14 @@ class History:
             return all(is_fenced)
 
         wait_until(is_fenced_on_both_sides, f"the session of broker {broker.broker_id} ends")
-        self._compare(f"the session of broker {broker.broker_id} ends", records_by_side)
+        self._compare_records(f"the session of broker {broker.broker_id} ends", records_by_side)
 
     def _renew_sessions(self) -> None:
         """Send heartbeats without comparing records, since a session may have expired on only one side so far."""
         self._last_heartbeat_time = time.monotonic()
         for broker_id in self._list_running():
             for side in self._pair.sides:
-                side.ask(self._build_heartbeat(broker_id))
+                side.send(self._build_heartbeat(broker_id))
 
     def _build_heartbeat(self, broker_id: int) -> Step:
         return Step(
@@ -470,22 +479,23 @@ class History:
             ),
         )
 
-    def _send(self, message: Message | Callable[[View], Message], *, version: int) -> Any:
+    def _send_and_compare(self, message: Message | Callable[[View], Message], *, version: int) -> Any:
         """Send any heartbeats that are due and then the request, and compare both sides' responses and new records."""
         if time.monotonic() - self._last_heartbeat_time > HEARTBEAT_INTERVAL_S:
             self._last_heartbeat_time = time.monotonic()
             self._send_heartbeats()
         build_request = message if callable(message) else lambda _view: message
         response = self._pair.compare(Step(version, build_request))
-        self._compare(self._pair.history[-1], self._read_new_records())
+        self._compare_records(self._pair.history[-1], self._read_new_records())
         return response
 
-    def _compare(self, step: str, records_by_side: Sequence[Sequence[Any]]) -> None:
+    def _compare_records(self, step: str, records_by_side: Sequence[Sequence[NormalizedRecord]]) -> None:
+        """Add the step to ``steps``, and check that both sides wrote the same records for it."""
         real, mock = (list(_sort_unordered_runs(records)) for records in records_by_side)
         self.steps.append(step)
         assert real == mock, "\n".join(["different records after", *self.steps[-40:], f"real: {real}", f"mock: {mock}"])
 
-    def _read_new_records(self) -> list[list[Any]]:
+    def _read_new_records(self) -> list[list[NormalizedRecord]]:
         """Return the normalized records that the real side and the mock have written since the last call."""
         real_entries: list[Any] = []
         for batch in read_log(self._real_log_dir, self._real_offset, tail=[]):
@@ -494,6 +504,7 @@ class History:
                 self._real_offset = batch.last_offset + 1
 
         mock_entries: list[Any] = []
+        # This mock has no data directory, so read its log in memory.
         log = self._mock._node.controller.log
         for mock_batch in log.between(self._mock_offset, self._get_image().end_offset):
             mock_entries += mock_batch.records
@@ -509,7 +520,7 @@ def _has_stale_last_known_leader(partition: PartitionRecord) -> bool:
     return any(broker_id not in partition.replicas for broker_id in partition.last_known_elr or ())
 
 
-def _normalize_entries(entries: Sequence[Any], view: View) -> list[Any]:
+def _normalize_entries(entries: Sequence[Any], view: View) -> list[NormalizedRecord]:
     """Add new topic ids to the view, and return the normalized records without no-ops."""
     for entry in entries:
         if entry.message.NAME == "TopicRecord":
@@ -522,7 +533,7 @@ def _normalize_entries(entries: Sequence[Any], view: View) -> list[Any]:
     ]
 
 
-def _normalize_record(message: Message, version: int, names: dict[uuid.UUID, str]) -> Any:
+def _normalize_record(message: Message, version: int, names: dict[uuid.UUID, str]) -> NormalizedRecord:
     """Return a record's fields without the broker epoch, and with the topic's name in place of its id."""
     fields = kafkaproto.to_json(message, version)
     assert isinstance(fields, dict)
@@ -537,19 +548,14 @@ def _normalize_record(message: Message, version: int, names: dict[uuid.UUID, str
     return {"record": message.NAME, "version": version, **fields}
 
 
-_UNORDERED_RECORDS = frozenset(
-    {"PartitionChangeRecord", "UserScramCredentialRecord", "RemoveUserScramCredentialRecord", "ClientQuotaRecord"}
-)
-
-
-def _sort_unordered_runs(records: Sequence[Any]) -> Iterator[Any]:
-    """Partitions, users and quotas change in the order of a hash table."""
+def _sort_unordered_runs(records: Sequence[NormalizedRecord]) -> Iterator[NormalizedRecord]:
+    """Sort consecutive changes of partitions, users and quotas, which Kafka writes in hash order."""
     for unordered, run in groupby(records, lambda record: record["record"] in _UNORDERED_RECORDS):
         group = list(run)
         yield from sorted(group, key=str) if unordered else group
 
 
-def _fences(record: Any, broker_id: int) -> bool:
+def _fences(record: NormalizedRecord, broker_id: int) -> bool:
     if record["record"] != "BrokerRegistrationChangeRecord":
         return False
     return record["brokerId"] == broker_id and record["fenced"] == FENCE

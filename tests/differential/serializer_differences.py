@@ -51,7 +51,7 @@ def _is_unreadable_float(case: Case, kafka_result: str) -> bool:
 def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Callable[[Case, str], bool]:
     """Match results that agree once ``repair(container, key)`` has fixed each value that we reject for ``reason``."""
 
-    def allowed(case: Case, kafka_result: str) -> bool:
+    def matches(case: Case, kafka_result: str) -> bool:
         if case.operation != "write" or reason not in case.our_result:
             return False
         _, java_class, version_text, json_text = case.command
@@ -64,7 +64,7 @@ def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Call
         repaired = build_write_case(subject="", name=name, version=version, value=value)
         return normalize_result(repaired.our_result) == normalize_result(kafka_result)
 
-    return allowed
+    return matches
 
 
 def _locate(value: Any, path: str) -> tuple[Any, int | str]:
@@ -126,7 +126,7 @@ def _build_quota_json(value: object) -> object:
 NULL_CLIENT_ID = KnownDifference(
     name="null for a client id",
     reason="Kafka's RequestHeader replaces it with an empty string, while we preserve it",
-    allowed=_is_null_client_id,
+    matches=_is_null_client_id,
     # ApiVersions, version 0, correlation id 7, null client id.
     examples=[build_request_case(subject="", frame=bytes.fromhex("0012 0000 00000007 ffff"))],
 )
@@ -136,7 +136,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a float64 as a string or an integer in JSON",
         reason="Kafka reads neither, although it writes NaN and the infinities as strings, while our JSON round-trips",
-        allowed=_is_unreadable_float,
+        matches=_is_unreadable_float,
         examples=[
             build_write_case(subject="", name="AlterClientQuotasRequest", version=0, value=_build_quota_json(value))
             for value in ("-Infinity", 2)
@@ -145,7 +145,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a JSON key that the version lacks",
         reason="Kafka ignores it, while we reject it so that a misspelt field is not lost",
-        allowed=_match_after_repair(operator.delitem, "has no such field"),
+        matches=_match_after_repair(operator.delitem, "has no such field"),
         examples=[
             build_write_case(
                 subject="", name="UnregisterControllerRequest", version=0, value={"controllerId": 5, "controllerld": 6}
@@ -155,7 +155,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a JSON number above an int8",
         reason="Kafka subtracts 128 from values up to 255, while we reject them as out of range",
-        allowed=_match_after_repair(_subtract_128, "outside int8"),
+        matches=_match_after_repair(_subtract_128, "outside int8"),
         examples=[
             build_write_case(
                 subject="",
@@ -168,7 +168,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a version that the message lacks",
         reason="Kafka checks the version only for nested structs, while we reject it because it has no layout",
-        allowed=_is_unknown_version,
+        matches=_is_unknown_version,
         examples=[
             build_read_case(
                 subject="", name="UnregisterControllerRequest", version=1, data=bytes.fromhex("0000000500")
@@ -180,7 +180,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="bits above 32 before a metadata record",
         reason="Kafka drops them and reads a smaller number, while we reject the overflow",
-        allowed=_has_bits_above_32,
+        matches=_has_bits_above_32,
         # Frame version 1 with bit 32 set, NoOpRecord, version 0, no tags.
         examples=[build_record_case(subject="", data=bytes.fromhex("8180808010 14 00 00"))],
     ),

@@ -23,6 +23,12 @@ from tests.unit.codec.samples import encode_varint
 
 UNWRITABLE = "!"
 _KINDS_WITH_DATA_SUFFIX = {MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.HEADER}
+_REPLACEMENT_VALUES: tuple[object, ...] = (
+    None, True, False, 0, 1, -1, 127, 128, 2**15, 2**16, 2**31, 2**32, 2**63, 2**64, 1.5, 2.0, -0.0, 1e300,
+    "NaN", "Infinity", "", "1", "true", "AAA=", "AAA", "AA\n==", "A" * 21, "A" * 22, "_" * 22, "A" * 23,
+    "\ud800", "a\udc00b", "\ud83d\ude00", "x" * 32767, "x" * 32768, "é" * 16384,
+    [], [None], [1], ["a"], [[]], {}, {"a": 1},
+)  # fmt: skip
 
 
 def get_java_class(name: str) -> str:
@@ -278,11 +284,3 @@ def random_json_damage(rng: random.Random, value: object) -> object:
             container[key] = rng.choice(rng.choice((same_type, _REPLACEMENT_VALUES)))
             break
     return damaged
-
-
-_REPLACEMENT_VALUES: tuple[object, ...] = (
-    None, True, False, 0, 1, -1, 127, 128, 2**15, 2**16, 2**31, 2**32, 2**63, 2**64, 1.5, 2.0, -0.0, 1e300,
-    "NaN", "Infinity", "", "1", "true", "AAA=", "AAA", "AA\n==", "A" * 21, "A" * 22, "_" * 22, "A" * 23,
-    "\ud800", "a\udc00b", "\ud83d\ude00", "x" * 32767, "x" * 32768, "é" * 16384,
-    [], [None], [1], ["a"], [[]], {}, {"a": 1},
-)  # fmt: skip

@@ -64,18 +64,18 @@ _UPGRADE_TYPES = (
 
 @dataclass(slots=True)
 class View:
-    """The state of one side, as learned from its responses.
-
-    ``directory`` is the node's voter directory id, which is zero in a static quorum. ``brokers`` maps broker ids to
-    epochs. ``topics`` has the existing topics, and ``topic_ids`` the latest id of every name, even if it was deleted.
-    """
+    """The state of one side, according to its responses."""
 
     cluster_id: str
-    directory: uuid.UUID = NO_DIRECTORY
+    directory_id: uuid.UUID = NO_DIRECTORY
+    """The node's voter directory id, which is zero in a static quorum."""
     brokers: dict[int, int] = field(default_factory=dict)
+    """The epoch of the latest registration, by broker id."""
     topics: set[str] = field(default_factory=set)
+    """The names of the existing topics."""
     topic_ids: dict[str, uuid.UUID] = field(default_factory=dict)
-    has_deleted: bool = False
+    """The latest id of each topic name, including those of deleted topics."""
+    has_deleted_topics: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -362,7 +362,7 @@ def _controller_registration(rng: random.Random, _version: int) -> Message:
 
 def _resolve_directory_id(view: View, kind: str) -> uuid.UUID:
     """Translate "own" and "none". Any other kind is a directory that no node has."""
-    return {"own": view.directory, "none": NO_DIRECTORY}.get(kind, build_uuid(77))
+    return {"own": view.directory_id, "none": NO_DIRECTORY}.get(kind, build_uuid(77))
 
 
 def _add_raft_voter(rng: random.Random, version: int) -> Callable[[View], Message]:

@@ -24,7 +24,8 @@ from tests.differential.broker_side import BrokerSide
 from tests.differential.broker_steps import READS, random_step
 from tests.differential.config_steps import silence_root_logger
 from tests.differential.exceptions import AvoidedRequest, Effect
-from tests.differential.pair import RESPONSE_TIMEOUT_S, Pair, Scenario, Side, Tally
+from tests.differential.pair import Pair, Scenario, Tally
+from tests.differential.side import RESPONSE_TIMEOUT_S, Side
 from tests.differential.steps import NODE_ID, Step
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until
 from tests.property.random_messages import ROUNDS
@@ -48,10 +49,10 @@ class BrokerPair(Pair):
     mock: BrokerSide
 
     def connect(self) -> tuple[Side, Side]:
-        assert isinstance(self.node, RealCombined)
+        assert isinstance(self.real_node, RealCombined)
         mock_port = Address.parse(self.mock_node.bootstrap_server).port
         return (
-            BrokerSide("real", self.node.host, self.node.broker_port, self.node.port),
+            BrokerSide("real", self.real_node.host, self.real_node.broker_port, self.real_node.port),
             BrokerSide("mock", self.mock_node.host, mock_port, self.mock_node.port),
         )
 
@@ -60,7 +61,8 @@ class BrokerPair(Pair):
         high_watermark = self.real.read_high_watermark()
         wait_until(lambda: self.real.read_applied_offset() + 1 >= high_watermark, "the broker has read the change")
 
-    def compare(self, step: Step) -> Response:
+    def compare(self, step: Step) -> Response | None:
+        """Compare a step, and wait until the real broker shows its effects."""
         response = super().compare(step)
         if not self.is_read(step):
             self.wait_for_the_broker()
@@ -80,7 +82,7 @@ def running_broker_pair(metadata_version: str, directory: Path, tally: Tally) ->
     with (
         RealCombined(
             scenario.release, NODE_ID, metadata_version=metadata_version, folder=directory, properties=authorizer
-        ) as real,
+        ) as real_node,
         running(
             authorizer="standard",
             super_users="User:ANONYMOUS",
@@ -90,9 +92,9 @@ def running_broker_pair(metadata_version: str, directory: Path, tally: Tally) ->
             cluster_id=CLUSTER_ID,
             metadata_version=metadata_version,
             broker_listen="127.0.0.1:0",
-        ) as mock,
+        ) as mock_node,
     ):
-        pair = BrokerPair(scenario, real, mock, tally)
+        pair = BrokerPair(scenario, real_node, mock_node, tally)
         try:
             yield pair
         finally:
@@ -129,16 +131,16 @@ def _check_real_broker_hangs(pair: BrokerPair, avoided: AvoidedRequest) -> None:
     pair.real.close()
     pair.real.response_timeout_s = HANG_TIMEOUT_S
     with pytest.raises(TimeoutError):
-        pair.real.ask(avoided.example)
+        pair.real.send(avoided.example)
     pair.real.close()
     pair.real.response_timeout_s = RESPONSE_TIMEOUT_S
 
 
 def _check_later_responses_differ(pair: BrokerPair, avoided: AvoidedRequest) -> None:
-    pair.real.ask(avoided.example)
+    pair.real.send(avoided.example)
     pair.wait_for_the_broker()
     for step in avoided.then:
-        real, mock = (side.normalize(step, side.ask(step)) for side in pair.sides)
+        real, mock = (side.normalize(step, side.send(step)) for side in pair.sides)
         assert real != mock, avoided.name
 
 
@@ -155,6 +157,6 @@ def test_avoided_requests_affect_only_the_real_broker(kafka_tools: GetKafkaTools
             print(avoided.name)
             for step in avoided.before:
                 pair.compare(step)
-            assert pair.mock.ask(avoided.example) != CLOSED
+            assert pair.mock.send(avoided.example) != CLOSED
             check_effect = _EFFECT_CHECKS[avoided.effect]
             check_effect(pair, avoided)

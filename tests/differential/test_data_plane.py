@@ -43,14 +43,14 @@ class Cluster:
         ports = [int(address.rpartition(":")[2]) for address in addresses]
         self.brokers = [stack.enter_context(closing(BrokerSide("broker", "127.0.0.1", port))) for port in ports]
         for broker in self.brokers:
-            response = broker.ask(fixed_step(version=2, message=messages.DescribeLogDirsRequest(topics=None)))
+            response = broker.send(fixed_step(version=2, message=messages.DescribeLogDirsRequest(topics=None)))
             broker.view = steps.BrokerView(broker.view.cluster_id, log_dir=response["results"][0]["logDir"])
 
     def change(self, step):
         """Send a write, and wait until every broker has applied it."""
-        response = self.brokers[0].ask(step)
+        response = self.brokers[0].send(step)
         for broker in self.brokers:
-            broker.learn(step, response)
+            broker.update_view(step, response)
         # A broker reports an offset before it has applied it, so wait for the next one too.
         for _ in range(2):
             self._create_and_delete_marker()
@@ -60,21 +60,21 @@ class Cluster:
         def count_markers():
             return sum("marker" in broker.list_topics() for broker in self.brokers)
 
-        self.brokers[0].ask(steps.create_topics("marker"))
+        self.brokers[0].send(steps.create_topics("marker"))
         wait_until(lambda: count_markers() == len(self.brokers), "every broker has the marker topic")
-        self.brokers[0].ask(steps.delete_topics("marker"))
+        self.brokers[0].send(steps.delete_topics("marker"))
         wait_until(lambda: count_markers() == 0, "no broker has the marker topic")
 
     def _wait_for_followers(self):
         # Until its followers have fetched, a new leader lets a DeleteRecords request with a short timeout expire.
         for broker in self.brokers:
-            topics = broker.ask(steps.await_followers())["topics"]
+            topics = broker.send(steps.build_follower_probe())["topics"]
             errors = {partition["errorCode"] for topic in topics for partition in topic["partitions"]}
             assert ErrorCode.REQUEST_TIMED_OUT not in errors
 
 
 def read_served_versions(broker):
-    response = broker.ask(fixed_step(version=0, message=messages.ApiVersionsRequest()))
+    response = broker.send(fixed_step(version=0, message=messages.ApiVersionsRequest()))
     return {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in response["apiKeys"]}
 
 
@@ -96,8 +96,8 @@ def compare(real, mock, phases, rounds):
             real.change(change)
             mock.change(change)
         for step, broker_index in draw_requests(rng, served_versions, rounds):
-            expected = normalize(real.brokers[broker_index].ask(step))
-            actual = normalize(mock.brokers[broker_index].ask(step))
+            expected = normalize(real.brokers[broker_index].send(step))
+            actual = normalize(mock.brokers[broker_index].send(step))
             request = step.message(real.brokers[broker_index].view)
             assert actual == expected, (broker_index, step.version, request)
             compared_apis.add(request.NAME.removesuffix("Request"))
@@ -107,6 +107,8 @@ def compare(real, mock, phases, rounds):
 def test_every_version_of_every_api_gets_the_same_response(kafka_tools, tmp_path):
     kafka_tools("4.4.0")
     print(f"KAFKAPROTO_SEED={SEED}")
-    with real_brokers(tmp_path) as real, mock_brokers() as mock, ExitStack() as stack:
-        compared_apis = compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, rounds=8 * ROUNDS)
+    with real_brokers(tmp_path) as real_addresses, mock_brokers() as mock_addresses, ExitStack() as stack:
+        compared_apis = compare(
+            Cluster(stack, real_addresses), Cluster(stack, mock_addresses), steps.PHASES, rounds=8 * ROUNDS
+        )
     assert compared_apis == set(steps.APIS)

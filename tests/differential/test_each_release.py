@@ -84,19 +84,19 @@ def _rejects_several_features(difference):
 REMOVED_VERSIONS = AllowedDifference(
     name="removed API versions",
     reason="the mock serves only what 4.0 kept",
-    allowed=_differs_only_in_removed_versions,
+    matches=_differs_only_in_removed_versions,
     example=(),
 )
 NO_MESSAGE = AllowedDifference(
     name="UnregisterBroker's error message",
     reason="it is empty before 4.1",
-    allowed=_differs_only_in_unregister_message,
+    matches=_differs_only_in_unregister_message,
     example=(),
 )
 FIRST_REJECTION = AllowedDifference(
     name="which of several rejected features is named",
     reason="4.0 may check them in another order",
-    allowed=_rejects_several_features,
+    matches=_rejects_several_features,
     example=(),
 )
 RELEASE_DIFFERENCES = {"3.9": (REMOVED_VERSIONS, NO_MESSAGE), "4.0": (NO_MESSAGE, FIRST_REJECTION)}

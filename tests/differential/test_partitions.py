@@ -42,7 +42,7 @@ def test_n2_random_history_writes_the_same_records_as_kafka(
             directory = tmp_path / f"{round_index}-{scenario.metadata_version}-{scenario.release}"
             with running_pair(scenario, directory, tally, session_ms=SESSION_MS) as pair:
                 rng = random.Random(f"{SEED + round_index} {scenario}")
-                History(pair, pair.node, pair.mock_node, rng).run(STEPS)
+                History(pair, rng).run(STEPS)
     print(tally)
 
 
@@ -50,7 +50,7 @@ def test_n2_random_history_writes_the_same_records_as_kafka(
 def test_replica_placement_matches_kafka_in_every_broker_state(kafka_tools, tmp_path, scenario):
     kafka_tools(scenario.release)
     with running_pair(scenario, tmp_path / "node", Tally()) as pair:
-        history = History(pair, pair.node, pair.mock_node, random.Random(SEED))
+        history = History(pair, random.Random(SEED))
         highest_replication_factors = history.compare_placement()
 
     assert highest_replication_factors == {

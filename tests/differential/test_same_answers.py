@@ -54,7 +54,7 @@ def test_f1_mock_controller_responses_match_kafka(kafka_tools: GetKafkaTools, tm
                 tally.add(scenario_tally)
     print(tally)
     assert sum(tally.compared.values()) > 300 * ROUNDS
-    assert tally.excluded.keys() == {exception.name for exception in (*AVOIDED, *ALLOWED_DIFFERENCES)}
+    assert tally.excluded.keys() == {exclusion.name for exclusion in (*AVOIDED, *ALLOWED_DIFFERENCES)}
 
 
 def _run_scenario(directory: Path, seed: int, scenario: Scenario) -> Tally:
@@ -84,10 +84,11 @@ def _compare(pair: Pair, rng: random.Random) -> None:
 
 def _check_example_response(pair: Pair, avoided: AvoidedRequest) -> None:
     """Send the example to both sides, and check the response that `AvoidedRequest.same_response` declares."""
-    real, mock = (side.normalize(avoided.example, side.ask(avoided.example)) for side in pair.sides)
+    real, mock = (side.normalize(avoided.example, side.send(avoided.example)) for side in pair.sides)
     if avoided.same_response:
         assert real == mock
     else:
+        assert isinstance(real, dict)
         assert real["errorCode"] == ErrorCode.UNKNOWN_SERVER_ERROR
 
 
@@ -104,27 +105,28 @@ def _check_real_side_raises_kraft_version(pair: Pair, avoided: AvoidedRequest) -
 
 
 def _check_real_side_crashes(pair: Pair, avoided: AvoidedRequest) -> None:
-    assert pair.real.ask(avoided.example) == CLOSED
-    pair.mock.ask(avoided.example)
-    wait_until(lambda: not pair.node.alive, "the real controller ends")
-    pair.node.kill()
+    assert pair.real.send(avoided.example) == CLOSED
+    pair.mock.send(avoided.example)
+    wait_until(lambda: not pair.real_node.alive, "the real controller ends")
+    pair.real_node.kill()
 
 
 def _check_real_side_hangs(pair: Pair, avoided: AvoidedRequest) -> None:
     for side in pair.sides:
-        side.learn(avoided.example, side.ask(avoided.example))
+        side.update_view(avoided.example, side.send(avoided.example))
     *before, last = avoided.then
     for step in before:
-        assert pair.real.ask(step) == pair.mock.ask(step)
-    assert pair.mock.ask(last) != CLOSED
+        assert pair.real.send(step) == pair.mock.send(step)
+    assert pair.mock.send(last) != CLOSED
     original_timeout_s = pair.real.response_timeout_s
     pair.real.response_timeout_s = HANG_TIMEOUT_S
+    # The timeout applies only to a new connection.
     pair.real.close()
     with pytest.raises(TimeoutError):
-        pair.real.ask(last)
+        pair.real.send(last)
     pair.real.close()
     pair.real.response_timeout_s = original_timeout_s
-    pair.node.kill()
+    pair.real_node.kill()
 
 
 _EFFECT_CHECKS = {
@@ -137,8 +139,8 @@ _EFFECT_CHECKS = {
 
 def _prepare_example(pair: Pair, avoided: AvoidedRequest) -> None:
     """Restart the real node if the previous example ended it, and send the steps that this example needs."""
-    if not pair.node.alive:
-        pair.node.restart()
+    if not pair.real_node.alive:
+        pair.real_node.restart()
     for step in avoided.before:
         pair.compare(step)
 

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, send_request
 from tests.interop.broker_clients import BrokerClients, collect_log_warnings, use_broker
@@ -27,7 +28,8 @@ from tests.interop.real_kafka import RealController
 from tests.unit.command.process import MockProcess
 
 RELEASES = ("4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
-FIRST_WITH_SHARE_GROUPS = FIRST_WITH_AUTO_JOIN = "4.2"
+FIRST_WITH_SHARE_GROUPS = parse_version("4.2.0")
+FIRST_WITH_AUTO_JOIN = parse_version("4.2.0")
 TOPIC_COUNT = 1000
 PARTITIONS_PER_TOPIC = 10
 MAX_SHARE_OF_REAL = 0.5
@@ -47,7 +49,8 @@ class Leader(NamedTuple):
 
 @contextmanager
 def running_mock(version: str) -> Iterator[Leader]:
-    with MockProcess("--release", version[:3]) as mock:
+    release, _, _patch = version.rpartition(".")
+    with MockProcess("--release", release) as mock:
         yield Leader(mock.ready["bootstrap_controller"], mock.process.pid)
 
 
@@ -59,9 +62,10 @@ def running_real_controller(version: str) -> Iterator[Leader]:
 
 def measure_broker_lifecycle(version: str, leader: Leader, warnings: set[str]) -> Figures:
     """A broker starts, is used by all kinds of clients, and stops."""
+    has_share_groups = parse_version(version) >= FIRST_WITH_SHARE_GROUPS
     with JoiningNode(version, "broker", find_quorum(leader.bootstrap)) as broker:
         with BrokerClients(version, broker.bootstrap) as clients:
-            use_s = time_call(lambda: use_broker(clients, broker.node_id, share=version >= FIRST_WITH_SHARE_GROUPS))
+            use_s = time_call(lambda: use_broker(clients, broker.node_id, share=has_share_groups))
         stop_s = time_call(broker.stop)
         warnings |= collect_log_warnings(broker)
     return {"broker unfenced": broker.ready_after_s, "clients served": use_s, "broker stopped": stop_s}
@@ -189,7 +193,7 @@ def main() -> int:
     runs: list[tuple[str, Scenario]] = []
     for version in options.releases:
         runs.append((version, measure_broker_lifecycle))
-        if version >= FIRST_WITH_AUTO_JOIN:
+        if parse_version(version) >= FIRST_WITH_AUTO_JOIN:
             runs.append((version, measure_controller_join))
     runs += [(newest, measure_failover), (newest, measure_many_topics)]
     print(f"{'release':8} {'':24} {'mock':>8} {'real':>8}   seconds, unless noted", flush=True)

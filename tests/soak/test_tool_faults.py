@@ -18,6 +18,8 @@ from mockcontroller.failure_points.report import Outcome
 from tests.unit.client.broker_registration import register_broker
 from tests.unit.tools.in_process import run
 
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
+
 IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
 WRITE_APIS = (
     "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
@@ -49,17 +51,17 @@ AT_4_0 = {"metadata_version": "4.0"}
 
 @dataclass
 class Scenario:
-    """Semicolon-separated commands, with a valid and an invalid value for the ``{target}`` of the last one.
-
-    ``{at}`` stands for the connection options, and the target ``{directory}`` for the directory id of STALE_ID.
-    ``options`` extend CLUSTER_OPTIONS.
-    """
+    """Commands whose last one succeeds with a valid target, and fails with an invalid one."""
 
     commands: str
+    """Separated by semicolons. ``{at}`` stands for the connection options, and ``{target}`` for the target."""
     valid: object
+    """The valid target. ``{directory}`` stands for the directory id of STALE_ID, read from the running mock."""
     invalid: object
     routes: Sequence[str] = ALL_ROUTES
+    """The bootstrap options to test."""
     options: Mapping[str, object] = field(default_factory=dict)
+    """The mock's options in addition to CLUSTER_OPTIONS."""
 
 
 def build_user_scenario(config_name, value):
@@ -91,9 +93,6 @@ SCENARIOS = [
     build_user_scenario("producer_byte_rate", value="1"),
     build_user_scenario("SCRAM-SHA-256", value="[password=x]"),
 ]
-
-
-pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 
 def read_directory_id(mock, node_id):

@@ -175,10 +175,10 @@ def dead_static_voter(cluster):
     """4.4 at 4.3-IV0, three static voters, the former leader down"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
     cluster.topics.create("orders")
-    leader = cluster.leader_id()
-    cluster.nodes[leader].kill()
-    cluster.wait_until_down(leader)
-    cluster.options += ["--server-properties", str(cluster.nodes[leader].properties_file)]
+    leader_id = cluster.leader_id()
+    cluster.nodes[leader_id].kill()
+    cluster.wait_until_down(leader_id)
+    cluster.options += ["--server-properties", str(cluster.nodes[leader_id].properties_file)]
 
 
 @case("4.4", causes=[], convert=True)
@@ -186,10 +186,10 @@ def dead_static_follower(cluster):
     """4.4 at 4.3-IV0, three static voters, a follower down that had reported to the leader"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
     cluster.wait_for_voters()
-    follower = cluster.follower_id()
-    cluster.nodes[follower].kill()
-    cluster.wait_until_down(follower)
-    cluster.options += ["--server-properties", str(cluster.nodes[follower].properties_file)]
+    follower_id = cluster.follower_id()
+    cluster.nodes[follower_id].kill()
+    cluster.wait_until_down(follower_id)
+    cluster.options += ["--server-properties", str(cluster.nodes[follower_id].properties_file)]
 
 
 @case("4.2", causes=["not-registered"], convert=True, avoidable_outage=True)

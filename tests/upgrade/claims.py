@@ -50,6 +50,7 @@ def check_bound(name, cluster):
     value = str(-1 if rule.replacement else rule.lowest - 1)
     old_release = _get_previous_release(rule.release)
     if name == "segment.bytes":
+        # This is a topic config, while the others are server properties.
         cluster.boot(old_release)
         cluster.topics.create("orders", {name: value})
     else:

@@ -126,6 +126,7 @@ class Cluster(ExitStack):
         node = self.nodes[node_id]
         shutil.rmtree(node.data_folder)
         if "--initial-controllers" in node.storage_options:
+            # `define` appends this option and its value last.
             node.storage_options[-2:] = ["--no-initial-controllers"]
         self.start(node)
 
@@ -253,7 +254,7 @@ class Cluster(ExitStack):
         eventually(lambda: not self.send_to_leader(request, ControllerRegistrationResponse).error_code, "it registers")
 
     def write_client_properties(self, name, properties):
-        """Return the file's path, which needs quoting in a shell."""
+        """Write a properties file, and return its path. The name tests that commands quote it for the shell."""
         path = self.directory / f"{name}'s client.properties"
         path.write_text(dumps(properties))
         return str(path)

@@ -38,7 +38,7 @@ class Executor:
             self._cluster.log(f"step: {step['about']}")
             actions[step["kind"]](step)
             time.sleep(step["pauseSeconds"])
-            # After a restart this would be a wait that the plan does not have. The next stop checks the same.
+            # After a restart, this check would add a wait that the plan lacks. The next stop checks availability.
             if step["kind"] != "restart":
                 self.observer.check_available(f"after {step['about']!r}", excused=list_topics(report["outages"]))
 
@@ -86,7 +86,7 @@ class Executor:
             result = self._cluster.run_shell(command)
             assert result.returncode == PASSED, result.stdout + result.stderr
             return
-        # The command can never pass, so it cannot tell when the previous node is back. An operator would look.
+        # With an avoidable outage, ok-to-stop never passes. Wait for the previous node as an operator would.
         assert step["safe"] is False, step
         self._cluster.wait_until_caught_up()
         self._cluster.wait_until_in_sync()

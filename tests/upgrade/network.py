@@ -15,7 +15,10 @@ def format_ip(node_id):
 
 
 class Network(ExitStack):
-    """Java resolves the names through a hosts file. The Python tools get ``connect_to`` instead."""
+    """The host names and reserved ports of a cluster.
+
+    Java resolves the names through a hosts file. The Python tools get ``connect_to`` instead.
+    """
 
     def __init__(self):
         super().__init__()
@@ -36,7 +39,7 @@ class Network(ExitStack):
         return port
 
     def format_hosts_file(self, own_id):
-        """Each node resolves ``localhost`` to itself, so that name never leads to a peer."""
+        """Return a node's hosts file. It maps ``localhost`` to that node, so the name never leads to a peer."""
         lines = [f"{format_ip(node_id)} {format_host_name(node_id)}\n" for node_id in sorted(self._node_ids)]
         lines.append(f"{format_ip(own_id)} localhost {socket.gethostname()}\n")
         return "".join(lines)

@@ -95,6 +95,7 @@ class Node(RealNode):
         self.version = VERSIONS[self.release]
         self.tools = KafkaTools(self.version)
         self.tools.jvm_options = [f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
+        # A broker in ZooKeeper mode has no roles, and needs no formatting.
         if not self.data_folder.exists() and "process.roles" in self.settings:
             self.format_data()
 

@@ -22,7 +22,10 @@ def has_quorum_outage(outages):
 
 
 class OutageObserver:
-    """A topic is available if it acknowledges a new record, and the quorum if it commits one."""
+    """Checks the availability of topics and the quorum, and counts the stops of nodes.
+
+    A topic is available if it acknowledges a new record, and the quorum if it commits one.
+    """
 
     def __init__(self, cluster, traffic):
         self._cluster = cluster
@@ -45,7 +48,7 @@ class OutageObserver:
         self._check_topics("before the first step", list_topics(outages), excused=set())
 
     def check_stopped(self, node_id, outages):
-        """Check that exactly the announced outages occur. The node must be down."""
+        """Count the stop of a node that is now down, and check that exactly the announced outages occur."""
         when = f"while node {node_id} is down"
         announced = list_topics(outages)
         self.stops += 1

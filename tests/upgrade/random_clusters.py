@@ -15,21 +15,29 @@ from .upgrade import DYNAMIC_QUORUM, upgrade
 
 
 class Damage(StrEnum):
+    """What happens to a killed node before the upgrade."""
+
     DEAD = "dead"
+    """It keeps its disk, and the plan must start it."""
     GONE = "gone"
+    """It never returns."""
     REFORMATTED = "reformatted"
+    """It restarts on an empty disk."""
 
 
 @dataclass(frozen=True)
 class Layout:
-    """A cluster and its upgrade goal. Node ids begin with 1, and the ``upgraded`` nodes already run the target."""
+    """A cluster and its upgrade goal."""
 
     roles: tuple[str, ...]
+    """The roles of nodes 1, 2 and so on."""
     release: str
     target: str
     dynamic: bool
     convert: bool
+    """Whether the plan must make a static quorum dynamic."""
     upgraded: tuple[int, ...]
+    """The ids of the nodes that already run the target release."""
     damage: dict[int, Damage]
     default_min_isr: int
     topics: dict[str, tuple[list[int], int | None]]
@@ -82,7 +90,7 @@ def _list_ids(roles, role):
 
 
 def _draw_roles(rng):
-    """Larger clusters are more likely, since small ones can survive no damage."""
+    """Draw each node's roles. Larger clusters are more likely, since small ones can survive no damage."""
     size = rng.choices(range(1, 6), weights=(1, 1, 3, 4, 5))[0]
     while True:
         roles = tuple(rng.choices((COMBINED, CONTROLLER, BROKER), weights=(3, 2, 1), k=size))
@@ -91,7 +99,7 @@ def _draw_roles(rng):
 
 
 def _draw_damage(rng, roles):
-    """A majority of the voters and one broker stay intact, or there would be nothing to upgrade."""
+    """Draw the damage by node id. A majority of the voters and one broker stay intact, so an upgrade is possible."""
     voters = set(_list_ids(roles, CONTROLLER))
     brokers = set(_list_ids(roles, BROKER))
     damage = {}
@@ -105,12 +113,13 @@ def _draw_damage(rng, roles):
 
 
 def _draw_topic(rng, roles, damage):
-    """A topic that loses a disk has an intact replica too. Giving up an only copy would block the plan."""
+    """Draw a topic's replicas and min.insync.replicas. Its data always survives, or the plan would be blocked."""
     brokers = _list_ids(roles, BROKER)
     while True:
         replicas = rng.sample(brokers, rng.randint(1, min(len(brokers), 4)))
-        kinds = {damage.get(node_id) for node_id in replicas}
-        if None in kinds or kinds == {Damage.DEAD}:
+        has_intact_replica = any(node_id not in damage for node_id in replicas)
+        all_are_dead = all(damage.get(node_id) is Damage.DEAD for node_id in replicas)
+        if has_intact_replica or all_are_dead:
             return replicas, rng.choice([None, *range(1, len(replicas) + 1)])
 
 

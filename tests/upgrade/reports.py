@@ -61,10 +61,10 @@ def _check_killed_replica_blocks_a_stop(cluster, through_broker):
 
 
 def _check_killed_voter_blocks_a_stop(cluster, through_broker):
-    follower = cluster.follower_id()
-    cluster.nodes[follower].kill()
-    other_voter = follower % 3 + 1
-    report = request_report(cluster, "ok-to-stop", "--node-id", str(other_voter), *through_broker)
+    follower_id = cluster.follower_id()
+    cluster.nodes[follower_id].kill()
+    other_voter_id = follower_id % 3 + 1
+    report = request_report(cluster, "ok-to-stop", "--node-id", str(other_voter_id), *through_broker)
     assert report["outcome"] == "blocked"
     assert [outage["kind"] for outage in report["outages"]] == ["quorum"]
 

@@ -22,7 +22,7 @@ from .safety_cases import SAFETY_CASES
 
 
 def list_checks(seed, random_count):
-    """Each check takes an empty cluster, and may return its row of a table."""
+    """Return all checks by name. Each takes an empty cluster, and may return its row of the summary table."""
     return SAFETY_CASES | REPORT_CHECKS | make_random_cases(seed, random_count) | CASES | CLAIMS | FALLBACK_CHECKS
 
 

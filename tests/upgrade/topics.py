@@ -35,12 +35,14 @@ def _try_to_create(admin, topic):
 
 
 class Topics:
-    """Creates and reads topics. ``acknowledged`` has the values that each must keep, ``security`` the credentials."""
+    """Creates and reads topics, and tracks the records that they must keep."""
 
     def __init__(self, cluster):
         self._cluster = cluster
         self.acknowledged = {}
+        """The set of acknowledged record values, by topic."""
         self.security = {}
+        """The security properties for librdkafka."""
 
     def __iter__(self):
         return iter(self.acknowledged)

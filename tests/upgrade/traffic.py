@@ -14,7 +14,10 @@ _CONFIG = {"acks": "all", "enable.idempotence": False, "request.timeout.ms": 200
 
 
 class Traffic(ExitStack):
-    """Each round sends its number to each topic. Acknowledged values are added to ``topics.acknowledged``."""
+    """A background producer that sends the number of each round to every topic.
+
+    Acknowledged values are added to ``topics.acknowledged``.
+    """
 
     def __init__(self, topics):
         super().__init__()
