@@ -35,7 +35,9 @@ EXTENDED = (
     "tests/unit/test_type_checkers.py",
     "tests/unit/test_wheel.py",
 )
+"""Prefixes of the ids of tests that are too slow for `make test`."""
 ALWAYS_QUICK = ("tests/interop/test_mock_with_real_tools.py", "tests/interop/test_kafka_cluster_tool.py")
+"""The exceptions, so that `make test` includes some tests with real Kafka."""
 
 
 def pytest_configure(config):

@@ -14,6 +14,7 @@ class _OptionSelectedError(Exception):
 
 def resolve_option(parser, arguments):
     """Return all spellings of the option that the parser selects. Empty if it rejects the arguments."""
+    # argparse has no public way to tell which option a prefix selects, or to list a parser's options.
     get_values = argparse.ArgumentParser._get_values
 
     def intercept(self, action, values):
@@ -33,6 +34,13 @@ def resolve_option(parser, arguments):
     return ()
 
 
+def list_accepted_prefixes(parser, option, *, subcommands):
+    """Return the proper prefixes of the option that select it after these subcommands."""
+    prefixes = [option[:length] for length in range(len("--x"), len(option))]
+    any_value = "1"
+    return [prefix for prefix in prefixes if option in resolve_option(parser, [*subcommands, prefix, any_value])]
+
+
 def record_abbreviations():
     """Return the prefixes that select each option, by command.
 
@@ -41,10 +49,7 @@ def record_abbreviations():
     commands = {}
     for command, outermost, subcommands, parser in iter_parsers(ROOT):
         for option in parser._option_string_actions:
-            prefixes = [option[:length] for length in range(len("--x"), len(option))]
-            accepted = [
-                prefix for prefix in prefixes if option in resolve_option(outermost, [*subcommands, prefix, "1"])
-            ]
+            accepted = list_accepted_prefixes(outermost, option, subcommands=subcommands)
             if accepted:
                 commands.setdefault(command, {})[option] = " ".join(accepted)
     return commands

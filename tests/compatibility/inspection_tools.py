@@ -8,6 +8,7 @@ from tests.compatibility.commands import FRAME, Transcript
 from tests.compatibility.surface import ROOT
 
 EXPLANATION_PROSE = ("subject", "note", "reason")
+"""The JSON keys with text for people, which may change between releases."""
 
 
 def extract_segment():
@@ -23,8 +24,13 @@ def record_inspection_tools():
     shutil.copy(ROOT / "tests/golden/captures/ethernet.pcap.gz", "capture.pcap.gz")
     shutil.copy(ROOT / "tests/unit/user_files/data/kafka-3.9.pcap", "exchanges.pcap")
     transcript = Transcript()
+    record_json_output(transcript, segment)
+    record_text_output(transcript, segment)
+    record_exit_codes(transcript)
+    return transcript.results
 
-    # Commands whose JSON is pinned.
+
+def record_json_output(transcript, segment):
     for arguments in (
         "decode UnregisterControllerRequest 0 0000270600",
         f"decode --request-frame {FRAME}",
@@ -44,7 +50,8 @@ def record_inspection_tools():
     (definitions,) = listing["stdout"]
     listing["stdout"] = [entry for entry in definitions if entry["name"].startswith("UnregisterController")]
 
-    # Commands whose text is pinned.
+
+def record_text_output(transcript, segment):
     for arguments in (
         """encode UnregisterControllerRequest 0 '{"controllerId": 9990}'""",
         "encode --frame --base64 --correlation-id 7 --client-id me ApiVersionsRequest 0 {}",
@@ -52,7 +59,8 @@ def record_inspection_tools():
     ):
         transcript.run_text(f"kafkaproto {arguments}")
 
-    # Commands of which only the exit code is pinned.
+
+def record_exit_codes(transcript):
     for arguments in (
         "--help",
         "--version",
@@ -71,4 +79,3 @@ def record_inspection_tools():
         "tap",
     ):
         transcript.run(f"kafkaproto {arguments}")
-    return transcript.results

@@ -22,6 +22,7 @@ def record_scenarios():
                 "state": mask(state, RANDOM_RECORD_FIELDS),
                 "faults": [fault["words"] for fault in faults],
             }
+            # A bundled scenario can also be selected by its name.
             if path.stem != "custom":
                 results[path.name]["options_by_name"] = read_scenario(path.stem)
     return results

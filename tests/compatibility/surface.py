@@ -8,15 +8,26 @@ import logging
 import tomllib
 from importlib import import_module
 from pathlib import Path
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
 CLASSES_WITH_PINNED_MEMBERS = ("AdminClient", "MockController", "KafkaTools")
 
 
+class CommandParser(NamedTuple):
+    """The parser of a command or subcommand."""
+
+    command: str
+    outermost: argparse.ArgumentParser
+    subcommands: list[str]
+    """The arguments that lead from ``outermost`` to ``parser``."""
+    parser: argparse.ArgumentParser
+
+
 def list_parameters(value):
     """Parameter names, with ``*`` before keyword-only and ``=`` after optional ones. ``None`` without a signature."""
+    # The signature of an enum belongs to Python, and differs between its versions.
     if inspect.isclass(value) and hasattr(value, "__members__"):
         return None
     try:
@@ -42,16 +53,22 @@ def iter_modules(root):
         yield name, path
 
 
+def find_assigned_names(path):
+    """The names that a source file assigns at its top level."""
+    names = set()
+    for statement in ast.parse(path.read_bytes()).body:
+        if isinstance(statement, (ast.Assign, ast.AnnAssign)):
+            variables = [node for node in ast.walk(statement) if isinstance(node, ast.Name)]
+            names.update(node.id for node in variables if isinstance(node.ctx, ast.Store))
+    return names
+
+
 def list_constants(modules):
     """The public names that each module assigns at its top level. Loggers and type variables are not constants."""
     constants = {}
     for name, path in modules:
         members = vars(import_module(name))
-        assigned = set()
-        for statement in ast.parse(path.read_bytes()).body:
-            if isinstance(statement, (ast.Assign, ast.AnnAssign)):
-                variables = [node for node in ast.walk(statement) if isinstance(node, ast.Name)]
-                assigned.update(node.id for node in variables if isinstance(node.ctx, ast.Store))
+        assigned = find_assigned_names(path)
         public = [key for key in sorted(assigned & members.keys()) if not key.startswith("_")]
         kept = [key for key in public if not isinstance(members[key], (logging.Logger, TypeVar))]
         if kept:
@@ -106,30 +123,39 @@ def read_scripts(root):
     return tomllib.loads((root / "pyproject.toml").read_text())["project"]["scripts"]
 
 
-def iter_parsers(root):
-    """Each command and subcommand: its name, its outermost parser, the subcommands from there, and its own parser."""
-
-    def visit(command, outermost, subcommands, parser):
-        yield command, outermost, subcommands, parser
-        for action in parser._actions:
-            if isinstance(action, argparse._SubParsersAction):
-                for name, subparser in action.choices.items():
-                    yield from visit(f"{command} {name}", outermost, [*subcommands, name], subparser)
-
+def import_commands(root):
+    """Import the module of each command and subcommand that builds its own parser, and return them by command."""
     modules = {}
-    for script, entry in read_scripts(root).items():
-        module = modules[script] = import_module(entry.partition(":")[0])
-        for name, path in getattr(module, "COMMANDS", {}).items():
-            modules[f"{script} {name}"] = import_module(path)
+    for script, entry_point in read_scripts(root).items():
+        module_name, _, _ = entry_point.partition(":")
+        modules[script] = import_module(module_name)
+        for subcommand, submodule_name in getattr(modules[script], "COMMANDS", {}).items():
+            modules[f"{script} {subcommand}"] = import_module(submodule_name)
+    # This subcommand has its own parser too.
     modules["kafkaproto dump-log"] = import_module("kafkaproto.tools.inspect.dump_log")
-    for command, module in modules.items():
+    return modules
+
+
+def walk_subcommands(parent):
+    """Yield a `CommandParser` and those of its subcommands, which argparse keeps only in private members."""
+    yield parent
+    actions = [action for action in parent.parser._actions if isinstance(action, argparse._SubParsersAction)]
+    for action in actions:
+        for name, parser in action.choices.items():
+            child = CommandParser(f"{parent.command} {name}", parent.outermost, [*parent.subcommands, name], parser)
+            yield from walk_subcommands(child)
+
+
+def iter_parsers(root):
+    """Yield a `CommandParser` for each command and subcommand."""
+    for command, module in import_commands(root).items():
         parser = module.build_parser()
-        yield from visit(command, parser, [], parser)
+        yield from walk_subcommands(CommandParser(command, outermost=parser, subcommands=[], parser=parser))
 
 
 def list_flags(root):
     """The options of each command and subcommand."""
-    return {command: " ".join(parser._option_string_actions) for command, _, _, parser in iter_parsers(root)}
+    return {entry.command: " ".join(entry.parser._option_string_actions) for entry in iter_parsers(root)}
 
 
 def list_http(root):
@@ -145,7 +171,7 @@ def list_http(root):
 
 
 if __name__ == "__main__":
-    # Later modules are private. What a package exports from them is pinned with that package.
+    # Modules added after release 4b9512d are private. What a package exports from them is pinned with that package.
     public = json.loads((ROOT / "tests/compatibility/surfaces/4b9512d.json").read_text())["definitions"]
     modules = [(name, path) for name, path in iter_modules(ROOT) if name in public]
     surface = {

@@ -21,6 +21,7 @@ def send_request(address, step):
 
 
 def find_mock_address(mock_process, node_id):
+    """Return a node's address. The ready line of a single mock does not list its nodes."""
     ready = mock_process.ready
     return ready["nodes"][str(node_id)] if "nodes" in ready else ready["bootstrap_controller"]
 

@@ -29,6 +29,19 @@ _BITS = {nodes.Scalar.INT8: 8, nodes.Scalar.INT16: 16, nodes.Scalar.INT32: 32, n
 _TEXTS = ("", "a", "é", "日本", "😀", "\0", "\x7f", "\u2028", '"\\/', "a" * 126, "a" * 127, "a" * 128, "é" * 8192)
 _TAGS = (0, 1, 2, 3, 5, 127, 128, 16383, 16384, 2**21, 2**28, 2**31 - 2)
 _MAX_DEPTH = 4
+_BOUNDARY_BYTES = (
+    b"\x80",
+    b"\x81\x00",
+    b"\x7f\xff\xff\xff",
+    b"\xff\xff\xff\xff",
+    b"\xff\xff\xff\xff\x0f",
+    b"\xff\xff\xff\xff\x07",
+    b"\x80\x80\x80\x80\x10",
+    b"\x80\x80\x80\x80\x80",
+    b"\x02\x00\x00\x00\x00",
+    b"\xed\xa0\x80\xed\xb0",
+)
+"""Overlong varints, extreme lengths, duplicate tags and invalid UTF-8."""
 
 
 @cache
@@ -67,21 +80,6 @@ def random_damage(rng: random.Random, data: bytes) -> bytes:
                 byte = rng.choice((0, 1, 2, 127, 128, 255, rng.randrange(256)))
                 damaged[rng.randrange(len(damaged))] = byte
     return bytes(damaged)
-
-
-_BOUNDARY_BYTES = (
-    b"\x80",
-    b"\x81\x00",
-    b"\x7f\xff\xff\xff",
-    b"\xff\xff\xff\xff",
-    b"\xff\xff\xff\xff\x0f",
-    b"\xff\xff\xff\xff\x07",
-    b"\x80\x80\x80\x80\x10",
-    b"\x80\x80\x80\x80\x80",
-    b"\x02\x00\x00\x00\x00",
-    b"\xed\xa0\x80\xed\xb0",
-)
-"""Overlong varints, extreme lengths, duplicate tags and invalid UTF-8."""
 
 
 def random_bytes(rng: random.Random, size: int) -> bytes:

@@ -17,16 +17,16 @@ NO_LEADER = -1
 
 @dataclass(frozen=True)
 class State:
-    """A node's options, its earlier sessions, the leader and its epoch, and the release of each registered broker.
-
-    ``leader`` is ``None`` if the node itself leads, and otherwise ``NO_LEADER`` or the id of another node.
-    """
+    """The state of the server at the start of a scenario."""
 
     options: Mapping[str, Any] = field(default_factory=dict)
     prior: tuple[str, ...] = ()
+    """The scenarios that ran on the server earlier."""
     leader: int | None = None
+    """``None`` if the node itself leads, and otherwise ``NO_LEADER`` or the id of another node."""
     epoch: int = 1
     brokers: Mapping[int, str] = field(default_factory=dict)
+    """The release of each registered broker, by id."""
 
 
 def _build_state(*prior: str, leader: int | None = None, epoch: int = 1, **options: Any) -> State:

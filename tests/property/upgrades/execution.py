@@ -47,6 +47,7 @@ class PlanExecution:
         self._rng = rng
         self._counts = counts
         self._new_replicas: dict[tuple[str, int], int] = {}
+        """The first broker that a reassignment added to each partition, by topic and index."""
         self.started_ids: list[int] = []
         """The nodes that were down."""
         self.stopped_ids: list[int] = []
@@ -62,6 +63,7 @@ class PlanExecution:
             "reassign": self._reassign,
         }
         for number, step in enumerate(steps, 1):
+            # In a plan, "done" means that the step can succeed after the earlier ones.
             if not step["done"] or self._needs_new_plan(step):
                 return step
             try:
@@ -101,10 +103,11 @@ class PlanExecution:
         assert not running, f"running controllers were decommissioned: {running}"
         unregistered = before.brokers - after.brokers
         if unregistered:
-            lost = find_only_copies(cluster.image, unregistered)
-            assert not lost, f"the only copies of {lost} were given up"
+            lost_topics = find_only_copies(cluster.image, unregistered)
+            assert not lost_topics, f"the only copies of {lost_topics} were given up"
 
     async def _run_command(self, step: Json) -> None:
+        """Validate the step's updates under every possible leader, then run its command under a random one."""
         cluster = self._cluster
         command = step["command"]
         self._counts[f"step: {_name_command(command)}"] += 1
@@ -199,14 +202,11 @@ class PlanExecution:
             await admin.add_raft_voter(node_id, uuid_from_text(repair["newDirectoryId"]), endpoints)
         assert node_id in cluster.list_candidates(), f"node {node_id} still does not vote"
 
-    async def _reassign(self, step: Json) -> None:
-        cluster = self._cluster
-        reassignment = step["reassignment"]
-        self._counts["step: reassign"] += 1
+    def _draw_new_assignments(self, reassignment: Json) -> list[ReassignableTopic]:
+        """Replace the leaving replicas by random target brokers, and remember the choices in ``_new_replicas``."""
         leaving = frozenset(reassignment["from"])
-        assert cluster.leader is not None, "there is no leader"
         topics = []
-        for topic, partition in iter_partitions(cluster.image):
+        for topic, partition in iter_partitions(self._cluster.image):
             if leaving.isdisjoint(partition.replicas):
                 continue
             assert topic in reassignment["topics"], f"{topic} is not named"
@@ -217,7 +217,16 @@ class PlanExecution:
                 self._new_replicas[topic, partition.partition_id] = added[0]
             moved = ReassignablePartition(partition_index=partition.partition_id, replicas=kept + added)
             topics.append(ReassignableTopic(name=topic, partitions=[moved]))
+        return topics
 
+    async def _reassign(self, step: Json) -> None:
+        """Move all replicas off the step's brokers, and wait for the reassignment to complete."""
+        cluster = self._cluster
+        reassignment = step["reassignment"]
+        self._counts["step: reassign"] += 1
+        leaving = frozenset(reassignment["from"])
+        assert cluster.leader is not None, "there is no leader"
+        topics = self._draw_new_assignments(reassignment)
         request = messages.AlterPartitionReassignmentsRequest(topics=topics)
         response = await Peer(cluster.leader).ask(messages.AlterPartitionReassignmentsResponse, request)
         assert not errors_of(response), f"the reassignment is rejected: {response}"

@@ -13,6 +13,8 @@ from mockcontroller.upgrade.unknown import Unknown
 
 HIDDEN = Unknown("hidden by the test")
 
+_read_annotations = cache(get_type_hints)
+
 
 def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> Iterator[tuple[str, Any]]:
     """Yield the path of each fact in the value, with a copy of the value in which that fact is unknown."""
@@ -21,13 +23,11 @@ def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> I
     alternatives = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     if Unknown in alternatives:
         yield path, HIDDEN
-    if dataclasses.is_dataclass(value) or hasattr(value, "_fields"):
+    is_named_tuple = hasattr(value, "_fields")
+    if dataclasses.is_dataclass(value) or is_named_tuple:
         yield from _hide_fields(value, path)
     elif isinstance(value, Partitions):
-        for layout in value.layouts:
-            topic, *_ = value.list_topics([layout])
-            for inner_path, changed in hide_each_fact(layout, path=f"{path}[{topic}]"):
-                yield inner_path, value.replace_layouts({layout: changed})
+        yield from _hide_in_layouts(value, path)
     elif isinstance(value, Mapping):
         for alternative in alternatives:
             if get_origin(alternative) is Mapping:
@@ -50,4 +50,9 @@ def _hide_values(mapping: Mapping[Any, Any], annotation: Any, path: str) -> Iter
             yield inner_path, {**mapping, key: changed}
 
 
-_read_annotations = cache(get_type_hints)
+def _hide_in_layouts(partitions: Partitions, path: str) -> Iterator[tuple[str, Partitions]]:
+    for layout in partitions.layouts:
+        # A layout has no name, so its first topic stands for it in the path.
+        topic, *_ = partitions.list_topics([layout])
+        for inner_path, changed in hide_each_fact(layout, path=f"{path}[{topic}]"):
+            yield inner_path, partitions.replace_layouts({layout: changed})

@@ -47,7 +47,8 @@ class Observation(NamedTuple):
     def find_new_outages(self, before: Observation) -> set[Outage]:
         """Return the outages that have begun or worsened since ``before``."""
         worse = {key: state for key, state in self.partitions.items() if state < before.partitions[key]}
-        return Observation(self.commits or not before.commits, worse).outages
+        lost_quorum = before.commits and not self.commits
+        return Observation(commits=not lost_quorum, partitions=worse).outages
 
 
 def iter_partitions(image: Image) -> Iterator[tuple[str, PartitionRecord]]:
@@ -147,8 +148,10 @@ def read_membership(cluster: SimulatedCluster) -> Membership:
         if node.is_controller and node.node_id not in cluster.spec.gone:
             voters.update(node.voter_list)
     return Membership(
-        frozenset(voters),
-        frozenset(image.brokers),
-        frozenset(replica for _, partition in iter_partitions(image) for replica in partition.replicas),
-        frozenset(node_id for node_id, entry in image.registrations.items() if not entry.decommissioned),
+        voters=frozenset(voters),
+        brokers=frozenset(image.brokers),
+        replicas=frozenset(replica for _, partition in iter_partitions(image) for replica in partition.replicas),
+        counted_controllers=frozenset(
+            node_id for node_id, entry in image.registrations.items() if not entry.decommissioned
+        ),
     )

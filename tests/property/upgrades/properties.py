@@ -18,6 +18,8 @@ from tests.property.upgrades.simulation import SimulatedCluster, simulate
 from tests.property.upgrades.specs import ClusterSpec
 from tests.property.upgrades.stops import Stop, assert_announced
 
+_ENDS_AT_ONLY_COPY = "ends at an only copy"
+
 
 async def verify_plan(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
     """Check that executing the plan has only the announced effects, and leaves nothing to do."""
@@ -71,22 +73,29 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, rng: random.Rand
         necessary = count_necessary_losses(spec, execution.stopped_ids, execution.started_ids)
         losses = execution.majority_losses
         assert losses <= necessary, f"the majority was lost {losses} times; another order loses it {necessary} times"
-        if final_step is None:
-            counts["plan: completed"] += 1
-        elif final_step["done"]:
-            counts["plan: ends at an unverified command, for a new plan"] += 1
-        elif not had_leader:
-            counts["plan: ends without a leader"] += 1
-        elif final_step["kind"] == "operator" and _lists_disagree(spec):
-            counts["plan: ends at voter lists that disagree"] += 1
-        else:
+        ending = _describe_ending(final_step, spec, had_leader=had_leader)
+        if final_step is not None and ending == _ENDS_AT_ONLY_COPY:
             assert find_only_copies(cluster.image, spec.gone), f"the plan gives up needlessly: {final_step['about']}"
-            counts["plan: ends at an only copy"] += 1
+        counts[f"plan: {ending}"] += 1
     except AssertionError as error:
         error.add_note(render_text(plan))
         raise
     await cluster.end_lag()
     return final_step is None or final_step["done"]
+
+
+def _describe_ending(final_step: Json | None, spec: ClusterSpec, *, had_leader: bool) -> str:
+    """Return why a plan ended at this step, which is ``None`` if all steps ran."""
+    if final_step is None:
+        return "completed"
+    if final_step["done"]:
+        return "ends at an unverified command, for a new plan"
+    if not had_leader:
+        return "ends without a leader"
+    if final_step["kind"] == "operator" and _lists_disagree(spec):
+        return "ends at voter lists that disagree"
+    # The only other valid reason is that a gone broker has the only copy of a partition.
+    return _ENDS_AT_ONLY_COPY
 
 
 def _lists_disagree(spec: ClusterSpec) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from mockcontroller.planner import Goal, inspect_cluster_async, render_json
+from mockcontroller.planner import Assessment, Goal, inspect_cluster_async, render_json
 from mockcontroller.upgrade.facts import ClusterFacts
 from tests.property.upgrades.observer import Outage, list_visible_voters
 from tests.property.upgrades.simulation import SimulatedCluster
@@ -39,15 +39,17 @@ async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
     )
 
 
-def to_json(report: Any) -> Json:
+def to_json(report: Assessment) -> Json:
     """The report as a script would read it."""
     return json.loads(json.dumps(render_json(report)))
 
 
 def read_outages(entries: list[Json], node_id: int | None, *, only_unavoidable: bool = False) -> set[Outage]:
-    """The outages that are announced for the stop of that node."""
+    """The outages that are announced for the stop of that node, or with ``None`` those that exist already."""
     outages = set()
     for entry in entries:
         if entry["nodeId"] == node_id and (entry["unavoidable"] or not only_unavoidable):
-            outages.update(Outage(entry["kind"], topic) for topic in entry["topics"] or [None])
+            # An outage of the quorum has no topics.
+            topics = entry["topics"] or [None]
+            outages.update(Outage(entry["kind"], topic) for topic in topics)
     return outages

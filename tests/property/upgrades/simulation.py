@@ -193,6 +193,8 @@ class SimulatedCluster:
         await self._stop_nodes()
 
     async def _create_topics(self) -> None:
+        """Set the brokers' min.insync.replicas, then create the topics."""
+        # The empty resource name stands for all brokers.
         broker_values = {"": self.spec.min_isr} | {str(node.node_id): node.min_isr for node in self.spec.nodes}
         for name, value in broker_values.items():
             if value is not None:
@@ -215,7 +217,7 @@ class SimulatedCluster:
         await self._start_lag()
 
     async def _put_brokers_out_of_sync(self) -> None:
-        for node_id in self._find(Condition.OUT_OF_SYNC):
+        for node_id in self._list_ids_in(Condition.OUT_OF_SYNC):
             await self.stop(node_id)
             await self.settle()
             self.raft.broker_state.lagging.add(node_id)
@@ -226,20 +228,20 @@ class SimulatedCluster:
                 self.raft.broker_state.lagging.discard(node_id)
 
     async def _mark_controllers(self) -> None:
-        for node_id in self._find(Condition.MARKED):
+        for node_id in self._list_ids_in(Condition.MARKED):
             config = self.leader.config
             marked = mark_decommissioned(self.image.registrations[node_id], config.behaviour.encoding, config.facts)
             await self.write(marked.record())
 
     async def _reformat_controllers(self) -> None:
-        for node_id in self._find(Condition.REFORMATTED):
+        for node_id in self._list_ids_in(Condition.REFORMATTED):
             await self.stop(node_id)
             self.raft.replace_directory(node_id)
             await self.start(node_id)
             await self.settle()
 
     async def _start_lag(self) -> None:
-        for node_id in self._find(Condition.LAGGING):
+        for node_id in self._list_ids_in(Condition.LAGGING):
             if node_id == self.raft.leader_id:
                 self.leader.hand_over()
                 await self.settle()
@@ -253,16 +255,16 @@ class SimulatedCluster:
 
     async def _stop_nodes(self) -> None:
         # Until now the mock has simulated these voters, so that the setup had a majority.
-        self.raft.dead.update(self._find(*NEVER_RAN))
+        self.raft.dead.update(self._list_ids_in(*NEVER_RAN))
         if self.leader is not None and not self.leader.state.may_lead:
             self.raft.vacate()
-        for node_id in self._find(Condition.DOWN):
+        for node_id in self._list_ids_in(Condition.DOWN):
             await self.stop(node_id)
         await self.settle()
         if self.leader is not None:
             # A lagging node is behind only once there is a newer record.
             await self.write(messages.NoOpRecord())
-        for node_id in self._find(Condition.JUST_KILLED):
+        for node_id in self._list_ids_in(Condition.JUST_KILLED):
             was_leader = node_id == self.raft.leader_id
             await self.stop(node_id)
             if was_leader or self.leader is None:
@@ -272,14 +274,15 @@ class SimulatedCluster:
         if candidates := self.list_candidates():
             await self.elect(candidates[0])
 
-    def _find(self, *conditions: Condition) -> list[int]:
+    def _list_ids_in(self, *conditions: Condition) -> list[int]:
         return [node.node_id for node in self.spec.nodes if node.condition in conditions]
 
     def _build_config(self, node: NodeSpec) -> NodeConfig:
         spec = self.spec
         stale = []
+        # The node that starts the log writes the stale registrations.
         if self.raft.log.end_offset == 0:
-            for node_id in self._find(Condition.STALE):
+            for node_id in self._list_ids_in(Condition.STALE):
                 host, port = self.raft.addresses[node_id]
                 stale.append(StaleRegistration(node_id, self.nodes[node_id].release, host, port))
         return NodeConfig.of(

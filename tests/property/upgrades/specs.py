@@ -11,6 +11,8 @@ from kafkaproto.protocol.releases import RELEASES, is_since
 
 
 class Condition(StrEnum):
+    """The state of a node when the planner first inspects the cluster."""
+
     HEALTHY = "healthy"
     LAGGING = "lagging"
     """It fetches the metadata log without progress."""
@@ -84,8 +86,11 @@ class ClusterSpec:
     min_isr: int | None = None
     """The cluster-wide min.insync.replicas."""
     target: str = RELEASES[-1]
+    """The release to upgrade to."""
     gone: frozenset[int] = frozenset()
+    """The nodes that the operator declares permanently lost, with ``--gone``."""
     dynamic_quorum: bool = False
+    """Whether the operator asks to convert a static quorum. ``is_dynamic`` is the state before the upgrade."""
     through_broker: bool = False
     """Whether the bootstrap addresses are those of brokers."""
     drops_packets: bool = False
@@ -140,6 +145,7 @@ def generate_cluster(rng: random.Random) -> ClusterSpec:
 
 
 def _draw_nodes(rng: random.Random, oldest: str) -> ClusterSpec:
+    """Draw healthy nodes of the release ``oldest`` or later. Repeating a choice makes it more likely."""
     voters = tuple(range(1, 1 + rng.choice([1, 2, 3, 3, 3, 4, 5, 5])))
     is_dynamic = rng.random() < 0.5
     voter_roles = rng.choice([["controller"], ["broker,controller"], ["controller", "broker,controller"]])
@@ -186,19 +192,27 @@ def _draw_topics(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
     return replace(spec, nodes=nodes, topics=tuple(topics), min_isr=rng.choice([None, None, 1, 2]))
 
 
+def _list_weighted_conditions(node: NodeSpec, behaviour: str) -> list[Condition]:
+    """The unhealthy conditions that a node can have. DOWN is repeated to make it the most likely."""
+    conditions = [Condition.DOWN, Condition.DOWN, Condition.DOWN, Condition.JUST_KILLED, Condition.LAGGING]
+    if node.is_broker:
+        conditions.append(Condition.OUT_OF_SYNC)
+    if node.is_controller:
+        conditions.append(Condition.REFORMATTED)
+    if node.is_controller and behaviour == "patched":
+        conditions.append(Condition.MARKED)
+    return conditions
+
+
 def _draw_conditions(rng: random.Random, spec: ClusterSpec) -> ClusterSpec:
+    """Impair up to three nodes. Nine times in ten, a voter is spared if the majority depends on it."""
     nodes = {node.node_id: node for node in spec.nodes}
     spare_voters = (len(spec.voters) - 1) // 2
-    for node in rng.sample(spec.nodes, min(rng.choice([1, 1, 2, 2, 3]), len(nodes))):
-        choices = [Condition.DOWN, Condition.DOWN, Condition.DOWN, Condition.JUST_KILLED, Condition.LAGGING]
-        if node.is_broker:
-            choices.append(Condition.OUT_OF_SYNC)
-        if node.is_controller:
-            choices.append(Condition.REFORMATTED)
-        if node.is_controller and spec.behaviour == "patched":
-            choices.append(Condition.MARKED)
-        condition = rng.choice(choices)
-        if node.node_id in spec.voters and condition not in (Condition.MARKED, Condition.OUT_OF_SYNC):
+    impaired_count = min(rng.choice([1, 1, 2, 2, 3]), len(nodes))
+    for node in rng.sample(spec.nodes, impaired_count):
+        condition = rng.choice(_list_weighted_conditions(node, spec.behaviour))
+        loses_vote = node.node_id in spec.voters and condition not in (Condition.MARKED, Condition.OUT_OF_SYNC)
+        if loses_vote:
             if spare_voters <= 0 and rng.random() < 0.9:
                 continue
             spare_voters -= 1

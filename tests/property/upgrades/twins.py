@@ -26,6 +26,7 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
     longest_list = max((node.voter_list for node in staying), key=len, default=())
 
     nodes = []
+    # Voters come first, since the first node of a spec leads.
     for node in sorted(cluster.nodes.values(), key=lambda node: node.node_id not in voters):
         voter_list = node.voter_list
         if recorded_voters:
@@ -55,9 +56,10 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
 def choose_worst_targets(
     twin: ClusterSpec, stopped_id: int, new_replicas: Mapping[tuple[str, int], int]
 ) -> ClusterSpec:
-    """The twin if the operator had chosen the worst brokers for the reassigned replicas, which a plan must allow for.
+    """Return the twin with each reassigned replica on the worst broker that the operator could have chosen.
 
-    That is the one that stops, or else the one with the highest min.insync.replicas.
+    A plan must allow for any choice. The worst broker is the one that stops, or else the one with the highest
+    min.insync.replicas. ``new_replicas`` has the broker that was actually chosen, by topic and partition index.
     """
     brokers = [node for node in twin.nodes if node.is_broker and node.node_id not in twin.gone]
     brokers.sort(key=lambda node: (node.node_id == stopped_id, node.min_isr or twin.min_isr or 1), reverse=True)

@@ -11,12 +11,14 @@ def build_request(api, **fields):
     schema = request_type.schema()
 
     def build(struct_type, name, values):
+        arguments = dict(values)
         for field in schema.struct(name).fields:
-            child = schema.struct_of(field)
-            if child and values.get(field.attribute):
-                items = [build(request_type.STRUCTS[child.name], child.name, item) for item in values[field.attribute]]
-                values = {**values, field.attribute: items}
-        return struct_type(**values)
+            item_spec = schema.struct_of(field)
+            items = values.get(field.attribute)
+            if item_spec and items:
+                item_type = request_type.STRUCTS[item_spec.name]
+                arguments[field.attribute] = [build(item_type, item_spec.name, item) for item in items]
+        return struct_type(**arguments)
 
     return build(request_type, request_type.NAME, fields)
 

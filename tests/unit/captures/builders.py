@@ -20,6 +20,8 @@ CLIENT_6 = Address("fd00::5", 40000)
 SERVER_6 = Address("fd00::7", 9092)
 NODES = ("192.0.2.1", "192.0.2.2")
 NODES_6 = ("2001:db8::1", "2001:db8::2")
+ORIGINAL_CLIENT = Address("203.0.113.9", 51234)
+ORIGINAL_CLIENT_6 = Address("2001:db8::9", 51234)
 
 # IP protocol numbers.
 ICMP = 1
@@ -82,6 +84,9 @@ _PCAP_MAGIC = 0xA1B2C3D4
 _PCAP_VERSION = (2, 4)
 _SNAPSHOT_LENGTH = 262_144
 _PROXY_V2_SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
+_GENEVE_OPTION = bytes.fromhex("ffff 01 01 00000007")  # class, type, length in words, data
+_AUTHORITY_EXTENSION = b"\x02\0\x05kafka"  # type, length, host name
+_UNIX_ADDRESSES = bytes(216)  # two empty socket paths
 
 
 def ip(protocol, payload, hosts=NODES, fragment=0):
@@ -151,14 +156,14 @@ def pktap(payload, link=ETHERNET, size=156):
 
 
 class Tunnel(NamedTuple):
-    """A function that wraps an IP packet, our name for the tunnel, and tshark's protocols between the IP headers."""
+    """A way to encapsulate IP packets."""
 
     wrap: Callable[..., bytes]
     name: str
+    """The name that the capture reader reports."""
     tshark_protocols: str
+    """The protocols that tshark lists between the outer and the inner IP header."""
 
-
-_GENEVE_OPTION = bytes.fromhex("ffff 01 01 00000007")  # class, type, length in words, data
 
 TUNNELS = {
     "vxlan": Tunnel(vxlan, "VXLAN 42", "udp:vxlan:eth:ethertype"),
@@ -195,8 +200,17 @@ def build_connection(
     packets = []
 
     def send(side, flags, data=b""):
-        acknowledgement = next_sequences[1 - side] if flags & ACK else 0
-        packets.append(tcp(addresses[side], addresses[1 - side], next_sequences[side], acknowledgement, flags, data))
+        other_side = 1 - side
+        acknowledgement = next_sequences[other_side] if flags & ACK else 0
+        packet = tcp(
+            source=addresses[side],
+            target=addresses[other_side],
+            sequence=next_sequences[side],
+            acknowledgement=acknowledgement,
+            flags=flags,
+            data=data,
+        )
+        packets.append(packet)
         next_sequences[side] += len(data)
         if flags & (SYN | FIN):
             next_sequences[side] += 1
@@ -245,11 +259,6 @@ def proxy_v2_tcp(client, server, extensions=b"", command=PROXY_COMMAND):
     family = TCP6_FAMILY if ":" in client.host else TCP4_FAMILY
     return proxy_v2(hosts + struct.pack(">HH", client.port, server.port) + extensions, command, family)
 
-
-ORIGINAL_CLIENT = Address("203.0.113.9", 51234)
-ORIGINAL_CLIENT_6 = Address("2001:db8::9", 51234)
-_AUTHORITY_EXTENSION = b"\x02\0\x05kafka"  # type, length, host name
-_UNIX_ADDRESSES = bytes(216)  # two empty socket paths
 
 PROXY_HEADERS = {
     "v1 TCP4": (proxy_v1(ORIGINAL_CLIENT, SERVER), ORIGINAL_CLIENT),

@@ -120,6 +120,7 @@ class ScriptedCluster(Network):
         return [request.body for request in self.endpoints[address].received if request.api_key == api_key]
 
     async def count_open_connections(self):
+        """Let the nodes notice closed connections, then count the rest. Each is served by one task."""
         await trio.testing.wait_all_tasks_blocked()
         return len(self._nursery.child_tasks)
 

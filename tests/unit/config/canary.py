@@ -35,7 +35,7 @@ BROKER = ConfigResourceType.BROKER
 
 _CANARY_BYTES = CANARY.encode()
 # Base64 encodes groups of three bytes, so the canary has three possible alignments within longer data.
-# Each fragment consists of the groups that lie entirely inside the canary.
+# Each fragment is the first two or three whole groups of one alignment, so the surrounding bytes cannot change it.
 _BASE64_FRAGMENTS = [base64.b64encode(_CANARY_BYTES[start:end]).decode() for start, end in ((0, 9), (2, 8), (1, 7))]
 
 

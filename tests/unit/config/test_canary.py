@@ -39,6 +39,10 @@ from tests.unit.config.canary import (
 
 Capture = pytest.CaptureFixture[str]
 
+SHOW_SECRETS = True
+HIDE_SECRETS = False
+REQUEST_KINDS = [kind for kind, build in MESSAGES.items() if build("any.config").schema().kind is MessageKind.REQUEST]
+
 
 def test_leak_detection_finds_the_canary_in_every_encoding() -> None:
     raw = b"before " + CANARY.encode() + b" behind"
@@ -85,8 +89,6 @@ def _make_tool_view(command: str, *options: str) -> Callable[[Message, bool, Cap
 
 
 # Each view takes a message, whether to show secrets, and the output capture.
-SHOW_SECRETS = True
-HIDE_SECRETS = False
 VIEWS: dict[str, Callable[[Message, bool, Capture], str]] = {
     "explanation": lambda message, show, _: plain_text(_explain(message), show_secrets=show),
     "explanation in full": lambda message, show, _: plain_text(_explain(message), full=True, show_secrets=show),
@@ -122,7 +124,7 @@ def test_repr_hides_secrets(kind: str, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", SECRET_NAMES)
-@pytest.mark.parametrize("kind", ["alter", "alter incrementally", "create topics", "registration"])
+@pytest.mark.parametrize("kind", REQUEST_KINDS)
 def test_decoded_and_explained_request_frames_hide_secrets(kind: str, name: str) -> None:
     request = MESSAGES[kind](name)
     frame = CODEC.encode_request(request, get_latest_version(request))

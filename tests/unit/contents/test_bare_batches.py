@@ -35,21 +35,18 @@ NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), version=0)
 def explain(capsys):
     """A function that runs ``explain --json`` and returns the parsed output.
 
-    After the test, every run must have recognized record batches, and exited with 1 exactly if it reported a fault.
+    It checks that the command recognizes record batches, and exits with 1 exactly if it reports a fault.
     """
-    runs = []
 
     def run(*arguments):
         exit_code = main(["explain", "--json", *map(str, arguments)])
         output = json.loads(capsys.readouterr().out)
-        runs.append((exit_code, output))
-        return output
-
-    yield run
-    for exit_code, output in runs:
         assert output["subject"] == "record batches"
         has_fault = output["fault"] is not None
         assert (exit_code, has_fault) in {(0, False), (1, True)}
+        return output
+
+    return run
 
 
 def list_values(output):

@@ -117,7 +117,7 @@ class Session:
     def check(self, step: Step) -> None:
         """Run the command, and raise AssertionError if its output differs from the page."""
         printed = self._run(step)
-        if not self._match_output(step.shown, printed):
+        if not self._match_and_bind_variables(step.shown, printed):
             shown = "\n".join(step.shown)
             raise AssertionError(f"$ {step.command}\non the page:\n{shown}\nprinted:\n{printed}")
 
@@ -193,7 +193,7 @@ class Session:
         self._actual_values = {name: value for name, value in self._actual_values.items() if name not in server.ports}
         return ""
 
-    def _match_output(self, shown: Sequence[str], printed: str) -> bool:
+    def _match_and_bind_variables(self, shown: Sequence[str], printed: str) -> bool:
         """Whether the output matches the page. If so, remember the actual values of its new ports and ids."""
         new_groups: dict[str, str] = {}
 

@@ -105,9 +105,9 @@ def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockClust
 
 
 def test_restarted_leader_follows_its_successor(make_mock_cluster: MakeMockCluster) -> None:
-    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
+    cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", controller_quorum_fetch_timeout_ms=100)
     cluster.kill(3000)
-    cluster.elect(3001)
+    assert cluster.wait_for(lambda: cluster.active_id == 3001)
     cluster.start(3000)
     assert read_leader_id(cluster.nodes[3000].bootstrap) == 3001
 

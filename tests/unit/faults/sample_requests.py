@@ -109,7 +109,7 @@ async def connect(
     cluster: AsyncMockCluster, listener: ListenerKind, fault: AsyncMockFault | None = None
 ) -> AsyncIterator[Client]:
     """Connect to one listener of the node `NODE_ID`, and yield the client."""
-    address = cluster._cluster.addresses(listener)[NODE_ID]
+    address = cluster.cluster.addresses(listener)[NODE_ID]
     async with await trio.open_tcp_stream(*address) as stream:
         yield Client(cluster, stream, fault)
 
@@ -119,7 +119,7 @@ async def iter_sample_exchanges(cluster: AsyncMockCluster) -> AsyncGenerator[Sam
 
     Resets the cluster after each request that writes records, so that all samples start from the same state.
     """
-    controller = cluster._cluster.nodes[NODE_ID].controller
+    controller = cluster.cluster.nodes[NODE_ID].controller
     codec = controller.schema_set
     factories = dict(build_field_factories(Peer(controller)))
     for name, value in WRITE_VALUES.items():

@@ -47,17 +47,17 @@ def wrap_listeners(*sockets: trio.abc.Listener[trio.abc.Stream]) -> list[OpenLis
 
 
 class StandIn:
-    """A controller that replies after ``turns`` turns of the event loop.
-
-    A request for a controller id in ``held`` waits for that event, and one in ``failing`` raises an error. ``handled``
-    has the correlation ids in the order of their arrival.
-    """
+    """A controller with fixed replies, which a test can delay or make fail."""
 
     def __init__(self, *, turns: int = 0) -> None:
         self.turns = turns
+        """The turns of the event loop that each reply takes."""
         self.handled: list[int] = []
+        """The correlation ids of the requests, in the order of their arrival."""
         self.held: dict[int, trio.Event] = {}
+        """The event that a request waits for, by the controller id that it unregisters."""
         self.failing: set[int] = set()
+        """The controller ids whose unregistration raises an error."""
 
     @property
     def schema_set(self) -> SchemaSet:

@@ -54,24 +54,26 @@ class Heartbeat(NamedTuple):
 
 @dataclass
 class Cluster:
-    """Two controllers with shared state, of which ``active`` leads.
-
-    ``registration_codes`` and ``heartbeat_codes`` are returned in order, after which requests succeed.
-    ``catches_up_after`` and ``allows_shutdown_after`` count heartbeats. A ``metadata_version`` of None is not
-    advertised.
-    """
+    """Two controllers with shared state."""
 
     active: Address | None = FIRST
+    """The controller that leads, if any."""
     reachable: set[Address] = field(default_factory=lambda: {FIRST, SECOND})
     registration_versions: tuple[int, int] = (0, 4)
     heartbeat_versions: tuple[int, int] = (0, 2)
     metadata_version: int | None = METADATA_VERSION_4_4
+    """The finalized level in ApiVersions, or ``None`` to omit it."""
     describe_code: int = ErrorCode.NONE
     registration_codes: list[int] = field(default_factory=list)
+    """The error codes of the next registrations. Later ones succeed."""
     heartbeat_codes: list[int] = field(default_factory=list)
+    """The error codes of the next heartbeats. Later ones succeed."""
     catches_up_after: int = 1
+    """The remaining number of heartbeats until the broker is caught up."""
     allows_shutdown_after: int = 1
+    """The remaining number of heartbeats that must ask for a shutdown until it is allowed."""
     unregistered: bool = False
+    """Whether heartbeats fail with STALE_BROKER_EPOCH."""
     received: list[ReceivedRequest] = field(default_factory=list)
     streams: list[trio.abc.Stream] = field(default_factory=list)
     nursery: trio.Nursery | None = None

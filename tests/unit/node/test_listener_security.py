@@ -78,7 +78,7 @@ async def test_generated_certificate_covers_loopback_and_the_advertised_host() -
 
 
 async def test_generated_client_properties_are_sufficient_to_connect() -> None:
-    async with arunning(tls="auto") as mock:
+    async with arunning(tls="auto", broker_listen="127.0.0.1:0", advertise="kafka.example:0") as mock:
         assert await authenticate(mock, read_properties(Path(mock.client_properties))) == "User:ANONYMOUS"
 
 

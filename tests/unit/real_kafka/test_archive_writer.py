@@ -106,6 +106,7 @@ def test_a_second_writer_neither_waits_nor_starts_a_node(make_tools, tmp_path):
     with run_unfinished_writer(make_tools, tmp_path) as (tools, _, _):
         start_writing(tools).join()
         assert count_node_starts(tmp_path) == 1
+    assert tools.class_archive.is_due()
 
 
 @pytest.mark.parametrize("killed", [False, True])

@@ -92,6 +92,7 @@ _HEAD_BLOCK = build_lz4_block(HEAD)
 _TAIL_BLOCK = build_lz4_block(TAIL)
 _SNAPPY = build_snappy_header() + build_snappy_block(PLAIN)
 _SNAPPY_HEAD = build_snappy_header() + build_snappy_block(HEAD)
+# For each option: the compressed records, and a part of the reason why Kafka cannot read them, or else _READABLE.
 _OPTIONS = {
     Compression.LZ4: {
         "two blocks": (build_lz4_frame(_HEAD_BLOCK, _TAIL_BLOCK), _READABLE),
@@ -148,27 +149,21 @@ _OPTIONS = {
     },
 }
 _MESSAGE = build_legacy_message(RECORDS[0].value)
+_LZ4_MESSAGE = build_lz4_frame(build_lz4_block(_MESSAGE))
+_LINKED_LZ4_MESSAGE = build_lz4_frame(build_lz4_block(_MESSAGE), flags=LINKED_BLOCKS)
+_ZSTD_MESSAGE = build_zstd_frame(_MESSAGE)
 
-BATCHES = {
+_FORMAT_1_BATCHES = {
+    "format 1, lz4": (build_legacy_message(_LZ4_MESSAGE, compression=Compression.LZ4), _READABLE),
+    "format 1, linked lz4": (build_legacy_message(_LINKED_LZ4_MESSAGE, compression=Compression.LZ4), "linked"),
+    "format 1, zstd": (build_legacy_message(_ZSTD_MESSAGE, compression=Compression.ZSTD), "zstd in message format 1"),
+}
+_FORMAT_2_BATCHES = {
     f"{compression.name.lower()}, {option}": (wrap(compression, data), reason)
     for compression, options in _OPTIONS.items()
     for option, (data, reason) in options.items()
-} | {
-    "format 1, lz4": (
-        build_legacy_message(build_lz4_frame(build_lz4_block(_MESSAGE)), magic=1, compression=Compression.LZ4),
-        _READABLE,
-    ),
-    "format 1, linked lz4": (
-        build_legacy_message(
-            build_lz4_frame(build_lz4_block(_MESSAGE), flags=LINKED_BLOCKS), magic=1, compression=Compression.LZ4
-        ),
-        "linked",
-    ),
-    "format 1, zstd": (
-        build_legacy_message(build_zstd_frame(_MESSAGE), magic=1, compression=Compression.ZSTD),
-        "zstd in message format 1",
-    ),
 }
+BATCHES = _FORMAT_2_BATCHES | _FORMAT_1_BATCHES
 """Each batch, and a part of the reason why Kafka cannot read it; empty if it can."""
 
 
@@ -198,12 +193,10 @@ def _frame_as_lz4(rng, pieces):
     return b"".join(build_lz4_frame(*blocks, flags=rng.choice(weighted_flags)) for blocks in frames)
 
 
-_FRAMERS = {Compression.LZ4: _frame_as_lz4, Compression.SNAPPY: _frame_as_snappy, Compression.ZSTD: _frame_as_zstd}
-
-
 def draw_framing(rng):
     """Return a batch whose records are split over random blocks, frames or streams, some of them empty."""
     cuts = sorted(rng.choices([0, 1, 5, 9, len(PLAIN)], k=rng.randrange(3)))
     pieces = [PLAIN[start:end] for start, end in zip([0, *cuts], [*cuts, len(PLAIN)], strict=True)]
-    compression = rng.choice(list(_FRAMERS))
-    return wrap(compression, _FRAMERS[compression](rng, pieces))
+    framers = {Compression.LZ4: _frame_as_lz4, Compression.SNAPPY: _frame_as_snappy, Compression.ZSTD: _frame_as_zstd}
+    compression = rng.choice(list(framers))
+    return wrap(compression, framers[compression](rng, pieces))

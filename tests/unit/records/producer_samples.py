@@ -15,6 +15,8 @@ BROKER_SNAPSHOT = bytes.fromhex(
 )
 """Written by a broker after an aborted transaction."""
 
+_PRODUCER_ENTRY_LAYOUT = struct.Struct(">qhiqiqiq")
+
 
 class ProducerEntry(NamedTuple):
     """The state of a producer, in the order of a snapshot. By default it has no last batch and no open transaction."""
@@ -27,9 +29,6 @@ class ProducerEntry(NamedTuple):
     timestamp: int = -1
     coordinator_epoch: int = -1
     transaction_first_offset: int = -1
-
-
-_PRODUCER_ENTRY_LAYOUT = struct.Struct(">qhiqiqiq")
 
 
 class DamagedFile(NamedTuple):

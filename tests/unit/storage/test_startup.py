@@ -572,8 +572,10 @@ def test_copy_of_a_static_quorum_gets_a_new_directory_id(tmp_path: Path) -> None
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_copy_does_not_overwrite_an_earlier_copy(tmp_path: Path, dynamic: bool) -> None:
     copy_as_node_2(tmp_path, dynamic=dynamic)
+    before = fingerprint_files(tmp_path / "copy")
     error = get_open_error(data_dir=tmp_path / "copy", source=tmp_path / "source")
     assert "already holds a log; omit --from to continue it" in error
+    assert fingerprint_files(tmp_path / "copy") == before
 
 
 def test_copy_never_goes_into_its_source(tmp_path: Path) -> None:

@@ -39,11 +39,12 @@ AVOIDABLE = False
 
 
 class Topic(NamedTuple):
-    """A topic with one partition. By default its ISR has all replicas that run, or else the last one."""
+    """A topic with one partition."""
 
     replicas: tuple[int, ...]
     min_isr: int | None
     isr: tuple[int, ...] | None = None
+    """By default the replicas that run. If none runs, the last replica stays in the ISR."""
 
 
 def format_voter_list(voter_ids):
@@ -177,6 +178,7 @@ def summarize(assessment):
 
 
 def _is_subcommand(argument):
+    """Whether the argument is a hyphenated word, unlike the options and addresses that may precede a subcommand."""
     return argument[0].islower() and argument.replace("-", "").isalpha()
 
 

@@ -1,4 +1,4 @@
-"""Runs ``kafkaproto explain`` in this process."""
+"""Runs ``kafkaproto`` commands that must succeed, in this process."""
 
 from __future__ import annotations
 

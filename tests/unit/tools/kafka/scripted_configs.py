@@ -52,29 +52,23 @@ def make_describe_handler(
         (resource,) = request.body.resources
         assert request.body.include_synonyms
         assert resource.configuration_keys is None
-        return DescribeConfigsResponse(
-            results=[
-                DescribeConfigsResult(
-                    error_code=error,
-                    error_message="no",
-                    resource_type=resource.resource_type,
-                    resource_name=resource.resource_name,
-                    configs=list(configs),
-                )
-            ]
+        result = DescribeConfigsResult(
+            error_code=error,
+            error_message="no",
+            resource_type=resource.resource_type,
+            resource_name=resource.resource_name,
+            configs=list(configs),
         )
+        return DescribeConfigsResponse(results=[result])
 
     return respond
 
 
 def build_alter_response(error: int = ErrorCode.NONE, message: str | None = None) -> Message:
-    return IncrementalAlterConfigsResponse(
-        responses=[
-            AlterConfigsResourceResponse(
-                error_code=error, error_message=message, resource_type=ConfigResourceType.BROKER
-            )
-        ]
+    result = AlterConfigsResourceResponse(
+        error_code=error, error_message=message, resource_type=ConfigResourceType.BROKER
     )
+    return IncrementalAlterConfigsResponse(responses=[result])
 
 
 class Cluster:

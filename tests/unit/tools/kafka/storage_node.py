@@ -42,7 +42,7 @@ class Node:
         }
         self.file.write_text("".join(f"{key}={value}\n" for key, value in properties.items() if value is not None))
 
-    def format(self, *options: str) -> tuple[object, ...]:
+    def format_arguments(self, *options: str) -> tuple[object, ...]:
         """Return the arguments that format this node."""
         return ("format", "-c", self.file, "-t", CLUSTER_ID, *options)
 
