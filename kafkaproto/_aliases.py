@@ -140,7 +140,13 @@ NAMES = {
         "add_explain": "kafkaproto.tools.inspect.command_explain:add_explain"
     },
     "kafkaproto.tools.inspect.secret_values": {"tell_of_hidden": "report_hidden"},
-    "kafkaproto.tools.kafka.controller_properties": {"split_list": "kafkaproto.config.node_listeners:split_list"},
+    "kafkaproto.tools.kafka.controller_properties": {
+        "parse_endpoints": "kafkaproto.tools.kafka.property_files:parse_endpoints",
+        "parse_int": "kafkaproto.tools.kafka.property_files:parse_int",
+        "read_properties": "kafkaproto.tools.kafka.property_files:read_properties",
+        "require": "kafkaproto.tools.kafka.property_files:require",
+        "split_list": "kafkaproto.config.node_listeners:split_list",
+    },
     "kafkaproto.tools.kafka.kafka_configs": {
         "BROKERS": "kafkaproto.tools.kafka.config_arguments:BROKERS",
         "ENTITY_TYPES": "kafkaproto.tools.kafka.config_arguments:ENTITY_TYPES",

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from kafkaproto.client.configs import ConfigChange
 from kafkaproto.constants import ConfigOperation
-from kafkaproto.tools.kafka.controller_properties import read_properties
+from kafkaproto.tools.kafka.property_files import read_properties
 from kafkaproto.tools.runner import ToolError
 
 _ENTRY_SEPARATOR = re.compile(r",(?=[^\]]*(?:\[|$))")

@@ -1,10 +1,9 @@
-"""Reads properties files for the tools, and the controller that ``add-controller`` adds from its files."""
+"""Reads the controller that ``add-controller`` adds from that controller's own files."""
 
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,13 +12,11 @@ from kafkaproto.config.node_listeners import (
     ADVERTISED,
     LISTENERS,
     OF_CONTROLLERS,
-    addresses,
     controller_listeners,
-    split_list,
 )
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import CONTROLLER, ServerProperties
-from kafkaproto.config.values import ConfigError
+from kafkaproto.tools.kafka.property_files import parse_endpoints, read_properties, reporting_errors, require
 from kafkaproto.tools.runner import ToolError
 from kafkaproto.uuids import uuid_from_text
 
@@ -91,60 +88,3 @@ def _parse_controller_endpoints(properties: Mapping[str, str], path: str) -> tup
                 f"{path}: listener {endpoint.listener} has port 0; advertised.listeners must give the real port"
             )
     return endpoints
-
-
-@contextmanager
-def reporting_errors(path: str, properties: Mapping[str, str]) -> Iterator[None]:
-    """Turn errors about a properties file into a ``ToolError`` that names the file and quotes no possible secret."""
-    try:
-        yield
-    except (ConfigError, ToolError) as error:
-        text = f"{path}: {error}" if isinstance(error, ConfigError) else str(error)
-        raise ToolError(_hide_secrets(text, properties)) from None
-
-
-def _hide_secrets(text: str, properties: Mapping[str, str]) -> str:
-    """Hide the values that config providers resolved, and the values on a line that was joined to the previous one."""
-    from kafkaproto.config.joined_lines import hide_absorbed_values
-
-    if isinstance(properties, ResolvedProperties):
-        return hide_absorbed_values(properties.redact(text), properties.raw)
-    return hide_absorbed_values(text, properties)
-
-
-def require(properties: Mapping[str, str], name: str, path: str) -> None:
-    """Raise ``ToolError`` if the property is missing or empty."""
-    if not split_list(properties.get(name, "")):
-        raise ToolError(f"{path}: {name} is missing")
-
-
-def read_properties(path: Path) -> Mapping[str, str]:
-    """Return the entries of a properties file. Raises ``ToolError``, whose message quotes no value."""
-    from kafkaproto.config import static
-
-    try:
-        return static.read_properties(path)
-    except OSError as error:
-        raise ToolError(f"{path}: {error.strerror or error}") from None
-    except ConfigError as error:
-        raise ToolError(f"{path}: not a properties file: {error.rule}") from None
-
-
-def parse_int(text: str, where: str) -> int:
-    """Parse an integer. Raises ``ToolError``, whose message begins with ``where``, the origin of the text."""
-    try:
-        return int(text)
-    except ValueError:
-        raise ToolError(f"{where}: {text!r} is not a number") from None
-
-
-def parse_endpoints(properties: Mapping[str, str], setting: str, path: str) -> dict[str, RaftEndpoint]:
-    """Return the endpoints in a listeners setting, by listener name. Raises ``ToolError``."""
-    import socket
-
-    try:
-        listeners = addresses(properties, setting)
-    except ConfigError as error:
-        raise ToolError(f"{path}: {error}") from None
-    # A node advertises its canonical host name for a listener without a host.
-    return {name: RaftEndpoint(name, host or socket.getfqdn(), port) for name, (host, port) in listeners.items()}

@@ -173,8 +173,8 @@ def _print_info(arguments: argparse.Namespace) -> int:
 
 
 def _format_storage(arguments: argparse.Namespace) -> int:
-    from kafkaproto.tools.kafka.controller_properties import reporting_errors
     from kafkaproto.tools.kafka.node_properties import NodeProperties
+    from kafkaproto.tools.kafka.property_files import reporting_errors
 
     properties = NodeProperties.from_file(arguments.config)
     with reporting_errors(properties.file, properties.texts):

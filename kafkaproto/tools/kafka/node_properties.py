@@ -13,7 +13,7 @@ from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import BROKER, CONTROLLER, ServerProperties
 from kafkaproto.config.static import check_kafka_encoding
 from kafkaproto.config.values import ConfigError
-from kafkaproto.tools.kafka.controller_properties import parse_endpoints, read_properties, reporting_errors, require
+from kafkaproto.tools.kafka.property_files import parse_endpoints, read_properties, reporting_errors, require
 from kafkaproto.tools.runner import ToolError
 
 ANY_ADDRESS = ("0.0.0.0", "::")
