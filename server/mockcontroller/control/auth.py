@@ -2,7 +2,7 @@
 
 Any web page in a developer's browser can send requests to local ports, and could start clusters that write to disk. So
 the Host header must name this port, which defeats DNS rebinding; cross-origin requests are rejected; and the body must
-be ``application/json``, which no HTML form can send. Remote clients need the token.
+be ``application/json``, which no HTML form can send. Remote clients need the token, which replaces the Host check.
 """
 
 from __future__ import annotations

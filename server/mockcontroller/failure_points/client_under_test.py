@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 AnyCluster = AsyncMockCluster | MockCluster
 
 ADDRESSES = ("bootstrap_controller", "bootstrap_server")
+"""The names of the placeholders that stand for an address of the cluster."""
 _PLACEHOLDER = re.compile(
     r"\{(?P<name>bootstrap_controller|bootstrap_server|client_properties|directory:(?P<voter_id>\d+))\}"
 )
@@ -41,7 +42,7 @@ _NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|r
 
 
 class AsyncLibraryError(Exception):
-    """An async function needs the other one of trio and asyncio. Its next run, on a new cluster, uses that."""
+    """An async function was run in trio but needs asyncio, or the reverse. The caller retries on a new cluster."""
 
 
 class ClientResult(NamedTuple):
@@ -65,7 +66,7 @@ class ClientUnderTest(Protocol):
 
     @property
     def most_waiting(self) -> int:
-        """The number of further runs that may wait for their timeouts."""
+        """The number of additional runs that may be in progress while they are idle, such as during a retry backoff."""
         ...
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
@@ -78,9 +79,13 @@ class ClientUnderTest(Protocol):
 
 
 class Command:
-    """A command, whose placeholders are replaced by the cluster's addresses before each run."""
+    """A command, whose placeholders are replaced by the cluster's addresses before each run.
+
+    With ``keeps_stdout``, its standard output is captured separately, as the ``value`` of its result.
+    """
 
     usual_jobs = os.cpu_count() or 1
+    # An idle process needs no CPU, but it still takes memory.
     most_waiting = 6 * usual_jobs
 
     def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False) -> None:
@@ -104,7 +109,7 @@ class Command:
         resolve = partial(_resolve_placeholder, cluster)
         arguments = [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
         with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
-            # One file keeps the order of both streams, but retry warnings must not be compared.
+            # A shared file keeps both streams in order. --compare-output needs stdout alone, without retry warnings.
             stdout = separate_stdout if self._keeps_stdout else output
             try:
                 process = await trio.lowlevel.open_process(
@@ -112,6 +117,7 @@ class Command:
                 )
             except OSError as error:
                 raise OptionError(f"{arguments[0]}: {error.strerror}") from None
+
             try:
                 with trio.move_on_after(seconds) as timeout_scope:
                     await process.wait()
@@ -120,6 +126,7 @@ class Command:
                 with trio.CancelScope(shield=True):
                     await process.wait()
             await _wait_until_disconnected(cluster)
+
             exit_code = None if timeout_scope.cancelled_caught else process.returncode
             separate_stdout.seek(0)
             stdout_text = separate_stdout.read().decode("utf-8", "replace")
@@ -133,7 +140,7 @@ class Function:
     library it needs, so its first run may raise `AsyncLibraryError`.
     """
 
-    # Nearly all that a client does in Python is to wait.
+    # A Python client mostly waits for I/O and needs no process, so many can run at once.
     usual_jobs = 20
     most_waiting = 100
 
@@ -164,8 +171,9 @@ class Function:
     async def _run_once(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         with trio.move_on_after(seconds):
             if not self._in_trio:
+                # A limiter of its own, since abandoned threads would use up the default one.
                 return await trio.to_thread.run_sync(
-                    self._call, cluster, seconds, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
+                    self._call_in_thread, cluster, seconds, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
                 )
             try:
                 value = await self._function(cluster)  # type: ignore[misc]
@@ -174,7 +182,7 @@ class Function:
             return ClientResult(exit=0, value=value)
         return ClientResult(exit=None)
 
-    def _call(self, cluster: AnyCluster, seconds: float) -> ClientResult:
+    def _call_in_thread(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         try:
             value: Any = self._function(cluster)
             if self._is_async:
@@ -204,7 +212,7 @@ def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str
     voter_id = int(match["voter_id"])
     directory_ids = _list_initial_directory_ids(cluster.cluster.plan)
     if voter_id not in directory_ids:
-        voters = ", ".join(map(str, directory_ids)) or "in no record"
+        voters = ", ".join(map(str, directory_ids)) or "not in the metadata log"
         raise OptionError(f"{placeholder}: the voters are {voters}")
     return directory_ids[voter_id]
 

@@ -14,7 +14,7 @@ Errors, in this order:
    duplicated, or belongs to another broker.
 7. UNKNOWN_SERVER_ERROR (-1) for an invalid endpoint. A real controller also resigns; the mock does not.
 8. UNSUPPORTED_VERSION (35) for a feature whose range excludes the finalized level, which is 0 if there is none.
-9. INVALID_REGISTRATION (119) if the request does not list metadata.version.
+9. INVALID_REGISTRATION (119) if the request does not list metadata.version, from release 4.0 on.
 10. UNSUPPORTED_VERSION (35) if the request does not list another finalized feature.
 
 Unlike controllers, brokers are thus checked against the finalized feature levels.

@@ -124,8 +124,7 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
     def counts_for_upgrades(self, controller_id: int) -> bool:
         """Return whether feature decisions must consider this controller: it is registered and not decommissioned.
 
-        All decisions use this method, so they treat a decommissioned controller like an unregistered controller. The
-        only other reader of the marker is the code that sets it.
+        All decisions use this method, so they treat a decommissioned controller like an unregistered controller.
         """
         registration = self._by_id.get(controller_id)
         return registration is not None and not registration.decommissioned
