@@ -2,6 +2,8 @@
 
 Intermediate checks send requests directly, since a Java process takes about a second. Single steps are tested in
 `test_features_with_real_tools`, `test_quorum_tools` and `test_mock_with_real_tools`.
+
+Ids such as D16, and prefixes such as ``test_d16_``, name requirements in docs/requirements.md.
 """
 
 from __future__ import annotations
@@ -30,6 +32,18 @@ NEWEST = "4.4.0"
 DEAD_VOTER_ID = 9991
 Node = MockController | MockCluster | RealController
 
+# Levels of metadata.version, as in schemas/releases/kafka-4.4.0.json. MV_4_2_IV1 is 4.2-IV1, of release 4.2.
+MV_3_3_IV3 = 7
+MV_4_0_IV0 = 22
+MV_4_0_IV1 = 23
+MV_4_1_IV1 = 27
+MV_4_2_IV0 = 28
+MV_4_2_IV1 = 29
+MV_4_3_IV0 = 30
+MV_4_4_IV0 = 31
+MV_4_4_IV1 = 32
+MV_4_4_IV2 = 33
+
 
 class UpgradeResult(NamedTuple):
     succeeded: bool
@@ -37,7 +51,7 @@ class UpgradeResult(NamedTuple):
 
 
 class Operator:
-    """Runs Kafka's own tools: `kafka-features` of 4.2.1, and the others of 4.4.0."""
+    """Runs Kafka's own tools. All are those of 4.4.0, except that `upgrade` defaults to 4.2.1's `kafka-features`."""
 
     def __init__(self, tools: GetKafkaTools) -> None:
         self._older = tools(OLDER)
@@ -52,14 +66,15 @@ class Operator:
         return UpgradeResult(result.returncode == 0, result.stdout)
 
     def upgrade_by_newest(self, node: Node, *levels: str) -> UpgradeResult:
-        """Upgrade to levels that 4.2.1's tool does not know."""
+        """Upgrade with 4.4.0's `kafka-features`, to levels that 4.2.1's does not know."""
         return self.upgrade(node, *levels, tools=self._newest)
 
-    def retire(self, node: Node, controller_id: int) -> Completed:
+    def unregister_controller(self, node: Node, controller_id: int) -> Completed:
+        """Run ``unregister-controller``. Below 4.4-IV2, a patched controller only marks the registration."""
         connection = ("--bootstrap-controller", node.bootstrap)
         return self._newest.cluster("unregister-controller", *connection, "--id", str(controller_id))
 
-    def remove(self, node: Node, controller_id: int, *options: str) -> Completed:
+    def remove_voter(self, node: Node, controller_id: int, *options: str) -> Completed:
         connection = ("--bootstrap-controller", node.bootstrap)
         return self._newest.metadata_quorum(*connection, "remove-controller", "-i", str(controller_id), *options)
 
@@ -87,23 +102,29 @@ def is_marked(node: MockController | MockCluster, controller_id: int = STALE) ->
     return DECOMMISSION_MARKER in [feature.name for feature in node.registrations[controller_id].features]
 
 
+def upgrade_directly(mock: MockController, feature: str, level: int) -> None:
+    """Upgrade a feature without a Java tool, and fail if the controller rejects the request."""
+    error_message = try_upgrade(mock, feature, level)
+    assert not error_message, f"{feature}={level} was rejected: {error_message}"
+
+
 def check_stale_controller_blocks_until_marked(operator: Operator, mock: MockController) -> None:
     result = operator.upgrade(mock, "4.2")
     assert not result.succeeded
     assert str(STALE) in result.output
-    assert operator.retire(mock, STALE).returncode == 0
+    assert operator.unregister_controller(mock, STALE).returncode == 0
 
 
 def check_dead_voter_blocks_until_removed_and_marked(operator: Operator, mock: MockController) -> None:
-    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=29)
-    rejected = operator.retire(mock, DEAD_VOTER_ID)
+    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=MV_4_2_IV1)
+    rejected = operator.unregister_controller(mock, DEAD_VOTER_ID)
     assert rejected.returncode == 1
     assert "remove-controller" in rejected.stderr
 
     # Removal from the voter set leaves the registration in place.
-    assert operator.remove(mock, DEAD_VOTER_ID, "-d", find_directory_id(mock, DEAD_VOTER_ID)).returncode == 0
-    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=29)
-    assert operator.retire(mock, DEAD_VOTER_ID).returncode == 0
+    assert operator.remove_voter(mock, DEAD_VOTER_ID, "-d", find_directory_id(mock, DEAD_VOTER_ID)).returncode == 0
+    assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=MV_4_2_IV1)
+    assert operator.unregister_controller(mock, DEAD_VOTER_ID).returncode == 0
 
 
 def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operator, tmp_path: Path) -> None:
@@ -123,37 +144,37 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
 
     # The same log blocks a vanilla controller, which ignores the marker.
     with running(from_=tmp_path / "data", release="4.4", behaviour="vanilla") as vanilla:
-        assert str(STALE) in try_upgrade(vanilla, "metadata.version", level=30)
+        assert str(STALE) in try_upgrade(vanilla, "metadata.version", level=MV_4_3_IV0)
 
     with running(**options, release="4.4") as mock:
-        for level in (30, 31, 32, 33):
-            assert try_upgrade(mock, "metadata.version", level) == ""
+        for level in (MV_4_3_IV0, MV_4_4_IV0, MV_4_4_IV1, MV_4_4_IV2):
+            upgrade_directly(mock, "metadata.version", level)
         assert is_marked(mock)
-        assert operator.upgrade_by_newest(mock, "4.4").succeeded, "marked registrations are still ignored at level 33"
+        assert operator.upgrade_by_newest(mock, "4.4").succeeded, "marked registrations are still ignored at 4.4-IV2"
         for controller_id in (STALE, DEAD_VOTER_ID):
-            assert operator.retire(mock, controller_id).returncode == 0
+            assert operator.unregister_controller(mock, controller_id).returncode == 0
         assert operator.list_ids(mock) == {3000}
 
 
 def test_d16_registration_marked_by_4_0_blocks_only_newer_features(operator: Operator, tmp_path: Path) -> None:
     data_dir = tmp_path / "data"
     with running(data_dir=data_dir, release="4.0", metadata_version="3.9", register=[f"{STALE}=4.0"]) as mock:
-        assert operator.retire(mock, STALE).returncode == 0
+        assert operator.unregister_controller(mock, STALE).returncode == 0
 
     with running(data_dir=data_dir, release="4.2", behaviour="vanilla") as mock:
         assert not operator.upgrade(mock, "4.2").succeeded, "release 4.2 includes features that 4.0 did not know"
-        assert operator.upgrade(mock, "metadata.version=29").succeeded
+        assert operator.upgrade(mock, f"metadata.version={MV_4_2_IV1}").succeeded
         for newer in ("share.version", "streams.version"):
             assert str(STALE) in try_upgrade(mock, newer, level=1)
-        unsupported = operator.retire(mock, STALE)
+        unsupported = operator.unregister_controller(mock, STALE)
         assert unsupported.returncode == 0
         assert "not support" in unsupported.stdout
 
     # Only 4.4 can delete the registration, which unblocks the newer features.
     with running(data_dir=data_dir, release="4.4", behaviour="vanilla") as mock:
-        assert try_upgrade(mock, "metadata.version", level=33) == ""
+        upgrade_directly(mock, "metadata.version", level=MV_4_4_IV2)
         assert str(STALE) in try_upgrade(mock, "share.version", level=1)
-        assert operator.retire(mock, STALE).returncode == 0
+        assert operator.unregister_controller(mock, STALE).returncode == 0
         assert operator.upgrade_by_newest(mock, "4.4").succeeded
 
 
@@ -167,18 +188,19 @@ def test_d9_dead_static_voter_is_decommissioned_only_after_leaving_the_voter_lis
         "register": [f"{STALE}=4.0"],
     }
     with_voter = make_mock_controller(**options, voters=[3000, STALE])
-    result = operator.upgrade(with_voter, "metadata.version=29")
+    result = operator.upgrade(with_voter, f"metadata.version={MV_4_2_IV1}")
     assert not result.succeeded
     assert str(STALE) in result.output
-    rejected = operator.retire(with_voter, STALE)
+    rejected = operator.unregister_controller(with_voter, STALE)
     assert rejected.returncode == 1
     assert "controller.quorum.voters" in rejected.stderr
-    assert "UnsupportedVersionException" in operator.remove(with_voter, STALE, "-d", "AAAAAAAAAAAAAAAAAAAAAQ").stderr
+    removal = operator.remove_voter(with_voter, STALE, "-d", "AAAAAAAAAAAAAAAAAAAAAQ")
+    assert "UnsupportedVersionException" in removal.stderr
     assert not is_marked(with_voter)
 
     restarted = make_mock_controller(**options, voters=[3000])
-    assert operator.retire(restarted, STALE).returncode == 0
-    assert operator.upgrade(restarted, "metadata.version=29", "share.version=1").succeeded
+    assert operator.unregister_controller(restarted, STALE).returncode == 0
+    assert operator.upgrade(restarted, f"metadata.version={MV_4_2_IV1}", "share.version=1").succeeded
 
 
 def test_d17_marked_static_voter_blocks_only_a_patched_leader_that_lists_it(
@@ -190,40 +212,40 @@ def test_d17_marked_static_voter_blocks_only_a_patched_leader_that_lists_it(
         metadata_version="3.9",
         register=[f"{STALE}=4.0"],
     )
-    assert operator.retire(cluster, STALE).returncode == 0
-    assert try_upgrade(cluster.active, "metadata.version", level=22) == ""
+    assert operator.unregister_controller(cluster, STALE).returncode == 0
+    upgrade_directly(cluster.active, "metadata.version", level=MV_4_0_IV0)
 
     cluster.elect(3001)
     missing = f"{STALE} is in controller.quorum.voters and has not registered"
-    result = operator.upgrade(cluster, "metadata.version=23")
+    result = operator.upgrade(cluster, f"metadata.version={MV_4_0_IV1}")
     assert not result.succeeded
     assert missing in result.output
     assert missing in try_upgrade(cluster.active, "group.version", level=1)
-    rejected = operator.retire(cluster, STALE)
+    rejected = operator.unregister_controller(cluster, STALE)
     assert rejected.returncode == 1
     assert "controller.quorum.voters" in rejected.stderr
 
     cluster.elect(3002)
-    assert operator.upgrade(cluster, "metadata.version=23").succeeded
+    assert operator.upgrade(cluster, f"metadata.version={MV_4_0_IV1}").succeeded
     cluster.elect(3001)
     register(cluster.active, STALE, RANGES_4_4)
-    assert operator.upgrade(cluster, "metadata.version=29").succeeded
+    assert operator.upgrade(cluster, f"metadata.version={MV_4_2_IV1}").succeeded
 
 
 def test_d3_a_live_controller_stays_marked_until_it_restarts(
     operator: Operator, make_mock_cluster: MakeMockCluster
 ) -> None:
     cluster = make_mock_cluster(nodes="3000=4.2/patched,3001=4.0/patched", voters="3000", metadata_version="3.9")
-    result = operator.upgrade(cluster, "metadata.version=29")
+    result = operator.upgrade(cluster, f"metadata.version={MV_4_2_IV1}")
     assert not result.succeeded
     assert "3001" in result.output
-    assert operator.retire(cluster, 3001).returncode == 0
-    assert operator.upgrade(cluster, "metadata.version=27").succeeded
+    assert operator.unregister_controller(cluster, 3001).returncode == 0
+    assert operator.upgrade(cluster, f"metadata.version={MV_4_1_IV1}").succeeded
     assert is_marked(cluster, controller_id=3001), "a node does not register again while its incarnation id is listed"
     cluster.kill(3001)
     cluster.start(3001)
     assert not is_marked(cluster, controller_id=3001)
-    result = operator.upgrade(cluster, "metadata.version=28")
+    result = operator.upgrade(cluster, f"metadata.version={MV_4_2_IV0}")
     assert not result.succeeded
     assert "3001" in result.output
 
@@ -236,15 +258,15 @@ def test_u2_a_dead_static_voter_that_is_unregistered_blocks_every_update(
     static = make_mock_controller(quorum="static", **options)
     dynamic = make_mock_controller(quorum="dynamic", **options)
     for mock in (static, dynamic):
-        assert operator.retire(mock, STALE).returncode == 0
+        assert operator.unregister_controller(mock, STALE).returncode == 0
         assert set(mock.registrations) == {3000}
-    assert try_upgrade(dynamic, "group.version", level=1) == ""
+    upgrade_directly(dynamic, "group.version", level=1)
     result = operator.upgrade(static, "group.version=1")
     assert not result.succeeded
     assert str(STALE) in result.output
     assert "not registered" in result.output
     register(static, STALE, RANGES_4_4)
-    assert try_upgrade(static, "group.version", level=1) == ""
+    upgrade_directly(static, "group.version", level=1)
 
 
 def test_u3_running_controller_registers_again_with_the_same_incarnation(
@@ -252,7 +274,7 @@ def test_u3_running_controller_registers_again_with_the_same_incarnation(
 ) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4/vanilla,3001=4.4/vanilla")
     before = cluster.registrations[3001]
-    assert operator.retire(cluster, 3001).returncode == 0
+    assert operator.unregister_controller(cluster, 3001).returncode == 0
     wait_until(lambda: 3001 in cluster.registrations, "it is registered again")
     assert cluster.registrations[3001].incarnation_id == before.incarnation_id
     names = [record.NAME for record in cluster.records]
@@ -269,8 +291,8 @@ def test_u4_remove_with_unregister_unblocks_the_upgrade(
     cluster = make_mock_cluster(nodes=nodes, voters=f"3000,3001,{DEAD_VOTER_ID}", register=[f"{DEAD_VOTER_ID}=4.0"])
     assert str(DEAD_VOTER_ID) in try_upgrade(cluster.active, "share.version", level=2)
     directory_id = find_directory_id(cluster, DEAD_VOTER_ID)
-    assert operator.remove(cluster, DEAD_VOTER_ID, "-d", directory_id, "--unregister").returncode == 0
-    assert try_upgrade(cluster.active, "share.version", level=2) == ""
+    assert operator.remove_voter(cluster, DEAD_VOTER_ID, "-d", directory_id, "--unregister").returncode == 0
+    upgrade_directly(cluster.active, "share.version", level=2)
 
 
 class Explanation(NamedTuple):
@@ -292,23 +314,25 @@ def test_f2_report_and_rehearsal_agree_with_the_real_controller(
     """The controller reports only the first obstacle, while the report lists all of them."""
     real = make_real_controller(OLDER, metadata_version="3.9")
     register(real, STALE, RANGES_4_0)
-    register(
-        real, DEAD_VOTER_ID, {"metadata.version": (7, 27), "transaction.version": RANGES_4_4["transaction.version"]}
-    )
+    ranges_up_to_4_1 = {
+        "metadata.version": (MV_3_3_IV3, MV_4_1_IV1),
+        "transaction.version": RANGES_4_4["transaction.version"],
+    }
+    register(real, DEAD_VOTER_ID, ranges_up_to_4_1)
 
     code, report = _explain(real.data_folder, "4.2")
     assert code == 1
     assert report["blocked"] is True
     obstacles = {(obstacle["feature"], obstacle["nodeId"]) for obstacle in report["obstacles"]}
     assert obstacles >= {("metadata.version", STALE), ("metadata.version", DEAD_VOTER_ID), ("share.version", STALE)}
-    result = operator.upgrade(real, "metadata.version=29")
+    result = operator.upgrade(real, f"metadata.version={MV_4_2_IV1}")
     assert not result.succeeded
     assert str(STALE) in result.output
 
     with running(from_=real.data_folder, release="4.2") as mock:
-        assert str(STALE) in try_upgrade(mock, "metadata.version", level=29)
+        assert str(STALE) in try_upgrade(mock, "metadata.version", level=MV_4_2_IV1)
         for controller_id in (STALE, DEAD_VOTER_ID):
-            assert operator.retire(mock, controller_id).returncode == 0
+            assert operator.unregister_controller(mock, controller_id).returncode == 0
         assert operator.upgrade(mock, "4.2").succeeded
 
     for controller_id in (STALE, DEAD_VOTER_ID):
@@ -317,10 +341,10 @@ def test_f2_report_and_rehearsal_agree_with_the_real_controller(
     assert operator.upgrade(real, "4.2").succeeded
 
 
-def test_c5_the_report_on_a_real_cluster_names_its_configs(
+def test_c5_report_lists_invalid_configs_without_secrets_until_its_remedies_delete_them(
     make_real_controller: Callable[..., RealController], operator: Operator, tmp_path: Path
 ) -> None:
-    """Kafka accepts these values unchecked, and the report's remedies remove them."""
+    """Kafka accepts these values unchecked. They block the upgrade only under ``--config-constraints``."""
     rules = tmp_path / "rules.toml"
     rules.write_text('[[constraint]]\nconfig = "num.io.threads"\nfrom = "4.4-IV0"\nat_least = 8\n')
     constraints = ("--config-constraints", str(rules))

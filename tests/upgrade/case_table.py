@@ -2,39 +2,69 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+
 from .node import COMBINED, CONTROLLER
-from .planner import request_plan
 from .upgrade import DYNAMIC_QUORUM, upgrade
 
 THREE_VOTERS = (COMBINED, CONTROLLER, CONTROLLER)
-OLD_NODES = ("broker", "controller")
+# The causes that ``explain-upgrade`` reports for brokers and controllers that are too old for the target.
+OLD_NODE_CAUSES = ("broker", "controller")
+
+
+@dataclass(frozen=True)
+class UpgradeCase:
+    """A cluster to build, and the upgrade to run on it.
+
+    Attributes:
+        build: Sets up an empty cluster. It may return a function that checks the report of the executed plan.
+        target: The release to upgrade to.
+        causes: The kinds of blockers that ``explain-upgrade`` must find.
+        omitted: The features that the plan must leave out.
+        convert: Whether to request a dynamic quorum too.
+        avoidable_outage: Whether the plan may have unsafe steps.
+    """
+
+    build: Callable[..., Callable[..., None] | None]
+    target: str
+    causes: Collection[str] | None
+    omitted: Collection[str]
+    convert: bool
+    avoidable_outage: bool
+
+    def run(self, cluster):
+        """Build and upgrade the cluster, and return the case's row of the table."""
+        if self.convert:
+            cluster.options.append(DYNAMIC_QUORUM)
+        check_report = self.build(cluster)
+        if not cluster.topics:
+            # The upgrade runs under load, so the producer needs a topic.
+            cluster.topics.create("orders")
+        report, observer = upgrade(
+            cluster, self.target, causes=self.causes, omitted=self.omitted, avoidable_outage=self.avoidable_outage
+        )
+        if check_report is not None:
+            check_report(report)
+        goal = f"{self.target}, dynamic" if self.convert else self.target
+        return format_row(self.build.__name__, self.build.__doc__, goal, report, observer)
 
 
 class CaseTable(dict):
     """Cases by name. Each takes an empty cluster, and returns its row of the table."""
 
-    def register(self, target, causes=OLD_NODES, omitted=(), *, convert=False, avoidable_outage=False):
-        """Register a function that builds a cluster. It may return a function that checks the executed plan.
+    def register(self, target, causes=OLD_NODE_CAUSES, omitted=(), *, convert=False, avoidable_outage=False):
+        """Return a decorator that registers a function as the ``build`` of an `UpgradeCase` with these arguments.
 
-        ``convert`` also requests a dynamic quorum. The other arguments are those of `upgrade`.
+        The function's name is the case's name. Its docstring becomes a table cell, so it must be a single line.
+        If the function creates no topic, the cluster gets the topic "orders".
         """
 
         def decorate(build):
-            def run(cluster):
-                if convert:
-                    cluster.options.append(DYNAMIC_QUORUM)
-                check_result = build(cluster)
-                if not cluster.topics:
-                    cluster.topics.create("orders")
-                report, observer = upgrade(
-                    cluster, target, causes=causes, omitted=omitted, avoidable_outage=avoidable_outage
-                )
-                if check_result is not None:
-                    check_result(report)
-                goal = f"{target}, dynamic" if convert else target
-                return format_row(build.__name__, build.__doc__, goal, report, observer)
-
-            self[build.__name__] = run
+            case = UpgradeCase(
+                build, target, causes=causes, omitted=omitted, convert=convert, avoidable_outage=avoidable_outage
+            )
+            self[build.__name__] = case.run
             return build
 
         return decorate
@@ -45,14 +75,3 @@ def format_row(name, description, goal, report, observer):
     cells = [f"`{name}`", description, goal, report["outcome"], len(report["plan"])]
     cells += [observer.stops, observer.stops_with_outage]
     return f"| {' | '.join(map(str, cells))} |"
-
-
-def declare_gone(cluster, *node_ids):
-    """Destroy nodes, and name them with ``--gone``. Without that, no plan may remove them."""
-    for node_id in node_ids:
-        cluster.destroy(node_id)
-    cluster.wait_until_down(*node_ids)
-    plan = request_plan(cluster, "4.4")["plan"]
-    assert [step for step in plan if step["phase"] == "stale-nodes" or step["kind"] == "reassign"] == []
-    assert not any("remove-controller" in (step["command"] or "") for step in plan)
-    cluster.options += ["--gone", ",".join(map(str, node_ids))]

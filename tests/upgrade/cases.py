@@ -14,7 +14,8 @@ from tests.certificates import Certificates
 from tests.interop.real_kafka import free_port
 from tests.interop.secured import build_password_settings, format_jaas_config
 
-from .case_table import OLD_NODES, THREE_VOTERS, CaseTable, declare_gone
+from .case_table import OLD_NODE_CAUSES, THREE_VOTERS, CaseTable
+from .gone_nodes import check_plan_removes_no_node, declare_gone, destroy_nodes
 from .network import format_host_name
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, STALE_ID, VERSIONS, VOTERS
 from .planner import explain
@@ -68,6 +69,8 @@ def combined_3_8(cluster):
 def gone_voter_of_3_7(cluster):
     """3.7, three static voters, one gone for good"""
     cluster.boot("3.7", THREE_VOTERS)
+    destroy_nodes(cluster, 3)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 3)
 
 
@@ -77,24 +80,26 @@ def from_3_6(cluster):
     cluster.boot("3.6", (CONTROLLER, BROKER))
 
 
-@case("4.4", causes=[*OLD_NODES, "level-floor"])
+@case("4.4", causes=[*OLD_NODE_CAUSES, "level-floor"])
 def level_floor(cluster):
     """3.3 at 3.3-IV0"""
     cluster.boot("3.3", level="3.3-IV0")
 
 
-@case("4.0", causes=[*OLD_NODES, "level-floor"], omitted=[KRAFT])
+@case("4.0", causes=[*OLD_NODE_CAUSES, "level-floor"], omitted=[KRAFT])
 def old_level_in_the_log(cluster):
     """3.9, just raised from 3.3-IV2, without a snapshot"""
     cluster.boot("3.9", (CONTROLLER, BROKER), level="3.3-IV2")
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
 
 
-@case("4.0", causes=[*OLD_NODES, "level-floor"], omitted=[KRAFT], avoidable_outage=True)
+@case("4.0", causes=[*OLD_NODE_CAUSES, "level-floor"], omitted=[KRAFT], avoidable_outage=True)
 def gone_voter_and_old_level(cluster):
     """3.9, just raised from 3.3-IV2, four static voters, one gone for good"""
     cluster.boot("3.9", (*THREE_VOTERS, CONTROLLER), level="3.3-IV2")
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
+    destroy_nodes(cluster, 4)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 4)
 
     def check(report):
@@ -160,6 +165,8 @@ def gone_broker(cluster):
     cluster.boot("4.4", dynamic=True, level="4.0")
     cluster.start(cluster.add(2, "4.0", BROKER))
     cluster.topics.create("orders")
+    destroy_nodes(cluster, 2)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 2)
 
 
@@ -167,6 +174,8 @@ def gone_broker(cluster):
 def gone_dynamic_voter(cluster):
     """4.1, three dynamic voters, one gone for good"""
     cluster.boot("4.1", THREE_VOTERS, dynamic=True)
+    destroy_nodes(cluster, 3)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 3)
 
 
@@ -211,7 +220,7 @@ def during_a_rolling_restart(cluster):
     cluster.options += ["--server-properties", str(cluster.nodes[4].properties_file)]
 
 
-@case("4.4", causes=[*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODE_CAUSES, "config"])
 def small_segments(cluster):
     """3.9, five topics with `segment.bytes` below 1 MiB, and such a dynamic default"""
     cluster.boot("3.9")
@@ -228,7 +237,7 @@ def removed_topic_configs(cluster):
     cluster.topics.create("legacy", {"message.format.version": "2.8", "message.downconversion.enable": "false"})
 
 
-@case("4.4", causes=[*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODE_CAUSES, "config"])
 def rejected_properties(cluster):
     """3.9, three static values that 4.x rejects; read from a directory and `server.properties`"""
     cluster.settings |= {
@@ -243,7 +252,7 @@ def rejected_properties(cluster):
     cluster.options += ["--from", str(copy), "--server-properties", str(node.properties_file)]
 
 
-@case("4.4", causes=[*OLD_NODES, "config"])
+@case("4.4", causes=[*OLD_NODE_CAUSES, "config"])
 def empty_list_entries(cluster):
     """3.9, trailing commas in `listeners`, `log.dirs` and `ssl.enabled.protocols`; read from the running node"""
     (node,) = cluster.define("3.9", settings={1: {"ssl.enabled.protocols": "TLSv1.3"}})
@@ -316,7 +325,7 @@ def _set_client_credentials(cluster, trust):
     }
 
 
-@case("4.4", causes=[*OLD_NODES, "migration"])
+@case("4.4", causes=[*OLD_NODE_CAUSES, "migration"])
 def unfinished_migration(cluster):
     """3.9, migrated from a real ZooKeeper but not finalized, a stale 3.7 registration"""
     migration = {"zookeeper.connect": _start_zookeeper(cluster), "zookeeper.metadata.migration.enable": "true"}

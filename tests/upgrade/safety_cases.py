@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 
-from .case_table import THREE_VOTERS, CaseTable, declare_gone, format_row
+from .case_table import THREE_VOTERS, CaseTable, format_row
+from .gone_nodes import check_plan_removes_no_node, declare_gone, destroy_nodes
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, SNAPSHOT_BYTES, STALE_ID, VOTERS
 from .outages import list_topics
 from .planner import ERROR, explain, request_plan, request_report, run_planner
@@ -108,6 +109,8 @@ def replicas_on_a_gone_broker(cluster):
     }
     for topic, (replicas, min_isr) in layouts.items():
         cluster.topics.create(topic, {MIN_ISR: str(min_isr)}, replicas)
+    destroy_nodes(cluster, 4)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 4)
     _check_only_copy_blocks_the_plan(cluster)
     cluster.topics.delete("only-copy")
@@ -163,6 +166,8 @@ def replaced_disk(cluster):
 def gone_voters(cluster):
     """4.1, five dynamic voters, two gone for good"""
     cluster.boot("4.1", (*THREE_VOTERS, CONTROLLER, CONTROLLER), dynamic=True)
+    destroy_nodes(cluster, 4, 5)
+    check_plan_removes_no_node(cluster)
     declare_gone(cluster, 4, 5)
 
     def check_the_leader_is_kept(report):

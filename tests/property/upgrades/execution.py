@@ -180,12 +180,12 @@ class PlanExecution:
         stop = Stop(cluster, node_id)
         await stop.perform(before)
         await stop.verify_announcement(step["outages"], "the plan", twin)
-        await stop.verify_check(facts)
+        await stop.verify_check_stop_prediction(facts)
 
         self.stopped_ids.append(node_id)
         self._counts["node: restarted"] += 1
-        self._counts.update(f"announced outage: {kind}" for kind in {outage.kind for outage in stop.caused})
-        if QUORUM_OUTAGE in stop.caused:
+        self._counts.update(f"announced outage: {kind}" for kind in {outage.kind for outage in stop.new_outages})
+        if QUORUM_OUTAGE in stop.new_outages:
             self.majority_losses += 1
 
     async def _repair_voter(self, step: Json) -> None:

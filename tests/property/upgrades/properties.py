@@ -128,7 +128,7 @@ async def verify_stop_check(spec: ClusterSpec, rng: random.Random, counts: Count
             assert check_stop(facts, node_id).outcome != "passed", "check_stop passed without a leader"
             return
         await stop.perform(before)
-        outcome = await stop.verify_check(facts)
+        outcome = await stop.verify_check_stop_prediction(facts)
         assert not spec.is_healthy or outcome != "incomplete", "check_stop is incomplete on a healthy cluster"
         counts[f"check_stop: {outcome}"] += 1
 

@@ -1,4 +1,8 @@
-"""Compares what a report announces for the stop of a node with what the stop does."""
+"""Compares what a report announces for the stop of a node with what the stop does.
+
+A cluster's healthy twin has the same voters, replicas and configs, but every node runs and is in sync. An outage is
+unavoidable only if the same stop causes it in the twin too.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +14,10 @@ from tests.property.upgrades.reports import Json, read_outages, to_json
 from tests.property.upgrades.simulation import SimulatedCluster, simulate
 from tests.property.upgrades.specs import ClusterSpec
 from tests.property.upgrades.twins import describe_healthy_twin
+
+# What an outage makes unavailable: a topic, by name, or the quorum, whose outage has no topic.
+Resource = str | None
+QUORUM: Resource = QUORUM_OUTAGE.topic
 
 
 def assert_announced(observed: set[Outage], announced: set[Outage], label: str) -> None:
@@ -25,14 +33,19 @@ def _awaits_election(cluster: SimulatedCluster, partition: PartitionRecord) -> b
 
 
 class Stop:
-    """The stop of one node. ``caused`` are the outages that began with it."""
+    """The stop of one node. Create it while the node runs, call `perform`, and then verify the predictions.
+
+    Attributes:
+        new_outages: The outages that began with the stop.
+    """
 
     def __init__(self, cluster: SimulatedCluster, node_id: int) -> None:
         self.node_id = node_id
-        self.caused: set[Outage] = set()
-        self._twin = describe_healthy_twin(cluster, node_id)
+        self.new_outages: set[Outage] = set()
         self._cluster = cluster
-        self._affected_topics: set[str | None] = {
+        self._twin_before_stop = describe_healthy_twin(cluster, node_id)
+        # What a report may warn about without raising a false alarm. `perform` adds to it.
+        self._affected_resources: set[Resource] = {
             topic
             for topic, partition in iter_partitions(cluster.image)
             if node_id in partition.replicas and _awaits_election(cluster, partition)
@@ -40,43 +53,67 @@ class Stop:
         self._outages_by_twin: dict[ClusterSpec, set[Outage]] = {}
 
     async def perform(self, before: Observation) -> None:
-        """Stop the node, and record the new outages and the affected topics, with ``None`` for the quorum."""
+        """Stop the node, and record the new outages and the affected resources."""
         cluster = self._cluster
         hosted_topics = {topic for topic, partition in iter_partitions(cluster.image) if self.node_id in partition.isr}
         await cluster.stop(self.node_id)
         after = await observe(cluster)
-        self.caused = after.find_new_outages(before)
-        self._affected_topics |= {outage.topic for outage in after.outages if outage.topic in hosted_topics}
+        self.new_outages = after.find_new_outages(before)
+        self._affected_resources |= {outage.topic for outage in after.outages if outage.topic in hosted_topics}
         if not after.commits:
-            self._affected_topics.add(QUORUM_OUTAGE.topic)
+            self._affected_resources.add(QUORUM)
 
-    async def verify_announcement(self, entries: list[Json], label: str, twin: ClusterSpec) -> None:
-        """Check that each outage was announced, and that those called unavoidable occur in the healthy twin too."""
+    async def verify_announcement(self, reported_outages: list[Json], label: str, twin: ClusterSpec) -> None:
+        """Check that each new outage was announced, and that those called unavoidable occur in ``twin`` too.
+
+        The caller chooses the twin, because a plan is made earlier than ``check_stop`` runs, and must allow for any
+        target of a reassignment.
+        """
         label = f"{label}, stop of node {self.node_id}"
-        assert_announced(self.caused, read_outages(entries, self.node_id), label)
-        avoidable = await self._find_avoidable(read_outages(entries, self.node_id, only_unavoidable=True), twin)
-        assert not avoidable, f"{label}: called unavoidable, but not in a healthy cluster: {avoidable}"
+        announced = read_outages(reported_outages, self.node_id)
+        assert_announced(self.new_outages, announced, label)
 
-    async def verify_check(self, facts: ClusterFacts) -> str:
-        """Check that ``check_stop`` predicts this stop from the earlier facts, and return its outcome."""
-        label = f"check_stop of node {self.node_id}"
+        called_unavoidable = read_outages(reported_outages, self.node_id, only_unavoidable=True)
+        spared = await self._find_resources_spared_in_twin(called_unavoidable, twin)
+        assert not spared, f"{label}: called unavoidable, but not in a healthy cluster: {spared}"
+
+    async def verify_check_stop_prediction(self, facts: ClusterFacts) -> str:
+        """Compare this stop with what ``check_stop`` predicts from the earlier facts. Returns the report's outcome."""
         report = to_json(check_stop(facts, self.node_id))
-        if report["outcome"] != "incomplete":
-            await self.verify_announcement(report["outages"], "check_stop", self._twin)
-        if report["outcome"] == "passed":
-            assert not self.caused, f"{label} passed, but the stop caused {self.caused}"
-        if report["outcome"] == "blocked":
-            assert self._affected_topics, f"{label} is a false alarm: {report['blockers']}"
-        announced_topics = {outage.topic for outage in read_outages(report["outages"], self.node_id)}
-        false_alarms = announced_topics - self._affected_topics
-        assert not false_alarms, f"{label} names what the stop left available: {false_alarms}"
-        if self.caused and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
-            avoidable = await self._find_avoidable(self.caused, self._twin)
-            assert not avoidable, f"{label} accepted avoidable outages: {avoidable}"
+        await self._verify_no_missed_outage(report)
+        self._verify_no_false_alarm(report)
+        await self._verify_only_unavoidable_outages_are_accepted(facts)
         return report["outcome"]
 
-    async def _find_avoidable(self, outages: set[Outage], twin: ClusterSpec) -> set[str | None]:
-        """The topics of these outages that the same stop spares in the twin, with ``None`` for the quorum."""
+    @property
+    def _check_stop_label(self) -> str:
+        return f"check_stop of node {self.node_id}"
+
+    async def _verify_no_missed_outage(self, report: Json) -> None:
+        """Check that an operator who trusts the report meets no unexpected outage."""
+        if report["outcome"] == "incomplete":
+            # The report admits that it lacks facts, so it may miss outages.
+            return
+        await self.verify_announcement(report["outages"], "check_stop", self._twin_before_stop)
+        if report["outcome"] == "passed":
+            assert not self.new_outages, f"{self._check_stop_label} passed, but the stop caused {self.new_outages}"
+
+    def _verify_no_false_alarm(self, report: Json) -> None:
+        """Check that the report neither blocks nor warns without cause, which would hold up a safe restart."""
+        if report["outcome"] == "blocked":
+            assert self._affected_resources, f"{self._check_stop_label} is a false alarm: {report['blockers']}"
+        announced_resources = {outage.topic for outage in read_outages(report["outages"], self.node_id)}
+        false_alarms = announced_resources - self._affected_resources
+        assert not false_alarms, f"{self._check_stop_label} names what the stop left available: {false_alarms}"
+
+    async def _verify_only_unavoidable_outages_are_accepted(self, facts: ClusterFacts) -> None:
+        """Check that ``accept_unavoidable`` permits no outage that repairing the cluster first would prevent."""
+        if self.new_outages and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
+            spared = await self._find_resources_spared_in_twin(self.new_outages, self._twin_before_stop)
+            assert not spared, f"{self._check_stop_label} accepted avoidable outages: {spared}"
+
+    async def _find_resources_spared_in_twin(self, outages: set[Outage], twin: ClusterSpec) -> set[Resource]:
+        """Stop the same node in a simulation of ``twin``. Returns the resources in ``outages`` that stay available."""
         if not outages:
             return set()
         if twin not in self._outages_by_twin:

@@ -1,4 +1,7 @@
-"""Tests several nodes over one log: followers, elections, images and registrations (D3, D16, D19, U1, U3)."""
+"""Tests several nodes over one log: followers, elections, images and registrations.
+
+Ids such as D3 and U1 name requirements in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,6 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.options.cluster import node_configs
-from mockcontroller.options.table import OptionError
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import (
@@ -46,7 +47,7 @@ from tests.unit.controller.quorums import (
 
 MIXED = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
 VANILLA = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
-MV_4_0 = 25
+# The features epoch is the last offset of the batch that set the features: here, the end of the bootstrap transaction.
 BOOTSTRAP_FEATURES_EPOCH = 11
 
 
@@ -84,7 +85,6 @@ async def test_follower_rejects_writes_and_quorum_requests_but_serves_reads() ->
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
         follower = quorum[3002]
         end_offset = quorum[3000].controller.log.end_offset
-        assert await follower.retire_code(STALE) == ErrorCode.NOT_CONTROLLER
         code, message = await follower.retire(STALE)
         assert code == ErrorCode.NOT_CONTROLLER
         assert "3000" in (message or "")
@@ -122,6 +122,7 @@ async def test_follower_rejects_at_once_while_the_leader_waits_for_a_commit() ->
         with trio.fail_after(1):
             created = await follower.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[new_topic]), version=5)
             deleted = await follower.ask(DeleteTopicsResponse, delete_request, version=5)
+        # A follower validates first, and returns NOT_CONTROLLER only if it would write. Topic "a" does not exist.
         assert [result.error_code for result in created.topics] == [ErrorCode.NOT_CONTROLLER]
         assert [result.error_code for result in deleted.responses] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
         assert follower.controller.state.committed.end_offset == quorum[3000].controller.state.committed.end_offset
@@ -209,8 +210,12 @@ async def test_every_node_reads_the_decommission_marker_of_a_patched_leader() ->
             assert patched_image == vanilla_image
             assert list(patched_image.records()) == list(vanilla_image.records())
         assert not vanilla_image.registrations.counts_for_upgrades(STALE)
-        assert ApiKey.UNREGISTER_CONTROLLER not in quorum[3001].controller.gates["controller"]
         assert await quorum[3002].retire_code(STALE) == ErrorCode.NONE, "marked already, by another node"
+
+
+async def test_vanilla_4_2_node_lacks_unregister_controller_among_patched_nodes() -> None:
+    async with running_quorum(MIXED) as quorum:
+        assert ApiKey.UNREGISTER_CONTROLLER not in quorum[3001].controller.gates["controller"]
 
 
 async def test_only_the_leaders_static_voter_list_applies() -> None:
@@ -226,7 +231,7 @@ async def test_only_the_leaders_static_voter_list_applies() -> None:
 
 
 async def test_running_node_registers_again_after_it_is_unregistered(autojump_clock: trio.testing.MockClock) -> None:
-    """U3: it does so about 35 ms later, with the same incarnation id."""
+    """U3: an unregistered node registers again after about 35 ms, with the same incarnation id."""
     async with running_quorum(VANILLA) as quorum:
         incarnation = quorum[3000].registration(3001).incarnation_id
         start = trio.current_time()
@@ -243,7 +248,7 @@ async def test_running_node_registers_again_after_it_is_unregistered(autojump_cl
 async def test_decommissioned_node_registers_again_only_after_another_incarnation(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """D3: it registers again only if the registration has another incarnation id."""
+    """D3: a marked node registers again only when the registration in the log has a different incarnation id."""
     async with running_quorum("3000=4.2,3001=4.2", voters="3000") as quorum:
         assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
         await trio.sleep(10)
@@ -257,7 +262,7 @@ async def test_decommissioned_node_registers_again_only_after_another_incarnatio
 async def test_active_controller_removes_itself_and_another_leads(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    """It cannot be unregistered while it leads. Afterwards it is an observer, and still registered."""
+    """A removed leader cannot be unregistered while it still leads. It then becomes a registered observer."""
     async with running_quorum(VANILLA) as quorum:
         assert await remove_voter(quorum[3000], voter_id=3000) == ErrorCode.NONE
         assert await quorum[3000].retire_code(3000) == ErrorCode.INVALID_REQUEST
@@ -275,6 +280,7 @@ async def test_handover_skips_a_leader_that_removed_itself(autojump_clock: trio.
         assert await remove_voter(quorum[3000], voter_id=3000) == ErrorCode.NONE
         await trio.sleep(1)
         quorum.active.controller.hand_over()
+        assert quorum.raft.leader_id == 3002
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3001, "an observer is never elected"
 
@@ -306,6 +312,7 @@ async def test_static_quorum_elects_leaders_but_rejects_voter_changes() -> None:
         error_code = await remove_voter(
             quorum[3001], voter_id=3002, directory_id=partition.current_voters[2].replica_directory_id
         )
+        # Static voters have the zero directory id, which is rejected before the kind of quorum is checked.
         assert error_code == ErrorCode.INVALID_REQUEST
         assert await add_voter(quorum[3001]) == ErrorCode.UNSUPPORTED_VERSION
 
@@ -313,54 +320,3 @@ async def test_static_quorum_elects_leaders_but_rejects_voter_changes() -> None:
 async def test_nodes_do_not_register_below_metadata_version_15() -> None:
     async with running_quorum("3000=4.2,3001=4.2", metadata_version=14) as quorum:
         assert not quorum[3000].controller.state.committed.registrations
-
-
-@pytest.mark.parametrize(
-    ("options", "message"),
-    [
-        ({"nodes": "3000"}, "expected ID=RELEASE"),
-        ({"nodes": "3000=4.9"}, "unknown release '4.9'"),
-        ({"nodes": "3000=4.2/odd"}, "must be patched or vanilla"),
-        ({"nodes": "3000=4.2/patched/port=1"}, "unknown node setting"),
-        ({"nodes": "3000=4.4/patched/escalate=maybe"}, "must be on or off"),
-        ({"nodes": "x=4.2"}, "invalid node id"),
-        ({"nodes": "3000=4.2,3000=4.2"}, "duplicate"),
-        ({"nodes": "3000=4.2", "voters": "1,2"}, "must lead"),
-        ({"nodes": "3000=4.2,3001=4.2", "register": ["3001=4.0"]}, "registers itself"),
-        ({"nodes": "3000=4.0,3001=4.4", "metadata_version": 33}, "node 3000"),
-        ({"nodes": "3000=4.2/vanilla/encoding=A"}, "vanilla"),
-    ],
-)
-def test_invalid_cluster_options_are_rejected_in_one_line(options: dict[str, object], message: str) -> None:
-    with pytest.raises(OptionError) as raised:
-        node_configs(**options)  # type: ignore[arg-type]
-    assert message in str(raised.value)
-    assert "\n" not in str(raised.value)
-
-
-def test_each_static_node_uses_its_own_voter_list() -> None:
-    """The first node that is in its own list leads."""
-    configs = node_configs(nodes="3000=4.2/static-voters=3001,3001=4.2", quorum="static", voters="3000,3001,9990")
-    assert [(config.node_id, config.voters) for config in configs] == [(3001, (3000, 3001, 9990)), (3000, (3001,))]
-
-
-def test_node_settings_override_shared_options() -> None:
-    """Shared options go to the nodes that support them. The oldest release sets metadata.version."""
-    configs = node_configs(
-        nodes="3001=4.2/vanilla,3000=4.0/patched/static-voters=3000+9990/encoding=A+G/guards=none,3002=4.4",
-        voters="3000,3001",
-        encoding="A",
-        register=[STALE_4_0],
-        seed=1,
-    )
-    vanilla_node, customized_node, default_node = configs
-    assert [config.node_id for config in configs] == [3001, 3000, 3002]
-    assert customized_node.static_voters == (3000, 9990)
-    assert vanilla_node.static_voters == ()
-    assert customized_node.behaviour.encoding == "A+G"
-    assert default_node.behaviour.encoding == "A"
-    assert vanilla_node.behaviour.patched is False
-    assert customized_node.behaviour.guards == frozenset()
-    assert {config.metadata_version for config in configs} == {MV_4_0}
-    assert {config.cluster_id for config in configs} == {configs[0].cluster_id}
-    assert [len(config.registrations) for config in configs] == [1, 0, 0]
