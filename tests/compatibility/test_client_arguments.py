@@ -14,12 +14,11 @@ from kafkaproto import SchemaSet, Struct
 from kafkaproto.client import AdminClient, ClientConfig, Connection, Node, parse_addresses
 from kafkaproto.client.configs import ConfigChange, Resource
 from kafkaproto.client.features import FeatureUpdate
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.constants import CONTROLLER_ENDPOINTS, ConfigOperation, ConfigResourceType
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataResponse
 from mockcontroller import running
 
 # Plain integers, as callers may pass them instead of enum members.
-CONTROLLER_ENDPOINTS = 2
 TOPIC_TYPE = 2
 SET_OPERATION = 0
 UPGRADE_TYPE = 1

@@ -34,7 +34,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.records.batch import iter_batches
 from kafkaproto.records.entries import read_entries
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import Peer, running_controller
 
 _FILE = Path(__file__).parent / "sessions" / "nodes.jsonl.gz"
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
@@ -94,7 +94,7 @@ class Replay:
             request = kafkaproto.decode_request(frame).body
             recorded = kafkaproto.decode_response(bytes.fromhex(row["response"]), row["api"], row["version"]).body
             self._translate(request)
-            response = await self._peer.ask(Message, request, row["version"])
+            response = await self._peer.send(Message, request, row["version"])
             if row["api"] == ApiKey.BROKER_REGISTRATION:
                 self._epochs[recorded.broker_epoch] = response.broker_epoch
             expected = _normalize_response(recorded, row["version"], request)
@@ -217,7 +217,9 @@ def _normalize_log(log: RecordLog) -> list[tuple[str, Any]]:
 async def test_n2_responses_and_records_match_a_real_controller(
     case: str, autojump_clock: trio.testing.MockClock
 ) -> None:
-    async with running(release=RELEASES[case], behaviour="vanilla", cluster_id=CLUSTER_ID, node_id=3000) as peer:
+    async with running_controller(
+        release=RELEASES[case], behaviour="vanilla", cluster_id=CLUSTER_ID, node_id=3000
+    ) as peer:
         replay = Replay(peer, _load_recordings()[case])
         await replay.run()
 

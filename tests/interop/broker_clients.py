@@ -32,7 +32,7 @@ class BrokerClients:
         )
         return self
 
-    def ask(self, *command: object) -> list[str]:
+    def run(self, *command: object) -> list[str]:
         """Run one command and return the values that it read. Raises ``AssertionError`` if the command fails."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
@@ -54,13 +54,13 @@ class BrokerClients:
 
 def use_broker(clients: BrokerClients, broker_id: int, *, share: bool) -> None:
     """Exercise a topic, a producer, a transaction, a consumer and, with ``share``, a share group."""
-    clients.ask("create", "t", broker_id)
-    clients.ask("produce", "t", "plain")
-    clients.ask("transact", "t", "committed")
-    assert clients.ask("consume", "t", 2) == ["plain", "committed"]
+    clients.run("create", "t", broker_id)
+    clients.run("produce", "t", "plain")
+    clients.run("transact", "t", "committed")
+    assert clients.run("consume", "t", 2) == ["plain", "committed"]
     if share:
         # By default, share groups also read aborted records.
-        assert clients.ask("share", "t", 3) == ["plain", "aborted", "committed"]
+        assert clients.run("share", "t", 3) == ["plain", "aborted", "committed"]
 
 
 def collect_log_warnings(node: RealNode) -> set[str]:

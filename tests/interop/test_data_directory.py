@@ -80,7 +80,7 @@ def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path:
     registrations = [f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"]
     with running(data_dir=tmp_path, release=release, metadata_version="4.2", register=registrations) as mock:
         with Client(mock.port) as client:
-            assert client.retire(MARKED_ID) == ErrorCode.NONE
+            assert client.unregister_controller(MARKED_ID) == ErrorCode.NONE
         assert mock.snapshot() is not None
     with running(data_dir=tmp_path, release=release) as mock:
         record_count = len(mock.records)
@@ -149,7 +149,7 @@ def test_real_controller_continues_the_mocks_directory(
         register=[f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"],
     ) as mock:
         with Client(mock.port) as client:
-            assert client.retire(MARKED_ID) == ErrorCode.NONE
+            assert client.unregister_controller(MARKED_ID) == ErrorCode.NONE
         before = mock.registrations[MARKED_ID]
         # The dynamic cases cover a directory with a snapshot, and the static cases one without.
         if quorum == "dynamic":
@@ -161,8 +161,8 @@ def test_real_controller_continues_the_mocks_directory(
     with running(**options) as mock:
         assert mock.registrations[MARKED_ID] == before
         with Client(mock.port) as client:
-            assert client.retire(MARKED_ID) == ErrorCode.NONE
-            assert client.retire(STALE_ID) == ErrorCode.NONE
+            assert client.unregister_controller(MARKED_ID) == ErrorCode.NONE
+            assert client.unregister_controller(STALE_ID) == ErrorCode.NONE
         assert [record.NAME for record in mock.records[-2:]] == ["RegisterControllerRecord"] * 2
         if (version, quorum) == (NEWEST, "dynamic"):  # One case suffices, since each attempt starts a JVM.
             with pytest.raises(NodeFailedError, match="lock"):

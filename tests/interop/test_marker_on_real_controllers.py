@@ -43,7 +43,7 @@ def mark(directory: Path, controller_id: int, ranges: Ranges, **options: Any) ->
     """Register and decommission a controller through a mock, and return the resulting record."""
     with running(data_dir=directory, **options) as mock, Client(mock.port) as client:
         register(mock, controller_id, ranges)
-        assert client.retire(controller_id) == ErrorCode.NONE
+        assert client.unregister_controller(controller_id) == ErrorCode.NONE
         return mock.registrations[controller_id]
 
 

@@ -37,15 +37,15 @@ def test_l1_open_clients_switch_to_a_real_broker(
     """Covers Java and confluent-kafka clients. A record that was queued before the broker joined is delivered."""
     mock = make_mock_controller(broker_listen="127.0.0.1:0")
     with BrokerClients("4.4.0", mock.bootstrap_server) as java:
-        java.ask("create", "java", mock.node_id)
+        java.run("create", "java", mock.node_id)
         with run_open_clients(mock.bootstrap_server) as program:
             wait_until(
                 lambda: {request.api_key for request in mock.received} >= RETRIED_APIS,
                 "the clients wait for a real broker",
             )
             broker = real_broker(mock)
-            java.ask("produce", "java", "late")
-            assert java.ask("consume", "java", 1) == ["late"]
+            java.run("produce", "java", "late")
+            assert java.run("consume", "java", 1) == ["late"]
             output, _ = program.communicate(timeout=DELIVERY_TIMEOUT_S)
             assert output.split() == ["early", "late"]
     broker.stop()

@@ -147,13 +147,13 @@ def test_d3_a_decommissioned_controller_that_comes_back_counts_again(kafka_tools
             first_incarnation = mock.registrations[REAL_ID].incarnation_id
             assert f"{REAL_ID} " in upgrade()
             old_controller.stop()
-            assert admin.retire(REAL_ID) == ErrorCode.NONE
+            assert admin.unregister_controller(REAL_ID) == ErrorCode.NONE
             assert is_marked()
             old_controller.restart()
             wait_until(lambda: mock.registrations[REAL_ID].incarnation_id != first_incarnation, "it registers again")
             assert not is_marked()
             assert f"{REAL_ID} " in upgrade()
-        assert admin.retire(REAL_ID) == ErrorCode.NONE
+        assert admin.unregister_controller(REAL_ID) == ErrorCode.NONE
         assert upgrade() == ""
 
 

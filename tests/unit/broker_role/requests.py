@@ -27,7 +27,7 @@ def send(server, api, version, **fields):
     """Send one request to a local ``host:port`` on a new connection, and return the response."""
     _, _, port = server.rpartition(":")
     with Client(int(port)) as client:
-        return client.ask(build_request(api, **fields), version)
+        return client.send(build_request(api, **fields), version)
 
 
 def create_assigned_topic(server, replicas, count=1):

@@ -164,8 +164,8 @@ def test_joining_broker_discards_the_offsets_with_a_warning(mock, caplog):
     commit(mock.bootstrap_server, offset=5)
     view = View(mock.cluster_id)
     with Client(parse_port(mock.bootstrap)) as client:
-        view.brokers[7] = client.ask(register_broker(7).message(view), version=4).broker_epoch
-        client.ask(send_heartbeat(7).message(view), version=1)
+        view.brokers[7] = client.send(register_broker(7).message(view), version=4).broker_epoch
+        client.send(send_heartbeat(7).message(view), version=1)
     wait_until(lambda: "offsets of 1 group(s) are discarded" in caplog.text, "the warning is logged")
     assert fetch_offsets(mock.bootstrap_server) == ErrorCode.NOT_COORDINATOR
     assert fetch(mock.bootstrap_server, wait_ms=0) == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -189,7 +189,7 @@ async def test_closed_connection_may_drop_a_pending_response():
     header = messages.RequestHeader(request_api_key=ApiKey.LIST_GROUPS)
     request = Request(header, header_version=1, body=messages.ListGroupsRequest())
     context = requests.RequestContext(request, requests.Client("c", kind="broker"))
-    async with harness.running() as peer:
+    async with harness.running_controller() as peer:
         peer.controller.answer(context)
         assert (await peer.controller.answer(context)).body.groups == []
 

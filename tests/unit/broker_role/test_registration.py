@@ -11,7 +11,7 @@ from mockcontroller.decisions.features.validation import range_map
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.raft import Raft
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 
 
 def test_each_broker_registers_its_own_release():
@@ -25,7 +25,7 @@ async def test_broker_registers_again_only_after_its_release_has_changed():
     raft = Raft()
     raft.broker_state.endpoints[7] = (Endpoint("PLAINTEXT", "broker.example", 9092),)
     raft.broker_state.releases[7] = release_facts("4.0")
-    async with running(raft=raft, metadata_version="4.0") as peer:
+    async with running_controller(raft=raft, metadata_version="4.0") as peer:
         state = peer.controller.state
         await peer.controller.register_brokers()
         old_registration = state.committed.brokers[7]
@@ -45,7 +45,7 @@ async def test_lagging_broker_joins_an_isr_only_after_it_has_caught_up():
     raft = Raft()
     raft.broker_state.endpoints = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
     raft.broker_state.lagging.add(8)
-    async with running(raft=raft) as peer:
+    async with running_controller(raft=raft) as peer:
         controller = peer.controller
         await controller.register_brokers()
         topic = TopicRecord(name="t", topic_id=uuid.UUID(int=1234))

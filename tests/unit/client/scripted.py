@@ -15,6 +15,7 @@ from functools import partial
 import trio
 
 from kafkaproto.client import Address
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -43,21 +44,20 @@ LENGTH_PREFIX_BYTES = 4
 
 # The endpoint types of DescribeCluster.
 BROKER_ENDPOINTS = 1
-CONTROLLER_ENDPOINTS = 2
 
 
 @dataclass(frozen=True)
-class Raw:
+class RawResponse:
     """Bytes to send instead of an encoded response."""
 
     data: bytes
     then_close: bool = True
 
 
-CLOSE = Raw(b"")
-SILENCE = Raw(b"", then_close=False)
+CLOSE = RawResponse(b"")
+SILENCE = RawResponse(b"", then_close=False)
 
-ScriptedResponse = Message | Raw
+ScriptedResponse = Message | RawResponse
 Handler = Callable[[Request], ScriptedResponse]
 
 
@@ -94,7 +94,7 @@ class ScriptedNode:
         self.received.append(request)
         self.frames.append(frame)
         response, version = self._choose_response(request)
-        if isinstance(response, Raw):
+        if isinstance(response, RawResponse):
             await stream.send_all(response.data)
             return not response.then_close
         await stream.send_all(SCHEMAS.encode_response(response, version, correlation_id=request.correlation_id))
@@ -105,7 +105,7 @@ class ScriptedNode:
         handler = self.handlers.get(request.api_key)
         if isinstance(handler, list):
             handler = handler.pop(0) if len(handler) > 1 else handler[0]
-        if isinstance(handler, Message | Raw):
+        if isinstance(handler, Message | RawResponse):
             return handler, request.api_version
         if handler is not None:
             return handler(request), request.api_version

@@ -27,6 +27,7 @@ from kafkaproto.client import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     AddRaftVoterResponse,
     DescribeClusterRequest,
@@ -45,7 +46,6 @@ from tests.unit.client.scripted import (
     CLOSE,
     CLUSTER_ID,
     CONTROLLER_APIS,
-    CONTROLLER_ENDPOINTS,
     SILENCE,
     Network,
     ScriptedNode,

@@ -20,6 +20,7 @@ from kafkaproto.client import (
     ProtocolError,
     UnsupportedByServerError,
 )
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -36,11 +37,10 @@ from kafkaproto.protocol.frames import Request
 from tests.unit.client.scripted import (
     CLOSE,
     CONTROLLER_APIS,
-    CONTROLLER_ENDPOINTS,
     LENGTH_PREFIX_BYTES,
     SCHEMAS,
     SILENCE,
-    Raw,
+    RawResponse,
     ScriptedNode,
     build_cluster_response,
     build_unregister_controller_response,
@@ -100,11 +100,11 @@ async def test_handshake_retries_in_the_highest_version_of_an_older_node(
 
 
 async def test_handshake_falls_back_to_version_0_if_the_node_reports_no_range(connect: Opener) -> None:
-    def respond(request: Request) -> Message | Raw:
+    def respond(request: Request) -> Message | RawResponse:
         if request.api_version:
             rejection = ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
             frame = encode_response(rejection, version=0, correlation_id=request.correlation_id)
-            return Raw(frame, then_close=False)
+            return RawResponse(frame, then_close=False)
         return ApiVersionsResponse()
 
     node = ScriptedNode(handlers={ApiKey.API_VERSIONS: respond})
@@ -192,25 +192,25 @@ async def test_response_may_arrive_byte_by_byte(nursery: trio.Nursery) -> None:
     assert ApiKey.UNREGISTER_CONTROLLER in versions.apis
 
 
-def respond_with_other_id(request: Request) -> Raw:
-    return Raw(
+def respond_with_other_id(request: Request) -> RawResponse:
+    return RawResponse(
         encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id + 1),
         then_close=False,
     )
 
 
-def respond_truncated(request: Request) -> Raw:
+def respond_truncated(request: Request) -> RawResponse:
     frame = encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id)
-    return Raw(frame[:-1])
+    return RawResponse(frame[:-1])
 
 
-def respond_with_trailing_byte(request: Request) -> Raw:
+def respond_with_trailing_byte(request: Request) -> RawResponse:
     frame = encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id)
-    return Raw(add_length_prefix(frame[LENGTH_PREFIX_BYTES:] + b"\0"), then_close=False)
+    return RawResponse(add_length_prefix(frame[LENGTH_PREFIX_BYTES:] + b"\0"), then_close=False)
 
 
-def respond_with_garbage(request: Request) -> Raw:
-    return Raw(add_length_prefix(request.correlation_id.to_bytes(4, "big") + b"\0\xff\xff"), then_close=False)
+def respond_with_garbage(request: Request) -> RawResponse:
+    return RawResponse(add_length_prefix(request.correlation_id.to_bytes(4, "big") + b"\0\xff\xff"), then_close=False)
 
 
 @pytest.mark.parametrize(
@@ -220,16 +220,16 @@ def respond_with_garbage(request: Request) -> Raw:
         (respond_with_garbage, ProtocolError, "UnregisterController version 0: "),
         (respond_truncated, ConnectionLostError, "closed the connection after 16 bytes of a response"),
         (CLOSE, ConnectionLostError, "closed the connection before a response"),
-        (Raw(b"\0\0", then_close=True), ConnectionLostError, "after 2 bytes"),
-        (Raw(b"HTTP/1.1 400 Bad Request\r\n", then_close=False), ProtocolError, "speaks HTTP"),
+        (RawResponse(b"\0\0", then_close=True), ConnectionLostError, "after 2 bytes"),
+        (RawResponse(b"HTTP/1.1 400 Bad Request\r\n", then_close=False), ProtocolError, "speaks HTTP"),
         (
-            Raw(bytes.fromhex("15030300020250"), then_close=False),
+            RawResponse(bytes.fromhex("15030300020250"), then_close=False),
             AuthenticationError,
             "speaks TLS; security.protocol must be",
         ),
-        (Raw(bytes.fromhex("7fffffff"), then_close=False), ProtocolError, "a response of 2147483647 bytes"),
-        (Raw(bytes.fromhex("ffffffff"), then_close=False), ProtocolError, "a response of -1 bytes"),
-        (Raw(bytes.fromhex("00000003"), then_close=False), ProtocolError, "a response of 3 bytes"),
+        (RawResponse(bytes.fromhex("7fffffff"), then_close=False), ProtocolError, "a response of 2147483647 bytes"),
+        (RawResponse(bytes.fromhex("ffffffff"), then_close=False), ProtocolError, "a response of -1 bytes"),
+        (RawResponse(bytes.fromhex("00000003"), then_close=False), ProtocolError, "a response of 3 bytes"),
     ],
 )
 async def test_invalid_response_closes_the_connection(
@@ -259,7 +259,7 @@ async def test_trailing_bytes_of_a_response_are_ignored(connect: Opener) -> None
 
 async def test_oversized_response_is_rejected_by_its_length_prefix(connect: Opener) -> None:
     config = ClientConfig(max_frame_bytes=64)
-    oversized_prefix = Raw((config.max_frame_bytes + 1).to_bytes(LENGTH_PREFIX_BYTES), then_close=False)
+    oversized_prefix = RawResponse((config.max_frame_bytes + 1).to_bytes(LENGTH_PREFIX_BYTES), then_close=False)
     connection = await connect(ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: oversized_prefix}), config)
     await connection.handshake()
     with pytest.raises(ProtocolError, match="expected 4 to 64"):

@@ -43,7 +43,7 @@ from tests.unit.client.scripted import (
     CONTROLLER_APIS,
     SILENCE,
     Network,
-    Raw,
+    RawResponse,
     ScriptedNode,
     build_api_keys,
     build_cluster_response,
@@ -214,7 +214,7 @@ async def test_unreachable_leader_is_named_at_once_and_retried(nursery, autojump
 )
 async def test_authentication_error_names_the_node_and_its_role(nursery, bootstrap, owner):
     tls_alert = b"\x15\x03\x03\x00"
-    tls_listener = ScriptedNode(handlers={ApiKey.API_VERSIONS: Raw(tls_alert)})
+    tls_listener = ScriptedNode(handlers={ApiKey.API_VERSIONS: RawResponse(tls_alert)})
     with pytest.raises(AuthenticationError, match=owner):
         await unregister(Network(nursery, {FOLLOWER: make_controller(FOLLOWER_ID), LEADER: tls_listener}), bootstrap)
 

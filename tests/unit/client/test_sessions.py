@@ -22,7 +22,7 @@ from kafkaproto.messages import (
     UnregisterBrokerResponse,
 )
 from kafkaproto.protocol.api_keys import ApiKey
-from tests.unit.client.scripted import CLOSE, SCHEMAS, Raw, build_api_keys
+from tests.unit.client.scripted import CLOSE, SCHEMAS, RawResponse, build_api_keys
 from tests.unit.client.scripted_cluster import DENIED, LEADER, LOGIN
 
 
@@ -44,7 +44,7 @@ async def test_rejected_handshake_is_repeated_once_in_a_lower_version(cluster, h
     )
 
     def reject(request):
-        return Raw(
+        return RawResponse(
             SCHEMAS.encode_response(rejection, version=0, correlation_id=request.correlation_id), then_close=False
         )
 
@@ -65,7 +65,7 @@ async def test_correlation_ids_count_up(cluster):
     [("ffffffff", "a response of -1 bytes"), ("00000004 ffffffff", "the correlation id -1 instead")],
 )
 async def test_invalid_frame_reports_reason_and_api(cluster, frame, reason):
-    cluster.script(LEADER, ApiKey.API_VERSIONS, Raw(bytes.fromhex(frame)))
+    cluster.script(LEADER, ApiKey.API_VERSIONS, RawResponse(bytes.fromhex(frame)))
     with pytest.raises(ProtocolError, match=reason) as raised:
         await cluster.open_connection(LEADER)
     assert raised.value.api == "ApiVersions"
@@ -74,7 +74,7 @@ async def test_invalid_frame_reports_reason_and_api(cluster, frame, reason):
 async def test_bytes_after_a_frame_are_left_for_the_next_response(cluster):
     first = SCHEMAS.encode_response(UnregisterBrokerResponse(), version=0, correlation_id=1)
     second = SCHEMAS.encode_response(UnregisterBrokerResponse(error_code=DENIED), version=0, correlation_id=2)
-    cluster.script(LEADER, ApiKey.UNREGISTER_BROKER, Raw(first + second, then_close=False), CLOSE)
+    cluster.script(LEADER, ApiKey.UNREGISTER_BROKER, RawResponse(first + second, then_close=False), CLOSE)
     connection = await cluster.open_connection(LEADER)
     await connection.request(UnregisterBrokerRequest(), UnregisterBrokerResponse)
     response = await connection.request(UnregisterBrokerRequest(), UnregisterBrokerResponse)

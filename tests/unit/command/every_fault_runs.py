@@ -19,6 +19,6 @@ UNREGISTER_COMMAND = (
 )
 
 
-def run(*arguments: str) -> subprocess.CompletedProcess[str]:
+def run_every_fault(*arguments: str) -> subprocess.CompletedProcess[str]:
     """Run every-fault with these arguments, and capture its output."""
     return subprocess.run([*EVERY_FAULT, *arguments], capture_output=True, text=True, timeout=300, check=False)

@@ -25,7 +25,7 @@ class ProcessResult:
     stderr: str
 
 
-def run(*options: str, env: Mapping[str, str] | None = None) -> ProcessResult:
+def run_mock_controller(*options: str, env: Mapping[str, str] | None = None) -> ProcessResult:
     """Run the program with options that make it exit by itself."""
     completed = subprocess.run(
         [*COMMAND, *options],

@@ -13,7 +13,13 @@ from xml.etree import ElementTree
 
 import pytest
 
-from tests.unit.command.every_fault_runs import EVERY_FAULT, KAFKA_CLUSTER, MOCK_CONTROLLER, UNREGISTER_COMMAND, run
+from tests.unit.command.every_fault_runs import (
+    EVERY_FAULT,
+    KAFKA_CLUSTER,
+    MOCK_CONTROLLER,
+    UNREGISTER_COMMAND,
+    run_every_fault,
+)
 
 CLIENT_WITHOUT_RETRIES = """
 import sys
@@ -32,7 +38,7 @@ def client_without_retries(tmp_path: Path) -> tuple[str, ...]:
 
 
 def test_correct_tool_passes_every_case() -> None:
-    result = run("--register", "9990=4.0", "--", *UNREGISTER_COMMAND)
+    result = run_every_fault("--register", "9990=4.0", "--", *UNREGISTER_COMMAND)
     assert result.returncode == 0, result.stdout
     assert result.stderr == "", result.stdout
     header, *rows = result.stdout.splitlines()
@@ -48,7 +54,7 @@ def test_client_without_retries_fails_in_every_report_format(
     xml = tmp_path / "faults.xml"
     page = tmp_path / "faults.html"
     options = ["--register", "9990=4.0", "--faults", "drop=after", "--junit-xml", str(xml), "--html", str(page)]
-    result = run("--format", "json", *options, "--", *client_without_retries)
+    result = run_every_fault("--format", "json", *options, "--", *client_without_retries)
     assert result.returncode == 1
     assert result.stderr == ""
 
@@ -78,7 +84,9 @@ def test_client_without_retries_fails_in_every_report_format(
 
 
 def test_failed_case_prints_a_command_that_reproduces_it(client_without_retries: tuple[str, ...]) -> None:
-    result = run("--register=9990=4.0", "--faults=drop=after@UnregisterController", "--", *client_without_retries)
+    result = run_every_fault(
+        "--register=9990=4.0", "--faults=drop=after@UnregisterController", "--", *client_without_retries
+    )
     assert result.returncode == 1
     line = next(line.strip() for line in result.stdout.splitlines() if "drop=after@UnregisterController#1'" in line)
     path = f"{MOCK_CONTROLLER.parent}{os.pathsep}{os.environ['PATH']}"
@@ -103,7 +111,7 @@ def test_command_can_use_a_broker_listener_with_authentication() -> None:
         "{client_properties}",
     )
     options = ("--tls", "auto", "--sasl-user", "alice=wonderland", "--faults", "elect@IncrementalAlterConfigs")
-    result = run(*options, "--", *arguments)
+    result = run_every_fault(*options, "--", *arguments)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -124,7 +132,7 @@ def test_command_can_use_a_broker_listener_with_authentication() -> None:
     ],
 )
 def test_invalid_usage_exits_with_2(arguments: list[str], message: str) -> None:
-    result = run(*arguments)
+    result = run_every_fault(*arguments)
     assert result.returncode == 2
     assert result.stdout == ""
     assert message in result.stderr

@@ -29,7 +29,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.command.main import build_parser
-from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run
+from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run_mock_controller
 from tests.unit.command.socket_client import SCHEMA_SET, describe_cluster, send_request
 from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 
@@ -134,7 +134,7 @@ sys.exit(cli.main([]))
     ids=lambda value: " ".join(value) if isinstance(value, list) else "",
 )
 def test_invalid_options_print_one_line_and_exit_with_2(options: list[str], message: str) -> None:
-    result = run(*options)
+    result = run_mock_controller(*options)
     assert result.returncode == 2
     assert result.stdout == ""
     (line,) = result.stderr.splitlines()
@@ -145,14 +145,14 @@ def test_invalid_options_print_one_line_and_exit_with_2(options: list[str], mess
 def test_port_in_use_prints_one_line_and_exits_with_1() -> None:
     with MockProcess() as mock:
         address = str(mock.ready["bootstrap_controller"])
-        result = run("--listen", address)
+        result = run_mock_controller("--listen", address)
     assert result.returncode == 1
     assert result.stdout == ""
     assert result.stderr == f"mock-controller: can't listen on {address}: Address already in use\n"
 
 
 def test_unknown_host_prints_one_line_and_exits_with_1() -> None:
-    result = run("--listen", "no-such-host.invalid:0")
+    result = run_mock_controller("--listen", "no-such-host.invalid:0")
     assert result.returncode == 1
     assert result.stdout == ""
     assert len(result.stderr.splitlines()) == 1
@@ -170,7 +170,7 @@ def test_help_of_an_option_with_a_value_states_its_default() -> None:
 
 def test_help_names_every_option_and_the_lifecycle() -> None:
     """D18: help states the precondition and the lifecycle of decommissioning."""
-    result = run("--help", env={"COLUMNS": "200"})
+    result = run_mock_controller("--help", env={"COLUMNS": "200"})
     assert result.returncode == 0
     assert result.stderr == ""
     for action in build_parser()._actions:
@@ -183,7 +183,7 @@ def test_help_names_every_option_and_the_lifecycle() -> None:
 
 
 def test_version_option_prints_the_version() -> None:
-    result = run("--version")
+    result = run_mock_controller("--version")
     assert result.returncode == 0
     assert re.fullmatch(r"mock-controller \d+\.\d+\S*\n", result.stdout)
 
@@ -507,7 +507,7 @@ def test_serve_exits_when_stdin_is_closed() -> None:
 
 
 def test_control_port_for_other_machines_needs_a_token() -> None:
-    result = run("serve", "--control", "0.0.0.0:0")
+    result = run_mock_controller("serve", "--control", "0.0.0.0:0")
     assert result.returncode == 2
     assert result.stdout == ""
     assert "--control 0.0.0.0:0: a non-loopback address requires --control-token" in result.stderr

@@ -15,7 +15,7 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
-from tests.unit.command.process import MockProcess, run
+from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.command.socket_client import describe_cluster, send_request
 
 NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
@@ -71,7 +71,7 @@ def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() ->
 def test_first_port_in_use_exits_with_1() -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         _, taken_port = taken.getsockname()
-        result = run("--nodes", NODES, "--listen", f"127.0.0.1:{taken_port}")
+        result = run_mock_controller("--nodes", NODES, "--listen", f"127.0.0.1:{taken_port}")
         assert result.returncode == 1
         assert result.stdout == ""
         assert "can't listen" in result.stderr
@@ -127,7 +127,7 @@ def test_seed_determines_the_cluster_id() -> None:
     ],
 )
 def test_invalid_options_are_reported_in_one_line(options: list[str], message: str) -> None:
-    result = run(*options)
+    result = run_mock_controller(*options)
     assert result.returncode == 2
     assert result.stdout == ""
     assert message in result.stderr

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.unit.control.harness import Port, control_port
+from tests.unit.control.harness import ControlPortClient, control_port
 
 
 @pytest.fixture(scope="package")
-def port() -> Iterator[Port]:
+def port() -> Iterator[ControlPortClient]:
     with control_port() as shared_port:
         yield shared_port

@@ -23,7 +23,7 @@ class HttpResponse(NamedTuple):
     body: Any
 
 
-class Port(NamedTuple):
+class ControlPortClient(NamedTuple):
     """A client of the control port at ``url``."""
 
     url: str
@@ -54,11 +54,11 @@ def _parse_body(data: bytes) -> Any:
 
 
 @contextmanager
-def control_port(token: str | None = None, **options) -> Iterator[Port]:
-    async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> Port:
+def control_port(token: str | None = None, **options) -> Iterator[ControlPortClient]:
+    async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> ControlPortClient:
         control = ControlService(Address("127.0.0.1", 0), token, **options)
         await control.start_in(nursery)
-        return Port(str(control.ready_facts["control"]))
+        return ControlPortClient(str(control.ready_facts["control"]))
 
     with run_in_thread(start) as port:
         yield port

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from tests.unit.control.harness import Port, control_port
+from tests.unit.control.harness import ControlPortClient, control_port
 
 
 @pytest.mark.parametrize(
@@ -20,19 +20,21 @@ from tests.unit.control.harness import Port, control_port
         ({"Content_Type": "application/x-www-form-urlencoded"}, 415),
     ],
 )
-def test_request_that_a_web_page_can_send_is_rejected(port: Port, headers: dict[str, str], status: int) -> None:
+def test_request_that_a_web_page_can_send_is_rejected(
+    port: ControlPortClient, headers: dict[str, str], status: int
+) -> None:
     cluster_count = len(port.request("GET", "/clusters").body)
     assert port.request("POST", "/clusters", b"{}", **headers).status == status
     assert len(port.request("GET", "/clusters").body) == cluster_count
 
 
-def test_json_content_type_may_have_a_charset(port: Port) -> None:
+def test_json_content_type_may_have_a_charset(port: ControlPortClient) -> None:
     cluster_count = len(port.request("GET", "/clusters").body)
     assert port.request("POST", "/clusters", b"{}", Content_Type="application/json; charset=utf-8").status == 201
     assert len(port.request("GET", "/clusters").body) == cluster_count + 1
 
 
-def test_own_origin_and_localhost_are_accepted(port: Port) -> None:
+def test_own_origin_and_localhost_are_accepted(port: ControlPortClient) -> None:
     assert port.request("GET", "/clusters", Origin=port.url).status == 200
     localhost_header = port.url.replace("127.0.0.1", "localhost").removeprefix("http://")
     assert port.request("GET", "/clusters", Host=localhost_header).status == 200
@@ -61,7 +63,7 @@ def test_token_is_required_and_allows_any_host_header() -> None:
     ],
 )
 def test_invalid_request_reports_reason(
-    port: Port, method: str, path: str, body: bytes | None, status: int, error: str
+    port: ControlPortClient, method: str, path: str, body: bytes | None, status: int, error: str
 ) -> None:
     response = port.request(method, path, body)
     assert response.status == status
@@ -71,7 +73,7 @@ def test_invalid_request_reports_reason(
 @pytest.mark.parametrize(
     "data", [b"\0" * 100, b"GET / HTTP/1.1\r\nUpgrade: websocket\r\n", b"POST /clusters HTTP/1.1\r\n\r\nx"]
 )
-def test_malformed_http_does_not_affect_other_clients(port: Port, data: bytes) -> None:
+def test_malformed_http_does_not_affect_other_clients(port: ControlPortClient, data: bytes) -> None:
     host, _, tcp_port = port.url.removeprefix("http://").partition(":")
     with socket.create_connection((host, int(tcp_port)), timeout=30) as client:
         client.sendall(data)

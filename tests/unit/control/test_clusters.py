@@ -11,7 +11,7 @@ import trio
 from kafkaproto.client import AdminClient
 from mockcontroller.control.clusters import Clusters
 from mockcontroller.node.plan import Plan
-from tests.unit.control.harness import Port
+from tests.unit.control.harness import ControlPortClient
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
 
@@ -21,12 +21,12 @@ async def unregister(cluster: dict[str, Any], controller_id: int) -> None:
         await admin.unregister_controller(controller_id)
 
 
-def list_registered_ids(port: Port, cluster: dict[str, Any]) -> set[int]:
+def list_registered_ids(port: ControlPortClient, cluster: dict[str, Any]) -> set[int]:
     state = port.request("GET", f"/clusters/{cluster['id']}/state").body
     return {record["controllerId"] for record in state["metadata"]["RegisterControllerRecord"]}
 
 
-async def test_cluster_is_started_reset_and_stopped(port: Port) -> None:
+async def test_cluster_is_started_reset_and_stopped(port: ControlPortClient) -> None:
     cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}"
     assert port.request("GET", path).body == cluster
@@ -41,7 +41,7 @@ async def test_cluster_is_started_reset_and_stopped(port: Port) -> None:
     assert port.request("GET", path) == (404, {"error": f"there is no cluster {cluster['id']}"})
 
 
-async def test_fork_starts_with_the_same_state_and_changes_independently(port: Port) -> None:
+async def test_fork_starts_with_the_same_state_and_changes_independently(port: ControlPortClient) -> None:
     cluster = port.start_cluster(register=["9990=4.0", "9991=4.0"])
     await unregister(cluster, controller_id=9991)
     forked = port.request("POST", f"/clusters/{cluster['id']}/fork").body
@@ -52,13 +52,13 @@ async def test_fork_starts_with_the_same_state_and_changes_independently(port: P
     assert list_registered_ids(port, cluster) == {3000, 9990}
 
 
-def test_fork_can_have_a_new_cluster_id(port: Port) -> None:
+def test_fork_can_have_a_new_cluster_id(port: ControlPortClient) -> None:
     cluster = port.start_cluster()
     other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": True}).body
     assert other["cluster_id"] != cluster["cluster_id"]
 
 
-def test_nodes_are_killed_started_and_elected(port: Port) -> None:
+def test_nodes_are_killed_started_and_elected(port: ControlPortClient) -> None:
     cluster = port.start_cluster(nodes=NODES)
     path = f"/clusters/{cluster['id']}"
     assert cluster["node_id"] == 3000
@@ -72,7 +72,7 @@ def test_nodes_are_killed_started_and_elected(port: Port) -> None:
     assert port.request("POST", f"{path}/nodes/3000/start") == (409, {"error": "node 3000 runs"})
 
 
-def test_upgrade_report_names_the_blocking_controller(port: Port) -> None:
+def test_upgrade_report_names_the_blocking_controller(port: ControlPortClient) -> None:
     cluster = port.start_cluster(metadata_version="4.0", register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/upgrade"
     report = port.request("GET", path).body
@@ -81,14 +81,14 @@ def test_upgrade_report_names_the_blocking_controller(port: Port) -> None:
     assert "--controller-id 9990 --reregister" in "".join(report["lines"])
 
 
-def test_upgrade_report_depends_on_the_requested_release(port: Port) -> None:
+def test_upgrade_report_depends_on_the_requested_release(port: ControlPortClient) -> None:
     cluster = port.start_cluster(metadata_version="4.0", register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}/upgrade"
     assert port.request("GET", f"{path}?release_version=4.0").body["blocked"] is False
     assert port.request("GET", f"{path}?release_version=5.0").status == 400
 
 
-def test_invalid_option_is_reported_by_its_keyword(port: Port) -> None:
+def test_invalid_option_is_reported_by_its_keyword(port: ControlPortClient) -> None:
     assert port.request("POST", "/clusters", {"nods": NODES}) == (
         400,
         {"error": "unknown option 'nods' (did you mean nodes?)"},
@@ -99,7 +99,7 @@ def test_invalid_option_is_reported_by_its_keyword(port: Port) -> None:
     )
 
 
-def test_directory_or_address_in_use_is_a_conflict(port: Port, tmp_path: Path) -> None:
+def test_directory_or_address_in_use_is_a_conflict(port: ControlPortClient, tmp_path: Path) -> None:
     cluster = port.start_cluster(data_dir=str(tmp_path))
     status, body = port.request("POST", "/clusters", {"data_dir": str(tmp_path)})
     assert status == 409

@@ -6,10 +6,10 @@ from openapi_spec_validator import validate
 
 from mockcontroller.control.routes import OPERATIONS
 from mockcontroller.options.faults import PARAMETERS
-from tests.unit.control.harness import Port
+from tests.unit.control.harness import ControlPortClient
 
 
-def test_the_description_is_valid_and_complete(port: Port) -> None:
+def test_the_description_is_valid_and_complete(port: ControlPortClient) -> None:
     description = port.request("GET", "/openapi.json").body
     validate(description)
     described = {(method.upper(), path) for path, item in description["paths"].items() for method in item}

@@ -14,11 +14,11 @@ from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.browser import fits_its_window, save_screenshot, wait_for_text
-from tests.unit.control.harness import Port, control_port
+from tests.unit.control.harness import ControlPortClient, control_port
 from tests.unit.storage.client import Client
 
 
-def test_page_shows_and_controls_a_cluster(port: Port, browser: webdriver.Chrome) -> None:
+def test_page_shows_and_controls_a_cluster(port: ControlPortClient, browser: webdriver.Chrome) -> None:
     cluster = port.start_cluster(
         nodes="3000=4.4,3001=4.4,3002=4.4",
         metadata_version="4.0",
@@ -46,8 +46,8 @@ def check_injected_fault_rejects_a_request(browser, cluster):
     fault_input.send_keys("UnregisterController error=NOT_CONTROLLER", Keys.ENTER)
     wait_for_text(browser, "#faults tr", "UnregisterController")
     with Client(Address.parse(cluster["nodes"]["3000"]).port) as client:
-        assert client.retire(9990) == ErrorCode.NOT_CONTROLLER
-        assert client.retire(3001) != ErrorCode.NONE
+        assert client.unregister_controller(9990) == ErrorCode.NOT_CONTROLLER
+        assert client.unregister_controller(3001) != ErrorCode.NONE
     with blocking.AdminClient(bootstrap_controllers=cluster["bootstrap_controller"]) as admin:
         admin.describe_cluster()
     wait_for_text(browser, "#requests summary", "DescribeCluster")
@@ -112,7 +112,7 @@ def check_unchanged_state_was_loaded_once(browser):
     assert sum("/state" in url for url in urls) == 1
 
 
-def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> None:
+def test_an_invalid_fault_is_reported(port: ControlPortClient, browser: webdriver.Chrome) -> None:
     port.start_cluster()
     browser.get(port.url)
     wait_for_text(browser, "#nodes tr", "leader")
@@ -120,7 +120,7 @@ def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> 
     wait_for_text(browser, "#message", "did you mean UnregisterController?")
 
 
-def test_page_fits_a_narrow_window(port: Port, browser: webdriver.Chrome) -> None:
+def test_page_fits_a_narrow_window(port: ControlPortClient, browser: webdriver.Chrome) -> None:
     port.start_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
     # Discard what earlier pages logged.
     browser.get("about:blank")

@@ -52,7 +52,7 @@ async def fetch(peer: Peer, *args: Any, **fields: Any) -> PartitionData:
 
     Checks that the response has the leader's endpoint whenever it names a leader.
     """
-    response = await peer.ask(FetchResponse, build_fetch_request(*args, **fields), version=18)
+    response = await peer.send(FetchResponse, build_fetch_request(*args, **fields), version=18)
     assert response.error_code == ErrorCode.NONE
     (topic,) = response.responses
     (partition,) = topic.partitions

@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 import trio
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -33,17 +34,15 @@ NOW_S = 1_800_000_000.0
 """The time of the controller's clock, which stands still."""
 HOST = "mock.example"
 PORT = 9093
-STALE = 9990
+STALE_ID = 9990
 """The id of a controller that has left the cluster."""
-STALE_4_0 = f"{STALE}=4.0"
+STALE_4_0 = f"{STALE_ID}=4.0"
 """The value of the option ``register`` for that controller, with the feature ranges of Kafka 4.0."""
 
 # Levels of metadata.version.
 MV_3_7 = 15
 MV_4_4 = 33
 
-CONTROLLER_ENDPOINTS = 2
-"""The endpoint type of DescribeCluster that lists controllers."""
 
 M = TypeVar("M", bound=Message)
 
@@ -75,7 +74,7 @@ class Peer:
         """Send a request, and return the controller's reply as the server receives it."""
         return await dispatch_request(self.controller, self.context(body, version, **context_options))
 
-    async def ask(self, response_class: type[M], body: Message, version: int = 0, **context_options: Any) -> M:
+    async def send(self, response_class: type[M], body: Message, version: int = 0, **context_options: Any) -> M:
         """Send a request, and return the response as a client decodes it."""
         reply = await self.reply(body, version, **context_options)
         frame = self.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
@@ -85,27 +84,27 @@ class Peer:
         assert isinstance(response, response_class)
         return response
 
-    async def retire(self, controller_id: int, **context_options: Any) -> tuple[int, str | None]:
+    async def unregister_with_message(self, controller_id: int, **context_options: Any) -> tuple[int, str | None]:
         """Unregister or decommission a controller, whichever API key 94 is here. Return the error code and message."""
         request_class = self.controller.schema_set.request(ApiKey.UNREGISTER_CONTROLLER)
-        response = await self.ask(Message, request_class(controller_id=controller_id), **context_options)
+        response = await self.send(Message, request_class(controller_id=controller_id), **context_options)
         return response.error_code, response.error_message  # type: ignore[attr-defined]
 
-    async def retire_code(self, controller_id: int, **context_options: Any) -> int:
-        """Send API key 94 as `retire` does, and return only the error code."""
-        error_code, _ = await self.retire(controller_id, **context_options)
+    async def unregister_controller(self, controller_id: int, **context_options: Any) -> int:
+        """Send API key 94 as `unregister_with_message` does, and return only the error code."""
+        error_code, _ = await self.unregister_with_message(controller_id, **context_options)
         return error_code
 
     async def list_controller_ids(self) -> list[int]:
         """Return the ids of the controllers that DescribeCluster lists."""
         request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
-        response = await self.ask(DescribeClusterResponse, request, version=2)
+        response = await self.send(DescribeClusterResponse, request, version=2)
         return [node.broker_id for node in response.brokers]
 
     async def api_versions(self, version: int = 4) -> ApiVersionsResponse:
         """Send ApiVersions, and return the response."""
         request = ApiVersionsRequest(client_software_name="test", client_software_version="1.0")
-        return await self.ask(ApiVersionsResponse, request, version)
+        return await self.send(ApiVersionsResponse, request, version)
 
     @property
     def records(self) -> list[Message]:
@@ -125,7 +124,7 @@ class Peer:
 
 
 @asynccontextmanager
-async def running(
+async def running_controller(
     base_options: Mapping[str, object] | None = None,
     /,
     *,

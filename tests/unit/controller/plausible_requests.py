@@ -5,6 +5,7 @@ from __future__ import annotations
 import uuid
 
 from kafkaproto.constants import (
+    CONTROLLER_ENDPOINTS,
     AclOperation,
     AclPermission,
     AclResourceType,
@@ -15,7 +16,7 @@ from kafkaproto.constants import (
 )
 from kafkaproto.messages.base import ZERO_UUID
 
-from .harness import CONTROLLER_ENDPOINTS, Peer
+from .harness import Peer
 from .large_messages import FieldFactories, Text
 
 # Topic configs whose values are lists.

@@ -155,7 +155,7 @@ def build_add_voter_request(**fields: Any) -> AddRaftVoterRequest:
 
 async def add_voter(peer: Peer, version: int = 1, **fields: Any) -> int:
     """Send AddRaftVoter for the new node, and return the error code. ``fields`` override those of the request."""
-    response = await peer.ask(AddRaftVoterResponse, build_add_voter_request(**fields), version)
+    response = await peer.send(AddRaftVoterResponse, build_add_voter_request(**fields), version)
     _check_only_errors_have_messages(response)
     return response.error_code
 
@@ -167,7 +167,7 @@ async def remove_voter(
     if directory_id is None:
         directory_id = get_directory_id(peer, voter_id)
     request = RemoveRaftVoterRequest(cluster_id=cluster_id, voter_id=voter_id, voter_directory_id=directory_id)
-    response = await peer.ask(RemoveRaftVoterResponse, request)
+    response = await peer.send(RemoveRaftVoterResponse, request)
     _check_only_errors_have_messages(response)
     return response.error_code
 
@@ -190,11 +190,11 @@ async def update_voter(peer: Peer, voter_id: int, **fields: Any) -> UpdateRaftVo
     }
     if "voter_directory_id" not in fields:
         default_fields["voter_directory_id"] = get_directory_id(peer, voter_id)
-    return await peer.ask(UpdateRaftVoterResponse, UpdateRaftVoterRequest(**(default_fields | fields)))
+    return await peer.send(UpdateRaftVoterResponse, UpdateRaftVoterRequest(**(default_fields | fields)))
 
 
 async def describe_quorum(peer: Peer, version: int = 2) -> tuple[QuorumPartition, DescribeQuorumResponse]:
     """Send DescribeQuorum, and return the result for the metadata partition and the whole response."""
     topics = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])]
-    response = await peer.ask(DescribeQuorumResponse, DescribeQuorumRequest(topics=topics), version)
+    response = await peer.send(DescribeQuorumResponse, DescribeQuorumRequest(topics=topics), version)
     return response.topics[0].partitions[0], response

@@ -6,7 +6,7 @@ import logging
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
+from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation, AclPermission, AclResourceType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,
@@ -20,7 +20,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from mockcontroller.handlers.registry import handler_of
 
-from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, Peer, running
+from .harness import STALE_4_0, STALE_ID, Peer, running_controller
 
 OPEN_APIS = (ApiKey.SASL_HANDSHAKE, ApiKey.API_VERSIONS)
 REQUIRED_OPERATIONS = {
@@ -101,7 +101,7 @@ async def _send_before_and_after_resigning(peer: Peer, api_key: int) -> list[Mes
 @pytest.mark.parametrize("api_key", OPEN_APIS)
 async def test_open_api_requires_no_permission(api_key: int, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
-    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+    async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         records_before = peer.records
         for response in await _send_before_and_after_resigning(peer, api_key):
             assert AUTHORIZATION_FAILED not in errors_of(response)
@@ -114,7 +114,7 @@ async def test_denied_request_writes_nothing_and_logs_the_required_operation(
     api_key: int, operation: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
-    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+    async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         records_before = peer.records
         responses = await _send_before_and_after_resigning(peer, api_key)
         assert peer.records == records_before
@@ -125,33 +125,35 @@ async def test_denied_request_writes_nothing_and_logs_the_required_operation(
 
 @pytest.mark.parametrize("api_key", sorted(REQUIRED_OPERATIONS.keys() - APIS_WITHOUT_RESULT))
 async def test_authorization_is_checked_before_leadership(api_key: int) -> None:
-    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+    async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         for response in await _send_before_and_after_resigning(peer, api_key):
             assert errors_of(response) == [AUTHORIZATION_FAILED]
 
 
 async def test_denied_create_acls_has_an_error_for_each_creation() -> None:
     """CreateAcls has no top-level error, and its results are identified only by their order."""
-    async with running(ADMIN_ONLY) as peer:
-        response = await peer.ask(CreateAclsResponse, *_build_request(peer, ApiKey.CREATE_ACLS))
+    async with running_controller(ADMIN_ONLY) as peer:
+        response = await peer.send(CreateAclsResponse, *_build_request(peer, ApiKey.CREATE_ACLS))
         assert [result.error_code for result in response.results] == [AUTHORIZATION_FAILED] * 2
 
 
 async def test_super_user_is_authorized() -> None:
-    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE, principal="User:alice") == AUTHORIZATION_FAILED
-        assert await peer.retire_code(STALE, principal="User:admin") == ErrorCode.NONE
+    async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+        assert await peer.unregister_controller(STALE_ID, principal="User:alice") == AUTHORIZATION_FAILED
+        assert await peer.unregister_controller(STALE_ID, principal="User:admin") == ErrorCode.NONE
 
 
 async def test_created_acl_applies_to_the_next_request() -> None:
     """The response to CreateAcls is sent after the commit."""
-    async with running(ADMIN_ONLY, register=[STALE_4_0]) as peer:
+    async with running_controller(ADMIN_ONLY, register=[STALE_4_0]) as peer:
         request = _build_cluster_grant("User:alice", "10.0.0.0/8", AclOperation.ALTER)
-        response = await peer.ask(CreateAclsResponse, request, version=3, principal="User:admin", host="1.1.1.1")
+        response = await peer.send(CreateAclsResponse, request, version=3, principal="User:admin", host="1.1.1.1")
         assert [result.error_code for result in response.results] == [ErrorCode.NONE]
 
-        assert await peer.retire_code(STALE, principal="User:alice", host="11.0.0.1") == AUTHORIZATION_FAILED
-        assert await peer.retire_code(STALE, principal="User:alice", host="10.0.0.1") == ErrorCode.NONE
+        assert (
+            await peer.unregister_controller(STALE_ID, principal="User:alice", host="11.0.0.1") == AUTHORIZATION_FAILED
+        )
+        assert await peer.unregister_controller(STALE_ID, principal="User:alice", host="10.0.0.1") == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
@@ -165,11 +167,11 @@ async def test_describe_cluster_reports_authorized_operations_without_logging_de
     operation: int, bits: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.INFO, "mockcontroller.authorizer")
-    async with running(ADMIN_ONLY) as peer:
+    async with running_controller(ADMIN_ONLY) as peer:
         grant = _build_cluster_grant("User:ANONYMOUS", "*", operation)
-        await peer.ask(CreateAclsResponse, grant, version=3, principal="User:admin")
+        await peer.send(CreateAclsResponse, grant, version=3, principal="User:admin")
 
         request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS, include_cluster_authorized_operations=True)
-        response = await peer.ask(DescribeClusterResponse, request, version=2)
+        response = await peer.send(DescribeClusterResponse, request, version=2)
         assert response.cluster_authorized_operations == bits
         assert _read_authorizer_log(caplog) == []

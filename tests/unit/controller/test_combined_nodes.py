@@ -21,7 +21,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER, Raft
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.controller.quorums import running_quorum
 from tests.unit.handlers.broker_requests import CLUSTER_ID, CLUSTER_OPTIONS
 from tests.unit.handlers.partitions import Cluster
@@ -38,13 +38,13 @@ async def running_broker(hang_up: Callable[[], None] = lambda: None, **options: 
     """Run a node that is controller and broker. It calls ``hang_up`` to disconnect its clients."""
     raft = Raft()
     raft.broker_state.endpoints[NODE] = (Endpoint("PLAINTEXT", "mock.example", 9092),)
-    async with running(CLUSTER_OPTIONS, raft=raft, **options) as peer:
+    async with running_controller(CLUSTER_OPTIONS, raft=raft, **options) as peer:
         await peer.controller.register_brokers(hang_up)
         yield peer
 
 
 async def request_metadata(peer: Peer) -> MetadataResponse:
-    return await peer.ask(MetadataResponse, MetadataRequest(topics=None), version=12, **BROKER_CLIENT)
+    return await peer.send(MetadataResponse, MetadataRequest(topics=None), version=12, **BROKER_CLIENT)
 
 
 async def list_broker_addresses(peer: Peer) -> dict[int, tuple[str, int]]:
@@ -54,7 +54,7 @@ async def list_broker_addresses(peer: Peer) -> dict[int, tuple[str, int]]:
 
 async def create_topic(peer: Peer, name: str, partitions: int = 1) -> int:
     request = CreateTopicsRequest(topics=[build_topic(name, partitions)], timeout_ms=1000)
-    response = await peer.ask(CreateTopicsResponse, request, version=7, **BROKER_CLIENT)
+    response = await peer.send(CreateTopicsResponse, request, version=7, **BROKER_CLIENT)
     (result,) = response.topics
     return result.error_code
 
@@ -157,5 +157,5 @@ async def test_restart_without_broker_listener_removes_the_broker_registration()
         log = raft.log.fork(image.end_offset)
 
     restored_raft = Raft(log, epoch=1, image=image.clone(), high_watermark=image.end_offset)
-    async with running(CLUSTER_OPTIONS, raft=restored_raft) as restarted:
+    async with running_controller(CLUSTER_OPTIONS, raft=restored_raft) as restarted:
         assert dict(restarted.controller.state.committed.brokers) == {}

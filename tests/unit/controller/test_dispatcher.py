@@ -9,21 +9,22 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, UnregisterControllerRequest
 from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
 from mockcontroller.exchange.requests import Reply
 from mockcontroller.state.committer import HeldCommitter
 
-from .harness import CONTROLLER_ENDPOINTS, STALE, STALE_4_0, running
+from .harness import STALE_4_0, STALE_ID, running_controller
 
-RETIRE = UnregisterControllerRequest(controller_id=STALE)
+RETIRE = UnregisterControllerRequest(controller_id=STALE_ID)
 DESCRIBE = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
 
 
 async def test_request_that_needs_no_waiting_gets_an_immediate_reply() -> None:
     """This holds for a read, a write whose commit takes no time, and an error."""
-    async with running(register=[STALE_4_0]) as peer:
+    async with running_controller(register=[STALE_4_0]) as peer:
         for body, version, outcome in [
             (DESCRIBE, 2, "NONE"),
             (RETIRE, 0, "NONE"),
@@ -37,7 +38,7 @@ async def test_request_that_needs_no_waiting_gets_an_immediate_reply() -> None:
 async def test_reply_to_a_write_waits_for_its_commit() -> None:
     """U1: the record is appended to the log at once."""
     committer = HeldCommitter(holding=False)
-    async with running(committer=committer, register=[STALE_4_0]) as peer, trio.open_nursery() as nursery:
+    async with running_controller(committer=committer, register=[STALE_4_0]) as peer, trio.open_nursery() as nursery:
         committer.hold()
         await trio.testing.wait_all_tasks_blocked()
         record_count = len(peer.records)
@@ -52,7 +53,7 @@ async def test_reply_to_a_write_waits_for_its_commit() -> None:
 
 
 async def test_request_does_not_overtake_a_queued_resignation() -> None:
-    async with running(register=[STALE_4_0]) as peer:
+    async with running_controller(register=[STALE_4_0]) as peer:
         peer.controller.resign()
         reply = peer.controller.answer(peer.context(RETIRE, version=0))
         assert inspect.isawaitable(reply)
@@ -60,7 +61,7 @@ async def test_request_does_not_overtake_a_queued_resignation() -> None:
 
 
 async def test_dispatching_a_request_is_a_checkpoint() -> None:
-    async with running() as peer:
+    async with running_controller() as peer:
         with trio.testing.assert_checkpoints():
             await peer.reply(DESCRIBE, version=2)
 

@@ -11,7 +11,7 @@ import trio.testing
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER
-from tests.unit.controller.harness import STALE, STALE_4_0
+from tests.unit.controller.harness import STALE_4_0, STALE_ID
 from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
 THREE_NODES = "3000=4.4,3001=4.4,3002=4.4"
@@ -45,13 +45,13 @@ async def test_quorum_has_no_active_leader_until_the_majority_returns() -> None:
         await quorum.kill(3002)
         assert get_leader_views(quorum) == {3000: LeaderView(3000, epoch=1), 3003: LeaderView(NO_LEADER, epoch=1)}
         assert not quorum[3000].controller.state.is_active
-        assert await quorum[3000].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
+        assert await quorum[3000].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
         await quorum[3000].controller.lead()
         assert quorum.raft.leader_id == NO_LEADER, "a requested election needs a majority too"
 
         await quorum.start(3001)
         assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3003), LeaderView(3001, epoch=2))
-        assert await quorum.active.retire_code(STALE) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert await quorum.active.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
 async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
@@ -64,7 +64,7 @@ async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
         leader = quorum.active
 
         async def retire() -> None:
-            codes.append(await leader.retire_code(STALE))
+            codes.append(await leader.unregister_controller(STALE_ID))
 
         committers[3000].hold()
         nursery.start_soon(retire)
@@ -74,7 +74,7 @@ async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
         await quorum.kill(3002)
         await trio.testing.wait_all_tasks_blocked()
         assert codes == [ErrorCode.NOT_CONTROLLER]
-        assert STALE in leader.controller.state.pending.registrations
+        assert STALE_ID in leader.controller.state.pending.registrations
 
 
 async def test_one_of_two_voters_cannot_lead(autojump_clock: trio.testing.MockClock) -> None:
@@ -96,7 +96,7 @@ async def test_killed_leader_is_replaced_after_the_fetch_timeout(
         await trio.sleep(fetch_timeout_ms / 1000 - 0.01)
         assert get_leader_views(quorum) == dict.fromkeys((3001, 3002, 3003, 3004), LeaderView(3000, epoch=1))
         assert quorum.raft.leader_id == NO_LEADER
-        assert await quorum[3001].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
+        assert await quorum[3001].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
 
         await quorum.kill(3001)
         await trio.sleep(0.02)
@@ -182,7 +182,7 @@ async def test_removed_leader_is_not_reelected_after_a_failed_commit(autojump_cl
         leader = quorum.active
         assert await remove_voter(leader, voter_id=3000) == ErrorCode.NONE
         committers[3000].hold()
-        nursery.start_soon(leader.retire_code, STALE)
+        nursery.start_soon(leader.unregister_controller, STALE_ID)
         await committers[3000].held()
         committers[3000].fail()
         await trio.testing.wait_all_tasks_blocked()

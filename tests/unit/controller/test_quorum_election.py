@@ -26,7 +26,7 @@ from kafkaproto.messages.vote_response import TopicData as VoteTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.fetching import catch_up, fetch
-from tests.unit.controller.harness import Peer, build_controller_registration, running
+from tests.unit.controller.harness import Peer, build_controller_registration, running_controller
 from tests.unit.controller.quorums import (
     NEW_VOTER,
     NEW_VOTER_ADDRESS,
@@ -72,7 +72,7 @@ class RemoteVoter:
 async def running_with_real_voter() -> AsyncIterator[tuple[Peer, RemoteVoter]]:
     """Run a mock whose second voter is remote and has fetched the whole log."""
     voter = RemoteVoter()
-    async with running(dial=build_probe(), ask=voter.ask) as peer:
+    async with running_controller(dial=build_probe(), ask=voter.ask) as peer:
         await catch_up(peer)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(add_voter, peer)
@@ -169,7 +169,9 @@ async def test_snapshot_fetches_keep_the_leader_active(mock_clock: trio.testing.
     async with running_with_real_voter() as (peer, _):
         for _ in range(5):
             mock_clock.jump(1)
-            await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW_VOTER, topics=[topic]), version=1)
+            await peer.send(
+                FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW_VOTER, topics=[topic]), version=1
+            )
         assert peer.controller.state.is_active is True
         assert peer.controller.state.epoch == 1
 
@@ -187,7 +189,7 @@ async def test_fetches_from_another_directory_do_not_keep_the_leader_active(
 
 async def test_new_voter_that_stops_fetching_is_rolled_back(autojump_clock: trio.testing.MockClock) -> None:
     """It fetched only as an observer, so the record that adds it is never committed."""
-    async with running(dial=build_probe(), ask=RemoteVoter().ask) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe(), ask=RemoteVoter().ask) as peer, trio.open_nursery() as nursery:
         await catch_up(peer)
         nursery.start_soon(add_voter, peer)
         await trio.sleep(2.9)

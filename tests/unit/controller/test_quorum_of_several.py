@@ -9,6 +9,7 @@ import pytest
 import trio
 import trio.testing
 
+from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     CreateTopicsRequest,
     CreateTopicsResponse,
@@ -28,10 +29,9 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import (
-    CONTROLLER_ENDPOINTS,
     MV_4_4,
-    STALE,
     STALE_4_0,
+    STALE_ID,
     Peer,
     build_controller_registration,
 )
@@ -56,7 +56,7 @@ async def _settle() -> None:
 
 
 async def _describe_leader_id(peer: Peer) -> int:
-    response = await peer.ask(
+    response = await peer.send(
         DescribeClusterResponse, DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=2
     )
     return response.controller_id
@@ -73,7 +73,7 @@ async def test_first_boot_registers_each_node_with_the_ranges_of_its_release() -
         assert names[:3] == ["LeaderChangeMessage", "KRaftVersionRecord", "VotersRecord"]
         assert names[-4:] == ["RegisterControllerRecord"] * 4
         for peer in quorum.peers.values():
-            assert await peer.list_controller_ids() == [3000, 3001, 3002, STALE]
+            assert await peer.list_controller_ids() == [3000, 3001, 3002, STALE_ID]
             assert await _describe_leader_id(peer) == 3000
             assert list_voter_ids(peer) == [3000, 3001, 3002]
             assert "streams.version" in peer.feature_names(3000)
@@ -85,7 +85,7 @@ async def test_follower_rejects_writes_and_quorum_requests_but_serves_reads() ->
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
         follower = quorum[3002]
         end_offset = quorum[3000].controller.log.end_offset
-        code, message = await follower.retire(STALE)
+        code, message = await follower.unregister_with_message(STALE_ID)
         assert code == ErrorCode.NOT_CONTROLLER
         assert "3000" in (message or "")
         assert await _request_error_code(follower, UnregisterBrokerRequest(broker_id=7)) == ErrorCode.NOT_CONTROLLER
@@ -113,15 +113,15 @@ async def test_follower_rejects_at_once_while_the_leader_waits_for_a_commit() ->
     ):
         for committer in committers.values():
             committer.hold()
-        nursery.start_soon(quorum[3000].retire_code, STALE)
+        nursery.start_soon(quorum[3000].unregister_controller, STALE_ID)
         await _settle()
 
         follower = quorum[3001]
         new_topic = CreatableTopic(name="a", num_partitions=1, replication_factor=1)
         delete_request = DeleteTopicsRequest(topic_names=["a"], timeout_ms=1)
         with trio.fail_after(1):
-            created = await follower.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[new_topic]), version=5)
-            deleted = await follower.ask(DeleteTopicsResponse, delete_request, version=5)
+            created = await follower.send(CreateTopicsResponse, CreateTopicsRequest(topics=[new_topic]), version=5)
+            deleted = await follower.send(DeleteTopicsResponse, delete_request, version=5)
         # A follower validates first, and returns NOT_CONTROLLER only if it would write. Topic "a" does not exist.
         assert [result.error_code for result in created.topics] == [ErrorCode.NOT_CONTROLLER]
         assert [result.error_code for result in deleted.responses] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
@@ -138,7 +138,7 @@ async def test_describe_quorum_reports_the_offsets_of_running_nodes() -> None:
         trio.open_nursery() as nursery,
     ):
         committers[3000].hold()
-        nursery.start_soon(quorum[3000].retire_code, 3003)
+        nursery.start_soon(quorum[3000].unregister_controller, 3003)
         await _settle()
 
         partition, response = await describe_quorum(quorum[3000])
@@ -164,7 +164,7 @@ async def test_requested_election_fails_waiting_writes_and_starts_a_new_epoch() 
         codes: list[int] = []
 
         async def retire() -> None:
-            codes.append(await quorum[3000].retire_code(STALE))
+            codes.append(await quorum[3000].unregister_controller(STALE_ID))
 
         async with trio.open_nursery() as nursery:
             end_offset = quorum[3000].controller.log.end_offset
@@ -183,8 +183,8 @@ async def test_requested_election_fails_waiting_writes_and_starts_a_new_epoch() 
         assert [await _describe_leader_id(peer) for peer in quorum.peers.values()] == [3001] * 3
         assert [peer.controller.state.epoch for peer in quorum.peers.values()] == [2] * 3
         assert [peer.controller.state.is_active for peer in quorum.peers.values()] == [False, True, False]
-        assert await quorum[3000].retire_code(STALE) == ErrorCode.NOT_CONTROLLER
-        assert await quorum[3001].retire_code(STALE) == ErrorCode.NONE
+        assert await quorum[3000].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
+        assert await quorum[3001].unregister_controller(STALE_ID) == ErrorCode.NONE
         assert await quorum[3002].list_controller_ids() == [3000, 3001, 3002]
 
 
@@ -201,7 +201,7 @@ async def test_handover_rotates_through_the_voters(autojump_clock: trio.testing.
 async def test_every_node_reads_the_decommission_marker_of_a_patched_leader() -> None:
     """D16, D19: patched and unpatched nodes have equal images and would write equal snapshots."""
     async with running_quorum(MIXED, register=[STALE_4_0]) as quorum:
-        assert await quorum[3000].retire_code(STALE) == ErrorCode.NONE
+        assert await quorum[3000].unregister_controller(STALE_ID) == ErrorCode.NONE
         await quorum[3001].controller.lead()
         await quorum[3002].controller.lead()
         vanilla_image = quorum[3001].controller.state.committed
@@ -209,8 +209,8 @@ async def test_every_node_reads_the_decommission_marker_of_a_patched_leader() ->
             patched_image = quorum[patched_id].controller.state.committed
             assert patched_image == vanilla_image
             assert list(patched_image.records()) == list(vanilla_image.records())
-        assert not vanilla_image.registrations.counts_for_upgrades(STALE)
-        assert await quorum[3002].retire_code(STALE) == ErrorCode.NONE, "marked already, by another node"
+        assert not vanilla_image.registrations.counts_for_upgrades(STALE_ID)
+        assert await quorum[3002].unregister_controller(STALE_ID) == ErrorCode.NONE, "marked already, by another node"
 
 
 async def test_vanilla_4_2_node_lacks_unregister_controller_among_patched_nodes() -> None:
@@ -223,11 +223,11 @@ async def test_only_the_leaders_static_voter_list_applies() -> None:
     nodes = "3000=4.2/patched,3001=4.2/patched/static-voters=3001+9990"
     async with running_quorum(nodes, register=[STALE_4_0]) as quorum:
         await quorum[3001].controller.lead()
-        code, message = await quorum[3001].retire(STALE)
+        code, message = await quorum[3001].unregister_with_message(STALE_ID)
         assert code == ErrorCode.INVALID_REQUEST
         assert "controller.quorum.voters" in (message or "")
         await quorum[3000].controller.lead()
-        assert await quorum[3000].retire_code(STALE) == ErrorCode.NONE
+        assert await quorum[3000].unregister_controller(STALE_ID) == ErrorCode.NONE
 
 
 async def test_running_node_registers_again_after_it_is_unregistered(autojump_clock: trio.testing.MockClock) -> None:
@@ -235,7 +235,7 @@ async def test_running_node_registers_again_after_it_is_unregistered(autojump_cl
     async with running_quorum(VANILLA) as quorum:
         incarnation = quorum[3000].registration(3001).incarnation_id
         start = trio.current_time()
-        assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
+        assert await quorum[3000].unregister_controller(3001) == ErrorCode.NONE
         assert await quorum[3002].list_controller_ids() == [3000, 3002]
         await trio.sleep(0.03)
         assert await quorum[3002].list_controller_ids() == [3000, 3002]
@@ -250,7 +250,7 @@ async def test_decommissioned_node_registers_again_only_after_another_incarnatio
 ) -> None:
     """D3: a marked node registers again only when the registration in the log has a different incarnation id."""
     async with running_quorum("3000=4.2,3001=4.2", voters="3000") as quorum:
-        assert await quorum[3000].retire_code(3001) == ErrorCode.NONE
+        assert await quorum[3000].unregister_controller(3001) == ErrorCode.NONE
         await trio.sleep(10)
         assert not quorum[3001].controller.state.committed.registrations.counts_for_upgrades(3001)
 
@@ -265,7 +265,7 @@ async def test_active_controller_removes_itself_and_another_leads(
     """A removed leader cannot be unregistered while it still leads. It then becomes a registered observer."""
     async with running_quorum(VANILLA) as quorum:
         assert await remove_voter(quorum[3000], voter_id=3000) == ErrorCode.NONE
-        assert await quorum[3000].retire_code(3000) == ErrorCode.INVALID_REQUEST
+        assert await quorum[3000].unregister_controller(3000) == ErrorCode.INVALID_REQUEST
 
         await trio.sleep(1)
         assert [await _describe_leader_id(peer) for peer in quorum.peers.values()] == [3001] * 3

@@ -266,7 +266,7 @@ class History:
     async def _write(self, peer: Peer) -> int:
         self._last_written_id += 1
         controller_id = self._last_written_id
-        response = await peer.ask(ControllerRegistrationResponse, build_controller_registration(controller_id))
+        response = await peer.send(ControllerRegistrationResponse, build_controller_registration(controller_id))
         if response.error_code == ErrorCode.NONE:
             self._acknowledged.add(controller_id)
         return response.error_code

@@ -13,7 +13,7 @@ from kafkaproto.messages.describe_quorum_response import ReplicaState
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.fetching import FOLLOWER, FOLLOWER_DIRECTORY, catch_up, decode_batches, fetch
-from tests.unit.controller.harness import NOW_S, Peer, build_controller_registration, running
+from tests.unit.controller.harness import NOW_S, Peer, build_controller_registration, running_controller
 from tests.unit.controller.quorums import (
     NEW_VOTER,
     NEW_VOTER_DIRECTORY,
@@ -52,7 +52,7 @@ async def assert_write_succeeds(peer: Peer, controller_id: int) -> None:
 
 async def test_fetching_node_is_listed_as_observer() -> None:
     """A fetcher without a replica id is not listed."""
-    async with running() as peer:
+    async with running_controller() as peer:
         await fetch(peer, epoch=1, offset=3, last_epoch=1)
         await fetch(peer, epoch=1, offset=5, last_epoch=1, replica_id=-1)
         partition, _ = await describe_quorum(peer)
@@ -68,7 +68,7 @@ async def test_fetching_node_is_listed_as_observer() -> None:
 
 
 async def test_new_leader_knows_no_observers() -> None:
-    async with running() as peer:
+    async with running_controller() as peer:
         await catch_up(peer)
         peer.controller.resign()
         await peer.controller.lead()
@@ -106,7 +106,7 @@ async def add_real_voter(peer: Peer) -> int:
 
 @pytest.mark.parametrize("committer", [None, HeldCommitter(holding=False)], ids=["at once", "later"])
 async def test_write_is_committed_once_the_real_voter_has_fetched_it(committer: HeldCommitter | None) -> None:
-    async with running(dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
         write = BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
@@ -129,7 +129,7 @@ async def test_write_is_committed_once_the_real_voter_has_fetched_it(committer: 
 async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
-    async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
         BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
@@ -142,7 +142,7 @@ async def test_acknowledging_fetch_returns_the_new_high_watermark_at_once(
 
 
 async def test_voter_id_with_another_directory_is_an_observer() -> None:
-    async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
         write = BackgroundWrite(nursery, peer, node_id=1)
         await trio.testing.wait_all_tasks_blocked()
@@ -156,14 +156,14 @@ async def test_voter_id_with_another_directory_is_an_observer() -> None:
 
 
 async def test_simulated_voter_still_acknowledges_when_another_directory_fetches_with_its_id() -> None:
-    async with running(voters=(3000, NEW_VOTER), register=[f"{NEW_VOTER}=4.4"]) as peer:
+    async with running_controller(voters=(3000, NEW_VOTER), register=[f"{NEW_VOTER}=4.4"]) as peer:
         await catch_up(peer, directory_id=OTHER_DIRECTORY)
         await assert_write_succeeds(peer, controller_id=1)
 
 
 async def test_simulated_voters_acknowledge_at_once() -> None:
     options: dict[str, Any] = {"voters": (3000, 3001), "register": ["3001=4.4"]}
-    async with running(options, dial=build_probe()) as peer:
+    async with running_controller(options, dial=build_probe()) as peer:
         await assert_write_succeeds(peer, controller_id=1)
 
         await catch_up(peer)
@@ -174,7 +174,7 @@ async def test_simulated_voters_acknowledge_at_once() -> None:
 
 async def test_simulated_voter_can_replace_a_real_voter() -> None:
     """It has the same id but another directory. Like any voter that never fetches, it acknowledges at once."""
-    async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         await add_real_voter(peer)
         nursery.start_soon(remove_voter, peer, NEW_VOTER)
         await trio.testing.wait_all_tasks_blocked()
@@ -185,7 +185,7 @@ async def test_simulated_voter_can_replace_a_real_voter() -> None:
 
 
 async def test_removal_of_the_leader_is_committed_by_the_remaining_real_voter() -> None:
-    async with running(dial=build_probe()) as peer, trio.open_nursery() as nursery:
+    async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)
         codes: list[int] = []
 

@@ -23,7 +23,7 @@ from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.plausible_requests import build_field_factories
 
-from .harness import Peer, running
+from .harness import Peer, running_controller
 from .large_messages import build_large_message
 
 MAX_GROWTH = 14
@@ -91,7 +91,7 @@ async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nest
 
 async def build_image(count: int) -> Image:
     """Build the image of a cluster with ``count`` resources of each type."""
-    async with running(quorum="static") as peer:
+    async with running_controller(quorum="static") as peer:
         schemas = peer.controller.schema_set
         factories = build_field_factories(peer)
         for name in RESOURCE_RECORDS:
@@ -116,7 +116,7 @@ def build_raft(image: Image) -> Raft:
 @pytest.mark.parametrize("nested", [False, True])
 async def test_work_is_linear_in_the_request_size(options: Mapping[str, object], nested: bool) -> None:
     """Covers APIs with and without a handler, in their lowest and highest versions."""
-    async with running(options) as peer:
+    async with running_controller(options) as peer:
         growth = {}
         for api_key, versions in peer.controller.gates["controller"].items():
             for version in versions:
@@ -129,7 +129,7 @@ async def test_work_is_linear_in_the_request_size(options: Mapping[str, object],
 async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object]) -> None:
     """Ten times as many topics, ACLs and registrations, and a request about ten times as many of them."""
     images = {size: await build_image(size) for size in set(SIZES)}
-    async with running(options) as peer:
+    async with running_controller(options) as peer:
         served = {
             api_key: highest
             for api_key, (_, highest) in peer.controller.gates["controller"].items()
@@ -139,7 +139,7 @@ async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object])
     async def measure_growth(api_key: int, version: int, *, nested: bool) -> float:
         call_counts = []
         for size in SIZES:
-            async with running(options, quorum="static", raft=build_raft(images[size])) as peer:
+            async with running_controller(options, quorum="static", raft=build_raft(images[size])) as peer:
                 call_counts.append(await count_calls(peer, api_key, version, size, nested=nested))
         _warm_up, small, large = call_counts
         return large / small

@@ -21,6 +21,6 @@ def request_metadata(server: str, *topics: str) -> MetadataResponse:
     """Return the Metadata response of the broker at that address."""
     requested_topics = [MetadataRequestTopic(name=name) for name in topics]
     with Client(parse_port(server)) as client:
-        response = client.ask(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), version=12)
+        response = client.send(MetadataRequest(topics=requested_topics, allow_auto_topic_creation=False), version=12)
     assert isinstance(response, MetadataResponse)
     return response

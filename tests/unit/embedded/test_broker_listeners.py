@@ -41,7 +41,7 @@ NODES = "3000=4.4,3001=4.4,3002=4.4"
 def create_topic(server: str, name: str) -> None:
     request = CreateTopicsRequest(topics=[CreatableTopic(name=name, num_partitions=1, replication_factor=1)])
     with Client(parse_port(server)) as client:
-        response = client.ask(request, version=7)
+        response = client.send(request, version=7)
     assert isinstance(response, CreateTopicsResponse)
     assert [topic.error_code for topic in response.topics] == [ErrorCode.NONE]
 
@@ -63,7 +63,7 @@ def test_single_node_is_listed_as_a_broker_at_its_broker_address() -> None:
         assert list_brokers(mock.bootstrap_server) == {3000: mock.bootstrap_server}
         assert mock.bootstrap_server != mock.bootstrap
         with Client(parse_port(mock.bootstrap_server)) as client:
-            description = client.ask(DescribeClusterRequest(), version=2)
+            description = client.send(DescribeClusterRequest(), version=2)
         assert isinstance(description, DescribeClusterResponse)
         (broker,) = description.brokers
         assert broker.broker_id == 3000
@@ -73,10 +73,10 @@ def test_single_node_is_listed_as_a_broker_at_its_broker_address() -> None:
 def test_broker_advertises_and_forwards_decommissioning() -> None:
     with running(broker_listen=ANY_PORT, register=["9990=4.0"]) as mock:
         with Client(parse_port(mock.bootstrap_server)) as client:
-            versions = client.ask(ApiVersionsRequest(client_software_name="t", client_software_version="1"), version=4)
+            versions = client.send(ApiVersionsRequest(client_software_name="t", client_software_version="1"), version=4)
             assert isinstance(versions, ApiVersionsResponse)
             assert ApiKey.UNREGISTER_CONTROLLER in {api.api_key for api in versions.api_keys}
-            response = client.ask(DecommissionControllerRequest(controller_id=9990), version=0)
+            response = client.send(DecommissionControllerRequest(controller_id=9990), version=0)
             assert isinstance(response, DecommissionControllerResponse)
             assert response.error_code == ErrorCode.NONE
         assert 9990 not in mock.registrations
@@ -145,7 +145,7 @@ def test_no_client_is_sent_to_a_broker_that_was_copied(tmp_path: Path) -> None:
 def test_list_groups_is_empty_without_a_hint_about_real_brokers(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.WARNING)
     with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
-        groups = client.ask(ListGroupsRequest(), version=5)
+        groups = client.send(ListGroupsRequest(), version=5)
         assert isinstance(groups, ListGroupsResponse)
         assert groups.error_code == ErrorCode.NONE
         assert groups.groups == []
@@ -156,7 +156,7 @@ def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.
     caplog.set_level(logging.WARNING)
     with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
         for _ in range(2):
-            rejection = client.ask(JoinGroupRequest(group_id="g"), version=7)
+            rejection = client.send(JoinGroupRequest(group_id="g"), version=7)
             assert rejection.error_code == ErrorCode.NOT_COORDINATOR  # type: ignore[attr-defined]
         bootstrap = mock.bootstrap
     (line,) = [message for message in caplog.messages if "real-kafka" in message]
@@ -169,7 +169,7 @@ def test_appending_to_a_list_without_a_default_is_a_server_error() -> None:
     change = AlterableConfig(name="process.roles", config_operation=ConfigOperation.APPEND, value="x")
     resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="", configs=[change])
     with running(broker_listen=ANY_PORT) as mock, Client(parse_port(mock.bootstrap_server)) as client:
-        response = client.ask(IncrementalAlterConfigsRequest(resources=[resource]), version=1)
+        response = client.send(IncrementalAlterConfigsRequest(resources=[resource]), version=1)
     assert isinstance(response, IncrementalAlterConfigsResponse)
     (result,) = response.responses
     assert result.error_code == ErrorCode.UNKNOWN_SERVER_ERROR

@@ -6,7 +6,7 @@ from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest, Point, build_cases, sample_pairs
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import send
-from tests.unit.command.every_fault_runs import run
+from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset
 
 
@@ -41,4 +41,4 @@ def test_the_table_names_known_apis():
 
 
 def test_the_help_omits_real_brokers():
-    assert "  --real-broker" not in run("--help").stdout
+    assert "  --real-broker" not in run_every_fault("--help").stdout

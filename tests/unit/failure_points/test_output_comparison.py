@@ -11,7 +11,7 @@ from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
-from tests.unit.command.every_fault_runs import run
+from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset, read_metadata
 
 # Sends ApiVersions, and only prints whether a response came.
@@ -27,14 +27,14 @@ ARGUMENTS = ("--faults", "delay=0.001,drop=before", "--", *CLIENT_COMMAND)
 
 
 def test_command_that_hides_a_failure_passes_with_a_notice_by_default(tmp_path):
-    plain = run("--html", str(tmp_path / "page.html"), *ARGUMENTS)
+    plain = run_every_fault("--html", str(tmp_path / "page.html"), *ARGUMENTS)
     assert plain.returncode == 0
     assert "only the exit code was judged" in plain.stdout
     assert "only the exit code was judged" in (tmp_path / "page.html").read_text()
 
 
 def test_compare_output_finds_a_command_that_hides_a_failure():
-    report = json.loads(run("--compare-output", "--format", "json", *ARGUMENTS).stdout)
+    report = json.loads(run_every_fault("--compare-output", "--format", "json", *ARGUMENTS).stdout)
     assert report["judged"] == ["exit-code", "output"]
     assert [case["outcome"] for case in report["cases"]] == ["same", "wrong-output"]
 

@@ -6,7 +6,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
-from tests.unit.command.every_fault_runs import UNREGISTER_COMMAND, run
+from tests.unit.command.every_fault_runs import UNREGISTER_COMMAND, run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, read_metadata
 
 ONE_BROKER = {"nodes": "3000=4.4", "topic": ["t"], **BROKER_OPTIONS}
@@ -35,13 +35,15 @@ def test_a_failing_setup_ends_the_run():
 
 
 def test_a_setup_command_changes_what_the_command_finds():
-    result = run("--register", "9990=4.0", "--setup", " ".join(UNREGISTER_COMMAND), "--", *UNREGISTER_COMMAND)
+    result = run_every_fault(
+        "--register", "9990=4.0", "--setup", " ".join(UNREGISTER_COMMAND), "--", *UNREGISTER_COMMAND
+    )
     assert result.returncode == 2
     assert "without any fault it exits with 1" in result.stderr
 
 
 def test_a_setup_command_needs_an_address():
-    assert "--setup: the command must contain" in run("--setup", "true", "--", *UNREGISTER_COMMAND).stderr
+    assert "--setup: the command must contain" in run_every_fault("--setup", "true", "--", *UNREGISTER_COMMAND).stderr
 
 
 def test_an_election_does_not_restore_a_deleted_topic():

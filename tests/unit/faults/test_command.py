@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from mockcontroller.options.faults import PARAMETERS
-from tests.unit.command.process import MockProcess, run
+from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.faults.unregistration import unregister
 
 
@@ -30,7 +30,7 @@ def test_faults_of_the_command_line_are_injected_or_reported_as_untriggered() ->
     ("parameter", "reason"), [("eror=NOT_CONTROLLER", "did you mean error?"), ("kill=3009", "the nodes are 3000")]
 )
 def test_invalid_fault_is_reported_in_one_line(parameter: str, reason: str) -> None:
-    result = run("--fault", f"UnregisterController {parameter}")
+    result = run_mock_controller("--fault", f"UnregisterController {parameter}")
     assert result.returncode == 2
     assert result.stdout == ""
     assert result.stderr.count("\n") == 1
@@ -38,5 +38,5 @@ def test_invalid_fault_is_reported_in_one_line(parameter: str, reason: str) -> N
 
 
 def test_help_lists_every_fault_parameter() -> None:
-    help_text = run("--help").stdout
+    help_text = run_mock_controller("--help").stdout
     assert [name for name in PARAMETERS if f"\n  {name}" not in help_text] == []

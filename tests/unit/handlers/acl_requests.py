@@ -46,13 +46,13 @@ def build_delete_filter(**fields: object) -> DeleteAclsFilter:
 
 async def create_acls(peer: Peer, *creations: AclCreation, version: int = 3) -> list[tuple[int, bool]]:
     """Send CreateAcls. Return each ACL's error code, and whether it has an error message."""
-    response = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=list(creations)), version)
+    response = await peer.send(CreateAclsResponse, CreateAclsRequest(creations=list(creations)), version)
     return [(result.error_code, bool(result.error_message)) for result in response.results]
 
 
 async def delete_acls(peer: Peer, *filters: DeleteAclsFilter, version: int = 3) -> list[tuple[int, list[str]]]:
     """Send DeleteAcls. Return each filter's error code, and the sorted resource names of the ACLs that it deleted."""
-    response = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=list(filters)), version)
+    response = await peer.send(DeleteAclsResponse, DeleteAclsRequest(filters=list(filters)), version)
     results = []
     for result in response.filter_results:
         resource_names = sorted(acl.resource_name for acl in result.matching_acls)

@@ -69,7 +69,7 @@ def build_broker_registration(
 
 async def register_broker(peer: Peer, body: BrokerRegistrationRequest, version: int = 4) -> tuple[int, int]:
     """Send a registration, and return the error code and the broker epoch."""
-    response = await peer.ask(BrokerRegistrationResponse, body, version)
+    response = await peer.send(BrokerRegistrationResponse, body, version)
     return response.error_code, response.broker_epoch
 
 
@@ -78,5 +78,5 @@ async def send_heartbeat(
 ) -> HeartbeatResult:
     """Send a heartbeat of a broker that has read the log up to ``offset``. ``fields`` are those of the request."""
     body = BrokerHeartbeatRequest(broker_id=broker_id, broker_epoch=epoch, current_metadata_offset=offset, **fields)
-    response = await peer.ask(BrokerHeartbeatResponse, body, version=2)
+    response = await peer.send(BrokerHeartbeatResponse, body, version=2)
     return HeartbeatResult(response.error_code, response.is_caught_up, response.is_fenced, response.should_shut_down)

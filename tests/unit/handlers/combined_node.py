@@ -21,11 +21,11 @@ class CombinedNode:
     async def send(self, api, *, version, **fields):
         """Send a request to the broker listener, and return the response."""
         listener = self.state.raft.broker_state.endpoints[NODE_ID][0].name
-        return await self._peer.ask(Message, build_request(api, **fields), version, kind="broker", listener=listener)
+        return await self._peer.send(Message, build_request(api, **fields), version, kind="broker", listener=listener)
 
     async def send_to_controller(self, api, *, version, **fields):
         """Send a request to the controller listener, and return the response."""
-        return await self._peer.ask(Message, build_request(api, **fields), version)
+        return await self._peer.send(Message, build_request(api, **fields), version)
 
     async def create_topic(self, name, *, replicas, configs=()):
         """Create a topic with one partition for each list of broker ids, and return its id."""

@@ -59,7 +59,7 @@ async def alter_resources(
 ) -> list[tuple[int, str | None]]:
     """Send IncrementalAlterConfigs, and return each resource's error code and message."""
     request = IncrementalAlterConfigsRequest(resources=list(resources), validate_only=validate_only)
-    response = await peer.ask(IncrementalAlterConfigsResponse, request, version=1, **context_options)
+    response = await peer.send(IncrementalAlterConfigsResponse, request, version=1, **context_options)
     return [(result.error_code, result.error_message) for result in response.responses]
 
 
@@ -76,7 +76,7 @@ async def replace_configs(peer: Peer, resource_type: int, name: str, configs: It
     request = AlterConfigsRequest(
         resources=[legacy.AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=entries)]
     )
-    response = await peer.ask(AlterConfigsResponse, request, version=2)
+    response = await peer.send(AlterConfigsResponse, request, version=2)
     (result,) = response.responses
     return result.error_code
 
@@ -87,7 +87,7 @@ async def describe_configs(
     """Send DescribeConfigs for one resource, with synonyms, and return its result."""
     requested = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=keys)
     request = DescribeConfigsRequest(resources=[requested], include_synonyms=True)
-    response = await peer.ask(DescribeConfigsResponse, request, version=4, **context_options)
+    response = await peer.send(DescribeConfigsResponse, request, version=4, **context_options)
     (result,) = response.results
     return result
 

@@ -20,7 +20,7 @@ def build_feature_update(
 
 async def send_feature_update(peer: Peer, request: UpdateFeaturesRequest, version: int = 2) -> UpdateFeaturesResponse:
     """Send an UpdateFeatures request, and return the response."""
-    return await peer.ask(UpdateFeaturesResponse, request, version)
+    return await peer.send(UpdateFeaturesResponse, request, version)
 
 
 async def update_features(peer: Peer, *levels: tuple[str, int], **options: object) -> int:

@@ -74,7 +74,7 @@ class Cluster:
             broker_epoch=self.epochs.get(sender, 0),
             topics=[TopicData(topic_id=partition.topic_id, partitions=[change])],
         )
-        response = await self.peer.ask(AlterPartitionResponse, body, version=3)
+        response = await self.peer.send(AlterPartitionResponse, body, version=3)
         return response.error_code or response.topics[0].partitions[0].error_code
 
     async def reassign(
@@ -87,14 +87,14 @@ class Cluster:
         body = AlterPartitionReassignmentsRequest(
             topics=[topic], allow_replication_factor_change=not keep_replication_factor
         )
-        response = await self.peer.ask(AlterPartitionReassignmentsResponse, body, version=1)
+        response = await self.peer.send(AlterPartitionReassignmentsResponse, body, version=1)
         return response.responses[0].partitions[0].error_code
 
     async def elect(self, election_type: int, *, index: int = 0) -> int:
         """Send ElectLeaders, of type 0 (preferred) or 1 (unclean). Return the top-level or the partition's error."""
         partitions = [TopicPartitions(topic="t", partitions=[index])]
         body = ElectLeadersRequest(election_type=election_type, topic_partitions=partitions, timeout_ms=1000)
-        response = await self.peer.ask(ElectLeadersResponse, body, version=2)
+        response = await self.peer.send(ElectLeadersResponse, body, version=2)
         return response.error_code or response.replica_election_results[0].partition_result[0].error_code
 
     def take_records(self) -> list[tuple[str, dict[str, object]]]:

@@ -22,7 +22,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.listener.connection import Closed, Connection
 from mockcontroller.metadata.acls import Acls
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.acl_requests import (
     ANY_CODES,
     STANDARD_AUTHORIZER,
@@ -62,7 +62,7 @@ def build_describe_request(**filter_fields):
 
 
 async def describe_acls(peer, version=3, **filter_fields):
-    return await peer.ask(DescribeAclsResponse, build_describe_request(**filter_fields), version)
+    return await peer.send(DescribeAclsResponse, build_describe_request(**filter_fields), version)
 
 
 async def describe_resource_names(peer, **filter_fields):
@@ -89,7 +89,7 @@ def closes_connection(peer, request):
 
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_each_created_acl_gets_a_record_with_its_own_id(version):
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         assert await create_acls(peer, *SAMPLE_ACLS, version=version) == [CREATED] * 3
 
         records = list_acl_records(peer)
@@ -105,7 +105,7 @@ async def test_each_created_acl_gets_a_record_with_its_own_id(version):
 
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_acls_are_described_by_sorted_pattern(version):
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, *SAMPLE_ACLS)
 
         response = await describe_acls(peer, version)
@@ -125,7 +125,7 @@ async def test_acls_are_described_by_sorted_pattern(version):
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_acl_that_two_filters_match_is_reported_twice_and_removed_once(version):
     filters = [build_delete_filter(resource_type_filter=AclResourceType.CLUSTER), build_delete_filter()]
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, *SAMPLE_ACLS)
 
         results = await delete_acls(peer, *filters, version=version)
@@ -137,9 +137,9 @@ async def test_acl_that_two_filters_match_is_reported_twice_and_removed_once(ver
 
 
 async def test_success_message_is_empty_for_create_and_null_for_delete():
-    async with running(STANDARD_AUTHORIZER) as peer:
-        created = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[build_acl()]), version=3)
-        deleted = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=[build_delete_filter()]), version=3)
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
+        created = await peer.send(CreateAclsResponse, CreateAclsRequest(creations=[build_acl()]), version=3)
+        deleted = await peer.send(DeleteAclsResponse, DeleteAclsRequest(filters=[build_delete_filter()]), version=3)
 
     assert created.results[0].error_message == ""
     assert deleted.filter_results[0].error_message is None
@@ -147,7 +147,7 @@ async def test_success_message_is_empty_for_create_and_null_for_delete():
 
 
 async def test_equal_acls_are_written_once():
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         record_count = len(peer.records)
 
         assert await create_for_errors(peer, build_acl(), build_acl()) == [OK, OK]
@@ -163,7 +163,7 @@ async def test_duplicate_of_an_uncommitted_acl_waits_for_that_commit():
     async def create(peer):
         results.append(await create_for_errors(peer, build_acl()))
 
-    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running_controller(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
         nursery.start_soon(create, peer)
         await committer.held()
@@ -207,13 +207,13 @@ def build_between_valid_acls(fields):
 
 
 async def check_accepted(fields, *, release):
-    async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+    async with running_controller(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
         assert await create_acls(peer, *build_between_valid_acls(fields)) == [CREATED] * 3
         assert len(list_acl_records(peer)) == 3
 
 
 async def check_rejected_alone(fields, *, release):
-    async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+    async with running_controller(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
         assert await create_acls(peer, *build_between_valid_acls(fields)) == [CREATED, INVALID_WITH_MESSAGE, CREATED]
         assert len(list_acl_records(peer)) == 2
 
@@ -247,7 +247,7 @@ async def test_two_phase_commit_is_known_to_4_4_but_not_to_4_0():
 )
 async def test_host_range_needs_metadata_version_32(metadata_version, expected_errors):
     acls = [build_acl(host="10.0.0.0/8"), build_acl(host="10.0.0.0/99"), build_acl(host="")]
-    async with running(STANDARD_AUTHORIZER, metadata_version=metadata_version) as peer:
+    async with running_controller(STANDARD_AUTHORIZER, metadata_version=metadata_version) as peer:
         assert await create_for_errors(peer, *acls) == expected_errors
         assert len(list_acl_records(peer)) == expected_errors.count(OK)
 
@@ -263,7 +263,7 @@ async def test_host_range_needs_metadata_version_32(metadata_version, expected_e
     ],
 )
 async def test_filter_code_in_a_creation_fails_the_whole_request_without_a_message(fields):
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         records_before = peer.records
 
         results = await create_acls(peer, build_acl(), build_acl(**fields), build_acl(resource_name=""))
@@ -284,7 +284,7 @@ async def test_filter_code_in_a_creation_fails_the_whole_request_without_a_messa
 async def test_code_unknown_closes_the_connection(acl_field, filter_field, unknown):
     acls = [build_acl(), build_acl(**{acl_field: unknown})]
     filters = [build_delete_filter(), build_delete_filter(**{filter_field: unknown})]
-    async with running() as peer:
+    async with running_controller() as peer:
         assert closes_connection(peer, CreateAclsRequest(creations=acls))
         assert closes_connection(peer, DeleteAclsRequest(filters=filters))
         assert closes_connection(peer, build_describe_request(**{filter_field: unknown}))
@@ -292,7 +292,7 @@ async def test_code_unknown_closes_the_connection(acl_field, filter_field, unkno
 
 async def test_valid_and_undefined_codes_leave_the_connection_open():
     undefined_filter = build_delete_filter(resource_type_filter=UNDEFINED_CODE)
-    async with running() as peer:
+    async with running_controller() as peer:
         assert not closes_connection(peer, CreateAclsRequest(creations=[build_acl()]))
         assert not closes_connection(peer, DeleteAclsRequest(filters=[undefined_filter]))
         assert not closes_connection(peer, build_describe_request())
@@ -320,7 +320,7 @@ async def test_valid_and_undefined_codes_leave_the_connection_open():
 async def test_describe_returns_the_acls_that_match_the_filter(filter_fields, expected_names):
     acls = [build_acl(resource_name=name) for name in ("orders", "*", "other")]
     acls.append(build_acl(resource_name="ord", resource_pattern_type=PatternType.PREFIXED))
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         assert await create_for_errors(peer, *acls) == [OK] * 4
 
         assert await describe_resource_names(peer, **filter_fields) == expected_names
@@ -328,7 +328,7 @@ async def test_describe_returns_the_acls_that_match_the_filter(filter_fields, ex
 
 async def test_deletion_that_matches_nothing_writes_nothing():
     filters = [build_delete_filter(resource_name_filter="missing"), build_delete_filter(operation=UNDEFINED_CODE)]
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, build_acl())
         records_before = peer.records
 
@@ -341,7 +341,7 @@ async def test_deletion_that_matches_nothing_writes_nothing():
 async def test_invalid_filter_does_not_affect_the_others_in_its_request():
     valid_filter = build_delete_filter(resource_name_filter="deleted")
     invalid_filter = build_delete_filter(pattern_type_filter=UNDEFINED_CODE)
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, build_acl(resource_name="deleted"), build_acl(resource_name="kept"))
 
         results = await delete_acls(peer, valid_filter, invalid_filter, valid_filter)
@@ -354,7 +354,7 @@ async def test_one_request_creates_or_deletes_at_most_10000_acls():
     too_many = [build_acl(resource_name=f"n{number}") for number in range(MAX_RECORDS_PER_REQUEST + 1)]
     match_all = build_delete_filter()
     match_first = build_delete_filter(resource_name_filter="n0")
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         # One creation too many fails them all, and an invalid ACL keeps its own error.
         records_before = peer.records
         errors = await create_for_errors(peer, *too_many, build_acl(resource_name=""))
@@ -384,7 +384,7 @@ async def test_one_request_creates_or_deletes_at_most_10000_acls():
     ],
 )
 async def test_follower_checks_names_and_codes_before_it_rejects_a_creation(acls, expected_errors):
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, build_acl())
         peer.controller.resign(3001)
 
@@ -393,7 +393,7 @@ async def test_follower_checks_names_and_codes_before_it_rejects_a_creation(acls
 
 async def test_follower_rejects_every_deletion_and_still_describes():
     filters = [build_delete_filter(), build_delete_filter(resource_type_filter=UNDEFINED_CODE)]
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, build_acl())
         peer.controller.resign(3001)
 
@@ -409,7 +409,7 @@ async def test_failed_commit_rolls_back_the_acls_and_keeps_the_error_of_an_inval
     async def create(peer):
         errors.extend(await create_for_errors(peer, build_acl(), build_acl(resource_name="")))
 
-    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running_controller(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
         nursery.start_soon(create, peer)
         await committer.held()
@@ -424,7 +424,7 @@ async def test_failed_commit_rolls_back_the_acls_and_keeps_the_error_of_an_inval
 @pytest.mark.parametrize("is_active", [True, False])
 async def test_every_acl_request_fails_without_an_authorizer(is_active):
     disabled = ErrorCode.SECURITY_DISABLED
-    async with running() as peer:
+    async with running_controller() as peer:
         if not is_active:
             peer.controller.resign(3001)
 
@@ -434,7 +434,7 @@ async def test_every_acl_request_fails_without_an_authorizer(is_active):
 
 
 async def test_snapshot_records_restore_the_acls_in_id_order():
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         assert await create_for_errors(peer, *SAMPLE_ACLS, build_acl(host="10.0.0.0/8")) == [OK] * 4
         image = peer.controller.state.committed
 
@@ -449,7 +449,7 @@ async def test_snapshot_records_restore_the_acls_in_id_order():
 
 
 async def test_removal_changes_a_cloned_image_only_if_the_acl_exists():
-    async with running(STANDARD_AUTHORIZER) as peer:
+    async with running_controller(STANDARD_AUTHORIZER) as peer:
         await create_acls(peer, build_acl())
         image = peer.controller.state.committed
     (acl_id,) = image.acls
@@ -475,14 +475,14 @@ async def hold_commit(committer, write):
 
 async def describe_as_user(peer):
     """Send DescribeAcls as ``User:a``, and return the error code."""
-    response = await peer.ask(DescribeAclsResponse, build_describe_request(), version=3, principal="User:a")
+    response = await peer.send(DescribeAclsResponse, build_describe_request(), version=3, principal="User:a")
     return response.error_code
 
 
 async def test_authorization_ignores_uncommitted_creations_and_deletions():
     grant = build_acl(**ON_CLUSTER, operation=AclOperation.DESCRIBE)
     committer = HeldCommitter(holding=False)
-    async with running(STANDARD_AUTHORIZER, committer=committer) as peer:
+    async with running_controller(STANDARD_AUTHORIZER, committer=committer) as peer:
         async with hold_commit(committer, lambda: create_acls(peer, grant)):
             assert await describe_as_user(peer) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         assert await describe_as_user(peer) == OK

@@ -10,7 +10,7 @@ import kafkaproto
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse, RegisterBrokerRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.requests import Client, RequestContext
-from tests.unit.controller.harness import dispatch_request, running
+from tests.unit.controller.harness import dispatch_request, running_controller
 
 from .broker_requests import CLUSTER_OPTIONS
 
@@ -87,7 +87,7 @@ async def test_recorded_broker_gets_the_responses_of_a_real_controller(scenarios
     heartbeats = [request for request, _, _ in exchanges if isinstance(request, BrokerHeartbeatRequest)]
     assert len(heartbeats) >= 8
 
-    async with running(CLUSTER_OPTIONS, static_configs=static_configs) as peer:
+    async with running_controller(CLUSTER_OPTIONS, static_configs=static_configs) as peer:
         differing_responses = await replay(peer, exchanges)
         records = list_registration_records(peer)
 

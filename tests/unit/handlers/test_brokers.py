@@ -23,7 +23,7 @@ from kafkaproto.messages.broker_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import NOW_S, running
+from tests.unit.controller.harness import NOW_S, running_controller
 from tests.unit.handlers.broker_requests import (
     CATCHING_UP,
     CLUSTER_ID,
@@ -77,11 +77,11 @@ async def start_broker(peer, broker_id=1, **fields):
 
 
 async def unregister(peer, broker_id):
-    return await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=broker_id))
+    return await peer.send(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=broker_id))
 
 
 async def allocate_producer_ids(peer, epoch):
-    return await peer.ask(AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch))
+    return await peer.send(AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch))
 
 
 def is_fenced(peer, broker_id=1):
@@ -89,7 +89,7 @@ def is_fenced(peer, broker_id=1):
 
 
 async def test_broker_epoch_is_the_offset_of_the_registration_record():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         offset = peer.controller.log.end_offset
 
         epoch = await register(peer, broker_id=7, rack="r")
@@ -112,7 +112,7 @@ async def test_registration_record_version_follows_the_metadata_version(
     metadata_version, record_version, directory_count
 ):
     """The record holds the broker's log directory from version 3."""
-    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
+    async with running_controller(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
         await register(peer, ranges={**RANGES_4_4, "metadata.version": (1, 33)})
 
         last_batch = list(peer.controller.log)[-1]
@@ -131,7 +131,7 @@ async def test_request_version_without_log_directories_works_only_at_an_old_leve
     version, metadata_version, expected_error
 ):
     request = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=build_broker_registration().features)
-    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
+    async with running_controller(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
         error_code, _ = await register_broker(peer, request, version)
 
     assert error_code == expected_error
@@ -139,7 +139,7 @@ async def test_request_version_without_log_directories_works_only_at_an_old_leve
 
 @pytest.mark.parametrize("version", [2, 3, 4])
 async def test_request_version_with_log_directories_is_accepted(version):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         error_code, _ = await register_broker(peer, build_broker_registration(), version)
 
     assert error_code == ErrorCode.NONE
@@ -183,7 +183,7 @@ async def test_request_version_with_log_directories_is_accepted(version):
     ],
 )
 async def test_invalid_registration_is_rejected_without_a_record(fields, expected_error):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await register(peer, broker_id=2, log_dirs=[DIRECTORY_OF_BROKER_2])
         record_count = len(peer.records)
 
@@ -205,7 +205,7 @@ async def test_invalid_registration_is_rejected_without_a_record(fields, expecte
     ],
 )
 async def test_unusual_registration_is_accepted(fields):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         record_count = len(peer.records)
 
         assert await try_register(peer, **fields) == ErrorCode.NONE
@@ -215,13 +215,13 @@ async def test_unusual_registration_is_accepted(fields):
 
 async def test_static_quorum_accepts_a_broker_only_if_it_supports_kraft_version_0():
     dynamic_only = {**RANGES_4_4, "kraft.version": (1, 1)}
-    async with running(CLUSTER_OPTIONS, quorum="static") as peer:
+    async with running_controller(CLUSTER_OPTIONS, quorum="static") as peer:
         assert await try_register(peer, broker_id=1, ranges=RANGES_WITHOUT_KRAFT_VERSION) == ErrorCode.NONE
         assert await try_register(peer, broker_id=2, ranges=dynamic_only) == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_another_incarnation_is_rejected_from_the_first_heartbeat_on():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await register(peer)
         # Without a heartbeat, the first incarnation has no session that would block this one.
         epoch = await register(peer)
@@ -234,7 +234,7 @@ async def test_another_incarnation_is_rejected_from_the_first_heartbeat_on():
 
 async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_state():
     request = build_broker_registration()
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         _, epoch = await register_broker(peer, request)
         assert await send_heartbeat(peer, broker_id=1, epoch=epoch) == UNFENCED
         request.rack = "other"
@@ -250,7 +250,7 @@ async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_
 
 async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
     upgrade = ("metadata.version", 29)
-    async with running(CLUSTER_OPTIONS, metadata_version=21) as peer:
+    async with running_controller(CLUSTER_OPTIONS, metadata_version=21) as peer:
         epoch = await register(peer, broker_id=5, ranges=release_facts("4.0").feature_ranges())
         assert await update_features(peer, upgrade) == ErrorCode.INVALID_UPDATE_VERSION
 
@@ -263,7 +263,7 @@ async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
 
 async def test_heartbeat_with_another_epoch_or_an_unknown_id_is_stale():
     stale = CATCHING_UP._replace(error_code=ErrorCode.STALE_BROKER_EPOCH)
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer, broker_id=1)
 
         assert await send_heartbeat(peer, broker_id=1, epoch=epoch + 1) == stale
@@ -271,7 +271,7 @@ async def test_heartbeat_with_another_epoch_or_an_unknown_id_is_stale():
 
 
 async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_that():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer)
         record_count = len(peer.records)
 
@@ -283,7 +283,7 @@ async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_th
 
 
 async def test_unfenced_broker_that_falls_behind_stays_unfenced():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
@@ -293,7 +293,7 @@ async def test_unfenced_broker_that_falls_behind_stays_unfenced():
 
 
 async def test_broker_can_ask_to_be_fenced_and_unfenced_again():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
@@ -304,7 +304,7 @@ async def test_broker_can_ask_to_be_fenced_and_unfenced_again():
 
 
 async def test_each_shutdown_heartbeat_writes_a_fencing_record():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await start_broker(peer)
         record_count = len(peer.records)
 
@@ -329,7 +329,7 @@ async def test_each_change_of_offline_or_cordoned_directories_writes_one_record(
         {"cordoned_log_dirs": []},  # one record
         {"cordoned_log_dirs": []},
     ]
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await start_broker(peer, log_dirs=[kept, failed])
         start_offset = peer.controller.log.end_offset
 
@@ -348,7 +348,7 @@ async def test_each_change_of_offline_or_cordoned_directories_writes_one_record(
 
 async def test_cordoned_directories_are_ignored_below_metadata_version_30():
     directory = draw_uuid()
-    async with running(CLUSTER_OPTIONS, metadata_version=29) as peer:
+    async with running_controller(CLUSTER_OPTIONS, metadata_version=29) as peer:
         epoch = await start_broker(peer, log_dirs=[directory])
         record_count = len(peer.records)
 
@@ -358,7 +358,7 @@ async def test_cordoned_directories_are_ignored_below_metadata_version_30():
 
 
 async def test_unregistering_writes_a_record_and_makes_the_epoch_stale():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer, broker_id=7)
 
         response = await unregister(peer, broker_id=7)
@@ -370,7 +370,7 @@ async def test_unregistering_writes_a_record_and_makes_the_epoch_stale():
 
 
 async def test_unregistering_twice_fails_and_names_the_broker():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await register(peer, broker_id=7)
         await unregister(peer, broker_id=7)
 
@@ -381,7 +381,7 @@ async def test_unregistering_twice_fails_and_names_the_broker():
 
 
 async def test_producer_ids_are_allocated_in_consecutive_blocks():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer)
 
         for first_id in (0, PRODUCER_ID_BLOCK):
@@ -395,7 +395,7 @@ async def test_producer_ids_are_allocated_in_consecutive_blocks():
 
 
 async def test_stale_broker_gets_no_producer_ids():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer)
 
         response = await allocate_producer_ids(peer, epoch - 1)
@@ -404,7 +404,7 @@ async def test_stale_broker_gets_no_producer_ids():
 
 
 async def test_allocation_fails_when_producer_ids_are_exhausted():
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         epoch = await register(peer)
         await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - PRODUCER_ID_BLOCK)))
 
@@ -414,7 +414,7 @@ async def test_allocation_fails_when_producer_ids_are_exhausted():
 
 
 async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_clock):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await start_broker(peer, broker_id=1)
         epoch_2 = await start_broker(peer, broker_id=2)
         await trio.sleep(SESSION_S - 0.1)
@@ -441,7 +441,7 @@ async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_cl
 
 async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
     """Requirement S4."""
-    async with running(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
+    async with running_controller(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
         await start_broker(peer)
 
         await trio.sleep(0.24)
@@ -453,7 +453,7 @@ async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_cloc
 
 @pytest.mark.parametrize("jump_s", [3600, -3600])
 async def test_jump_of_the_wall_clock_neither_shortens_nor_extends_a_session(jump_s, autojump_clock):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await start_broker(peer)
         peer.controller.state.clock = lambda: NOW_S + jump_s
         # Any commit makes the controller check the sessions.
@@ -468,7 +468,7 @@ async def test_jump_of_the_wall_clock_neither_shortens_nor_extends_a_session(jum
 
 
 async def test_new_leader_gives_every_unfenced_broker_a_new_session(autojump_clock):
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await start_broker(peer)
         peer.controller.resign()
         await trio.sleep(100)

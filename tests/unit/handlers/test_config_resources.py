@@ -17,7 +17,7 @@ from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.loggers import LEVELS
 from mockcontroller.metadata.configs import Resource
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.config_requests import (
     APPEND,
     BROKER,
@@ -68,7 +68,7 @@ OF_ALL_BROKERS = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
 )
 async def test_both_alter_apis_store_a_valid_group_or_metrics_value_until_it_is_deleted(resource_type, key, value):
     resource = Resource(resource_type, "g")
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, resource_type, "g", key, value) == ErrorCode.NONE
         assert await replace_configs(peer, resource_type, "g", [(key, value)]) == ErrorCode.NONE
         assert get_configs(peer, resource) == {key: value}
@@ -101,7 +101,7 @@ async def test_invalid_group_or_metrics_value_is_rejected_but_its_key_can_be_del
     resource_type, key, value, expected_error
 ):
     resource = Resource(resource_type, "g")
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, resource_type, "g", key, value) == expected_error
         assert await replace_configs(peer, resource_type, "g", [(key, value)]) == expected_error
         assert get_configs(peer, resource) == {}
@@ -119,7 +119,7 @@ async def test_invalid_group_or_metrics_value_is_rejected_but_its_key_can_be_del
     ],
 )
 async def test_client_metrics_errors_are_checked_in_kafkas_order(configs, expected_error):
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await replace_configs(peer, METRICS, "g", configs) == expected_error
 
 
@@ -138,14 +138,14 @@ async def test_list_operation_on_a_group_or_client_metrics_is_rejected_unless_a_
 ):
     """A controller knows the types of topic and broker configs only."""
     change = (key, "x", operation)
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_configs(peer, resource_type, "g", change) == ErrorCode.INVALID_CONFIG
 
         assert await alter_configs(peer, resource_type, "g", change, (key, None, DELETE)) == ErrorCode.NONE
 
 
 async def test_minimum_compaction_lag_must_not_exceed_the_topics_own_maximum():
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         # The brokers' default does not count.
         assert await set_config(peer, BROKER, "", "log.cleaner.max.compaction.lag.ms", "5") == ErrorCode.NONE
         assert await set_config(peer, TOPIC, "t", MIN_LAG, "500") == ErrorCode.NONE
@@ -156,21 +156,21 @@ async def test_minimum_compaction_lag_must_not_exceed_the_topics_own_maximum():
 
 
 async def test_compaction_lag_is_compared_after_trimming_control_characters():
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert await set_config(peer, TOPIC, "t", MIN_LAG, "\x015") == ErrorCode.NONE
 
         assert await set_config(peer, TOPIC, "t", MAX_LAG, "4\x01") == ErrorCode.INVALID_CONFIG
 
 
 async def test_topic_cannot_enable_remote_storage_that_the_node_lacks():
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert await set_config(peer, TOPIC, "t", "remote.storage.enable", "TRUE") == ErrorCode.INVALID_CONFIG
         assert await set_config(peer, TOPIC, "t", "remote.storage.enable", "false") == ErrorCode.NONE
 
 
 async def test_stored_conflict_blocks_only_changes_of_the_conflicting_configs():
     """Requirement C4."""
-    async with running(config_validation="on", topic="t") as peer:
+    async with running_controller(config_validation="on", topic="t") as peer:
         for key, value in {MIN_LAG: "9", MAX_LAG: "1", "remote.storage.enable": "true"}.items():
             await store_unchecked(peer, TOPIC, "t", key, value)
 
@@ -180,7 +180,7 @@ async def test_stored_conflict_blocks_only_changes_of_the_conflicting_configs():
 
 
 async def test_stored_non_numeric_maximum_lag_does_not_block_the_minimum():
-    async with running(config_validation="on", topic="t") as peer:
+    async with running_controller(config_validation="on", topic="t") as peer:
         await store_unchecked(peer, TOPIC, "t", MAX_LAG, "x")
 
         assert await set_config(peer, TOPIC, "t", MIN_LAG, "2") == ErrorCode.NONE
@@ -188,7 +188,7 @@ async def test_stored_non_numeric_maximum_lag_does_not_block_the_minimum():
 
 @pytest.mark.parametrize(("resource_type", "key"), [(METRICS, "metrics"), (GROUP, "share.isolation.level")])
 async def test_setting_the_same_group_or_metrics_value_twice_writes_one_record(resource_type, key):
-    async with running() as peer:
+    async with running_controller() as peer:
         record_count = len(peer.records)
 
         for _ in range(2):
@@ -200,7 +200,7 @@ async def test_setting_the_same_group_or_metrics_value_twice_writes_one_record(r
 
 @pytest.mark.parametrize(("resource_type", "key"), [(METRICS, "metrics"), (GROUP, "share.isolation.level")])
 async def test_groups_and_client_metrics_have_no_default_resource(resource_type, key):
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, resource_type, "", key, "read_committed") == ErrorCode.INVALID_REQUEST
 
         result = await describe_configs(peer, resource_type, "")
@@ -208,7 +208,7 @@ async def test_groups_and_client_metrics_have_no_default_resource(resource_type,
 
 
 async def test_client_metrics_are_described_with_defaults_and_a_normalized_list():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, METRICS, "s", "metrics", " b , a,b") == ErrorCode.NONE
 
         entries = await describe_by_name(peer, METRICS, "s")
@@ -226,7 +226,7 @@ async def test_client_metrics_are_described_with_defaults_and_a_normalized_list(
 
 async def test_internal_group_config_is_described_only_where_it_is_set():
     internal_key = "streams.num.warmup.replicas"
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, GROUP, "g", internal_key, "3") == ErrorCode.NONE
 
         configured_entries = await describe_by_name(peer, GROUP, "g")
@@ -260,7 +260,7 @@ async def test_internal_group_config_is_described_only_where_it_is_set():
     ],
 )
 async def test_group_config_has_the_value_and_source_of_its_first_synonym(key, expected_synonyms):
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, BROKER, "", "group.consumer.assignment.interval.ms", "2000") == ErrorCode.NONE
         assert await set_config(peer, GROUP, "g", "streams.num.warmup.replicas", "3") == ErrorCode.NONE
 
@@ -281,7 +281,7 @@ async def test_group_config_has_the_value_and_source_of_its_first_synonym(key, e
     ],
 )
 async def test_principal_without_permission_can_neither_alter_nor_describe(resource_type, name, expected_error):
-    async with running(authorizer=lambda principal, _: principal == "User:admin") as peer:
+    async with running_controller(authorizer=lambda principal, _: principal == "User:admin") as peer:
         assert await set_config(peer, resource_type, name, "x", "5") == expected_error
 
         result = await describe_configs(peer, resource_type, name)
@@ -308,7 +308,7 @@ async def test_follower_returns_not_controller_only_if_a_resource_needs_the_lead
     """Each request ends with a resource of an unknown type. A duplicate topic is invalid, and gets a single result."""
     requested = [build_resource(resource_type, name) for resource_type, name in resources]
     requested.append(build_resource(UNKNOWN_RESOURCE_TYPE, "x"))
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         peer.controller.resign()
 
         results = await alter_resources(peer, *requested)
@@ -329,7 +329,7 @@ def root_logger():
 @pytest.mark.parametrize("level", LEVELS)
 async def test_root_level_applies_to_the_process_and_writes_no_record(root_logger, level):
     """KIP-412."""
-    async with running() as peer:
+    async with running_controller() as peer:
         record_count = len(peer.records)
 
         assert await set_config(peer, LOGGER, NODE_ID, "root", level) == ErrorCode.NONE
@@ -346,7 +346,7 @@ async def test_root_level_applies_to_the_process_and_writes_no_record(root_logge
 
 async def test_child_logger_level_can_be_set_and_deleted_without_a_record(root_logger):
     logger = root_logger.getChild("server")
-    async with running() as peer:
+    async with running_controller() as peer:
         record_count = len(peer.records)
 
         # The resource name is parsed as a number, so it may have a sign.
@@ -360,7 +360,7 @@ async def test_child_logger_level_can_be_set_and_deleted_without_a_record(root_l
 
 async def test_validate_only_leaves_the_logger_level(root_logger):
     root_logger.setLevel(logging.INFO)
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, LOGGER, NODE_ID, "root", "FATAL", validate_only=True) == ErrorCode.NONE
 
     assert root_logger.level == logging.INFO
@@ -380,7 +380,7 @@ async def test_validate_only_leaves_the_logger_level(root_logger):
 )
 async def test_invalid_logger_change_applies_nothing_and_quotes_no_value(root_logger, changes, expected_error):
     root_logger.setLevel(logging.INFO)
-    async with running() as peer:
+    async with running_controller() as peer:
         (result,) = await alter_resources(peer, build_resource(LOGGER, NODE_ID, *changes))
 
     error_code, message = result
@@ -392,7 +392,7 @@ async def test_invalid_logger_change_applies_nothing_and_quotes_no_value(root_lo
 @pytest.mark.usefixtures("root_logger")
 @pytest.mark.parametrize("name", ["", "7", " 3000", "x"])
 async def test_logger_resource_must_name_this_node(name):
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, LOGGER, name, "root", "WARN") == ErrorCode.INVALID_REQUEST
 
         result = await describe_configs(peer, LOGGER, name)
@@ -401,12 +401,12 @@ async def test_logger_resource_must_name_this_node(name):
 
 @pytest.mark.usefixtures("root_logger")
 async def test_legacy_alter_configs_rejects_loggers():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await replace_configs(peer, LOGGER, NODE_ID, [("root", "WARN")]) == ErrorCode.INVALID_REQUEST
 
 
 async def test_default_topic_retention_has_no_synonyms():
-    async with running(topic="t", metadata_version="3.9") as peer:
+    async with running_controller(topic="t", metadata_version="3.9") as peer:
         entries = await describe_by_name(peer, TOPIC, "t")
 
     assert entries["retention.ms"].value == "604800000"
@@ -414,7 +414,7 @@ async def test_default_topic_retention_has_no_synonyms():
 
 
 async def test_synonyms_list_a_config_and_its_alternatives_of_lower_precedence():
-    async with running(topic="t", metadata_version="3.9") as peer:
+    async with running_controller(topic="t", metadata_version="3.9") as peer:
         assert await set_config(peer, BROKER, "", "log.retention.ms", " 3000 ") == ErrorCode.NONE
         assert await set_config(peer, BROKER, "", "log.roll.ms", "77") == ErrorCode.NONE
         assert await set_config(peer, BROKER, NODE_ID, "log.retention.ms", "2000") == ErrorCode.NONE
@@ -450,7 +450,7 @@ async def test_synonyms_list_a_config_and_its_alternatives_of_lower_precedence()
     ],
 )
 async def test_stored_default_that_a_node_cannot_apply_is_not_described(key, value):
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         assert await set_config(peer, BROKER, "", key, value) == ErrorCode.NONE
 
         assert await describe_by_name(peer, BROKER, "") == {}
@@ -468,7 +468,7 @@ async def test_stored_default_that_a_node_cannot_apply_is_not_described(key, val
 )
 async def test_applicable_default_is_described_as_stored_unless_it_is_unknown(key, value, described_value, read_only):
     """An unknown config may be a secret, so its value is hidden."""
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         # Defaults that the node cannot apply must not hide the others.
         assert await set_config(peer, BROKER, "", "node.id", "8") == ErrorCode.NONE
         assert await set_config(peer, BROKER, "", "ssl.key.password", "x") == ErrorCode.NONE
@@ -482,7 +482,7 @@ async def test_applicable_default_is_described_as_stored_unless_it_is_unknown(ke
 
 
 async def test_node_describes_an_inherited_value_in_normalized_form():
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         await set_config(peer, BROKER, "", "log.cleaner.threads", " 3 ")
 
         entries = await describe_by_name(peer, BROKER, NODE_ID)
@@ -492,7 +492,7 @@ async def test_node_describes_an_inherited_value_in_normalized_form():
 
 async def test_listener_config_has_the_type_and_synonym_of_its_base_config():
     key = "listener.name.x.max.connections"
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         await set_config(peer, BROKER, "", key, "5")
 
         entries = await describe_by_name(peer, BROKER, NODE_ID)
@@ -504,7 +504,7 @@ async def test_listener_config_has_the_type_and_synonym_of_its_base_config():
 
 async def test_listener_password_is_described_without_its_value():
     key = "listener.name.x.ssl.key.password"
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         assert await set_config(peer, BROKER, NODE_ID, key, CANARY) == ErrorCode.NONE
 
         (entry,) = (await describe_by_name(peer, BROKER, NODE_ID, [key])).values()
@@ -518,7 +518,7 @@ async def test_listener_password_is_described_without_its_value():
     ("resource_type", "name", "config_count"), [(TOPIC, "t", 37), (METRICS, "s", 3), (GROUP, "g", 21)]
 )
 async def test_empty_key_list_describes_every_config_and_an_unknown_key_none(resource_type, name, config_count):
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert len(await describe_by_name(peer, resource_type, name, keys=[])) == config_count
         assert await describe_by_name(peer, resource_type, name, keys=["no.such"]) == {}
 
@@ -549,11 +549,11 @@ async def test_only_custom_configs_have_documentation_and_only_on_request(
         DescribeConfigsResource(resource_type=TOPIC, resource_name="t", configuration_keys=["acme.colour"]),
     ]
     request = DescribeConfigsRequest(resources=resources, include_documentation=include_documentation)
-    async with running(config_constraints=constraints_file, topic="t") as peer:
+    async with running_controller(config_constraints=constraints_file, topic="t") as peer:
         assert await set_config(peer, BROKER, "", "acme.tier", "silver") == ErrorCode.NONE
         assert await set_config(peer, TOPIC, "t", "acme.colour", "blue") == ErrorCode.NONE
 
-        response = await peer.ask(DescribeConfigsResponse, request, version=4)
+        response = await peer.send(DescribeConfigsResponse, request, version=4)
 
     broker_result, topic_result = response.results
     assert [(entry.name, entry.value, entry.documentation, entry.read_only) for entry in broker_result.configs] == [

@@ -9,7 +9,7 @@ import trio
 from kafkaproto.constants import ConfigSource
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.configs import Resource
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.config_requests import (
     APPEND,
     BROKER,
@@ -131,7 +131,7 @@ async def alter_defaults(peer, *changes, **options):
 )
 async def test_consecutive_operations_give_kafkas_value(changes, expected_configs):
     """C4."""
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         for change in changes:
             assert await alter_configs(peer, BROKER, "", change) == ErrorCode.NONE
 
@@ -139,7 +139,7 @@ async def test_consecutive_operations_give_kafkas_value(changes, expected_config
 
 
 async def test_last_change_of_a_key_in_one_request_wins():
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         assert await alter_configs(peer, BROKER, "", ("no.such", "1", SET), ("no.such", "2", SET)) == ErrorCode.NONE
 
         assert get_configs(peer) == {"no.such": "2"}
@@ -155,7 +155,7 @@ async def test_last_change_of_a_key_in_one_request_wins():
     ],
 )
 async def test_invalid_operation_is_rejected(change, expected_error):
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         assert await alter_configs(peer, BROKER, "", change) == expected_error
 
 
@@ -177,13 +177,13 @@ async def test_invalid_operation_is_rejected(change, expected_error):
 )
 async def test_altered_resource_must_be_valid_and_exist(resource_type, name, key, expected_error):
     """A topic's keys are checked before its existence. ``THREADS`` is a valid key only for brokers."""
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert await set_config(peer, resource_type, name, key, "2") == expected_error
 
 
 async def test_duplicate_resource_gets_a_single_error():
     resource = build_resource(BROKER, "", (THREADS, "2", SET))
-    async with running() as peer:
+    async with running_controller() as peer:
         results = await alter_resources(peer, resource, resource)
 
     assert [error_code for error_code, _ in results] == [ErrorCode.INVALID_REQUEST]
@@ -191,7 +191,7 @@ async def test_duplicate_resource_gets_a_single_error():
 
 async def test_rejected_resource_does_not_prevent_the_others():
     resources = [build_resource(BROKER, name, (THREADS, "2", SET)) for name in (UNKNOWN_NODE_ID, "")]
-    async with running() as peer:
+    async with running_controller() as peer:
         results = await alter_resources(peer, *resources)
 
         assert [error_code for error_code, _ in results] == [ErrorCode.BROKER_ID_NOT_REGISTERED, ErrorCode.NONE]
@@ -200,14 +200,14 @@ async def test_rejected_resource_does_not_prevent_the_others():
 
 async def test_eligible_leader_replicas_forbid_a_min_isr_for_one_broker():
     """KIP-966."""
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await set_config(peer, BROKER, NODE_ID, "min.insync.replicas", "2") == ErrorCode.INVALID_CONFIG
 
 
 async def test_eligible_leader_replicas_forbid_removing_the_default_min_isr():
     """KIP-966."""
     other_config = ("num.io.threads", "9")
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_configs(peer, BROKER, "", ("min.insync.replicas", None, DELETE)) == ErrorCode.INVALID_CONFIG
         assert await replace_configs(peer, BROKER, "", [other_config]) == ErrorCode.INVALID_CONFIG
         assert await replace_configs(peer, BROKER, "", [other_config, ("min.insync.replicas", "1")]) == ErrorCode.NONE
@@ -226,13 +226,13 @@ async def test_eligible_leader_replicas_forbid_removing_the_default_min_isr():
 )
 async def test_without_validation_only_topic_values_are_checked(resource_type, name, change, expected_error):
     """As in kafka-behaviour, §10."""
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert await alter_configs(peer, resource_type, name, change) == expected_error
 
 
 async def test_below_a_constraints_level_only_kafkas_rules_apply(segment_constraints):
     """C4."""
-    async with running(config_constraints=segment_constraints, topic="t", metadata_version="4.2") as peer:
+    async with running_controller(config_constraints=segment_constraints, topic="t", metadata_version="4.2") as peer:
         assert await set_config(peer, BROKER, "", THREADS, "abc") == ErrorCode.INVALID_CONFIG
         assert await set_config(peer, BROKER, "", "log.segment.bytes", SMALL_SEGMENT) == ErrorCode.NONE
         assert await set_config(peer, TOPIC, "t", "segment.bytes", SMALL_SEGMENT) == ErrorCode.NONE
@@ -246,7 +246,7 @@ async def test_value_that_violates_a_constraint_is_rejected_and_quoted(
     segment_constraints, resource_type, name, key, validate_only
 ):
     resource = build_resource(resource_type, name, (key, SMALL_SEGMENT, SET))
-    async with running(config_constraints=segment_constraints, topic="t") as peer:
+    async with running_controller(config_constraints=segment_constraints, topic="t") as peer:
         (result,) = await alter_resources(peer, resource, validate_only=validate_only)
 
     error_code, message = result
@@ -255,14 +255,14 @@ async def test_value_that_violates_a_constraint_is_rejected_and_quoted(
 
 
 async def test_error_names_both_kafkas_rule_and_the_constraint(segment_constraints):
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         _, message = await alter_defaults(peer, ("log.segment.bytes", "14", SET))
 
     assert message == "log.segment.bytes=14: must be at least 1048576 and must be at least 16777216"
 
 
 async def test_validate_only_writes_no_record(segment_constraints):
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         record_count = len(peer.records)
 
         error_code, _ = await alter_defaults(peer, ("log.segment.bytes", "16777216", SET), validate_only=True)
@@ -280,18 +280,18 @@ async def test_validate_only_writes_no_record(segment_constraints):
     ],
 )
 async def test_with_validation_malformed_changes_are_invalid_requests(segment_constraints, changes):
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         assert await alter_configs(peer, BROKER, "", *changes) == ErrorCode.INVALID_REQUEST
 
 
 async def test_with_validation_legacy_alter_configs_rejects_null(segment_constraints):
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         assert await replace_configs(peer, BROKER, "", [("a", None)]) == ErrorCode.INVALID_REQUEST
 
 
 async def test_list_operations_on_a_custom_config_start_from_its_default(write_constraints):
     """C4."""
-    async with running(config_constraints=write_constraints(CUSTOM_CONFIGS), topic="t") as peer:
+    async with running_controller(config_constraints=write_constraints(CUSTOM_CONFIGS), topic="t") as peer:
         assert await alter_configs(peer, BROKER, "", ("acme.zones", "north", SUBTRACT)) == ErrorCode.NONE
         assert get_configs(peer)["acme.zones"] == "south"
 
@@ -303,7 +303,7 @@ async def test_list_operations_on_a_custom_config_start_from_its_default(write_c
 
 
 async def test_invalid_result_of_an_append_is_reported_once(write_constraints):
-    async with running(config_constraints=write_constraints(CUSTOM_CONFIGS)) as peer:
+    async with running_controller(config_constraints=write_constraints(CUSTOM_CONFIGS)) as peer:
         await set_config(peer, BROKER, "", "acme.zones", "south,west")
 
         error_code, message = await alter_defaults(peer, ("acme.zones", "north,east", APPEND))
@@ -323,33 +323,33 @@ async def test_invalid_result_of_an_append_is_reported_once(write_constraints):
     ],
 )
 async def test_append_is_rejected_unless_the_resource_defines_that_list(write_constraints, resource_type, name, key):
-    async with running(config_constraints=write_constraints(CUSTOM_CONFIGS), topic="t") as peer:
+    async with running_controller(config_constraints=write_constraints(CUSTOM_CONFIGS), topic="t") as peer:
         assert await alter_configs(peer, resource_type, name, (key, "a", APPEND)) == ErrorCode.INVALID_CONFIG
 
 
 async def test_custom_list_is_unknown_without_its_constraints_file():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_configs(peer, BROKER, "", ("acme.zones", "west", APPEND)) == ErrorCode.INVALID_CONFIG
 
 
 async def test_changed_constraints_file_takes_effect_only_at_the_next_start(segment_constraints):
     change = ("log.segment.bytes", SMALL_SEGMENT, SET)
     file = trio.Path(segment_constraints)
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         await file.unlink()
         assert await alter_configs(peer, BROKER, "", change) == ErrorCode.INVALID_CONFIG
 
         await file.write_text(SEGMENT_CONSTRAINTS.replace("16777216", "1000000"))
         assert await alter_configs(peer, BROKER, "", change) == ErrorCode.INVALID_CONFIG
 
-    async with running(config_constraints=segment_constraints) as peer:
+    async with running_controller(config_constraints=segment_constraints) as peer:
         assert await alter_configs(peer, BROKER, "", change) == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(("resource_type", "name", "key"), [(BROKER, "", THREADS), (TOPIC, "t", "retention.ms")])
 async def test_error_for_a_very_long_value_still_fits_the_response(resource_type, name, key):
     long_value = "\N{SNOWMAN}" * 10_000
-    async with running(config_validation="on", topic="t") as peer:
+    async with running_controller(config_validation="on", topic="t") as peer:
         assert await set_config(peer, resource_type, name, key, long_value) == ErrorCode.INVALID_CONFIG
 
 
@@ -361,7 +361,7 @@ async def test_stored_violation_blocks_only_another_invalid_value(
     segment_constraints, resource_type, name, key, other_key
 ):
     """C4."""
-    async with running(config_constraints=segment_constraints, topic="t") as peer:
+    async with running_controller(config_constraints=segment_constraints, topic="t") as peer:
         await store_unchecked(peer, resource_type, name, key, "14")
 
         # Other configs may change, and the stored value may be repeated or deleted.
@@ -379,7 +379,7 @@ async def test_stored_violation_blocks_only_another_invalid_value(
 async def test_legacy_alter_configs_removes_the_configs_that_it_does_not_set(new_configs, expected_configs):
     topic = Resource(TOPIC, "t")
     old_configs = {"retention.ms": "5", "cleanup.policy": "compact"}
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         assert await replace_configs(peer, TOPIC, "t", old_configs.items()) == ErrorCode.NONE
         assert get_configs(peer, topic) == old_configs
 
@@ -389,7 +389,7 @@ async def test_legacy_alter_configs_removes_the_configs_that_it_does_not_set(new
 
 
 async def test_legacy_alter_configs_rejects_an_unknown_topic():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await replace_configs(peer, TOPIC, "missing", []) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
@@ -399,7 +399,7 @@ async def test_legacy_alter_configs_rejects_an_unknown_topic():
 )
 async def test_unchanged_value_is_written_again_only_for_brokers(resource_type, name, key, new_record_count):
     """KAFKA-14136."""
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         await set_config(peer, resource_type, name, key, "5")
         record_count = len(peer.records)
 
@@ -420,7 +420,7 @@ def allow_only_admin(principal, _operation):
     ],
 )
 async def test_permission_is_checked_before_existence(resource_type, name, expected_error):
-    async with running(authorizer=allow_only_admin) as peer:
+    async with running_controller(authorizer=allow_only_admin) as peer:
         assert await set_config(peer, resource_type, name, "x", "5") == expected_error
 
         result = await describe_configs(peer, resource_type, name)
@@ -428,7 +428,7 @@ async def test_permission_is_checked_before_existence(resource_type, name, expec
 
 
 async def test_permission_is_checked_before_leadership():
-    async with running(authorizer=allow_only_admin) as peer:
+    async with running_controller(authorizer=allow_only_admin) as peer:
         assert await set_config(peer, BROKER, "", "x", "5", principal="User:admin") == ErrorCode.NONE
 
         peer.controller.resign()
@@ -439,7 +439,7 @@ async def test_permission_is_checked_before_leadership():
 
 async def test_default_resource_lists_what_is_set_and_hides_unknown_values():
     """C8."""
-    async with running(metadata_version="3.9") as peer:
+    async with running_controller(metadata_version="3.9") as peer:
         assert await set_config(peer, BROKER, "", "log.segment.bytes", "2000000") == ErrorCode.NONE
         assert await set_config(peer, BROKER, "", "no.such", CANARY) == ErrorCode.NONE
 
@@ -453,7 +453,7 @@ async def test_default_resource_lists_what_is_set_and_hides_unknown_values():
 
 async def test_nodes_own_value_overrides_the_default_for_the_node_and_its_topics():
     key = "log.segment.bytes"
-    async with running(topic="t", metadata_version="3.9") as peer:
+    async with running_controller(topic="t", metadata_version="3.9") as peer:
         assert await set_config(peer, BROKER, "", key, "2000000") == ErrorCode.NONE
         assert await set_config(peer, BROKER, NODE_ID, key, "3000000") == ErrorCode.NONE
 
@@ -474,7 +474,7 @@ async def test_nodes_own_value_overrides_the_default_for_the_node_and_its_topics
 
 
 async def test_description_has_as_many_configs_as_a_real_controllers():
-    async with running(topic="t", metadata_version="3.9") as peer:
+    async with running_controller(topic="t", metadata_version="3.9") as peer:
         await set_config(peer, BROKER, "", "no.such", "1")
 
         node_result = await describe_configs(peer, BROKER, NODE_ID)
@@ -494,7 +494,7 @@ async def test_description_has_as_many_configs_as_a_real_controllers():
     ],
 )
 async def test_describing_an_unknown_resource_fails(resource_type, name, expected_error):
-    async with running() as peer:
+    async with running_controller() as peer:
         result = await describe_configs(peer, resource_type, name)
 
     assert result.error_code == expected_error
@@ -502,7 +502,7 @@ async def test_describing_an_unknown_resource_fails(resource_type, name, expecte
 
 async def test_rejected_password_is_in_neither_the_response_nor_the_log(write_constraints, caplog):
     """C8."""
-    async with running(config_constraints=write_constraints(PASSWORD_CONSTRAINT)) as peer:
+    async with running_controller(config_constraints=write_constraints(PASSWORD_CONSTRAINT)) as peer:
         error_code, message = await alter_defaults(peer, ("ssl.key.password", CANARY, SET))
 
     assert error_code == ErrorCode.INVALID_CONFIG

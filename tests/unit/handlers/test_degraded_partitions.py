@@ -3,7 +3,7 @@
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.broker_requests import CLUSTER_OPTIONS
 from tests.unit.handlers.partitions import Cluster
 
@@ -14,7 +14,7 @@ RECOVERING = 1
 @pytest.fixture
 async def cluster():
     """Four brokers, and a partition on brokers 1 and 2."""
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         brokers = Cluster(peer)
         await brokers.start(1, 2, 3, 4)
         await brokers.create([1, 2])

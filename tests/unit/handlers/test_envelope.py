@@ -16,17 +16,17 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import STALE, STALE_4_0, running
+from tests.unit.controller.harness import STALE_4_0, STALE_ID, running_controller
 from tests.unit.handlers.envelopes import build_envelope
 
-UNREGISTER_STALE = build_envelope(UnregisterControllerRequest(controller_id=STALE))
+UNREGISTER_STALE = build_envelope(UnregisterControllerRequest(controller_id=STALE_ID))
 DELETE_TOPICS_VERSION_99 = b"\0\x14\0\x63\0\0\0\0\xff\xff\0"
 """The header of a request with an unsupported version."""
 
 
 async def forward_unregistration(peer):
     """Forward a request to unregister the stale controller, and return the error code of the inner response."""
-    outer = await peer.ask(EnvelopeResponse, UNREGISTER_STALE)
+    outer = await peer.send(EnvelopeResponse, UNREGISTER_STALE)
     assert outer.error_code == ErrorCode.NONE
     inner = kafkaproto.decode_response(with_length(outer.response_data), UnregisterControllerResponse, version=0)
     assert inner.correlation_id == 3
@@ -44,10 +44,10 @@ async def test_inner_request_is_authorized_for_the_client_and_the_envelope_for_t
         checked_permissions.append((principal, operation))
         return True
 
-    async with running(register=STALE_4_0, behaviour="vanilla", authorizer=allow_and_record) as peer:
+    async with running_controller(register=STALE_4_0, behaviour="vanilla", authorizer=allow_and_record) as peer:
         assert await forward_unregistration(peer) == ErrorCode.NONE
 
-        assert STALE not in peer.controller.state.committed.registrations
+        assert STALE_ID not in peer.controller.state.committed.registrations
     assert checked_permissions == [("User:ANONYMOUS", AclOperation.CLUSTER_ACTION), ("User:alice", AclOperation.ALTER)]
 
 
@@ -58,12 +58,12 @@ async def test_response_waits_for_the_commit():
     async def forward(peer):
         error_codes.append(await forward_unregistration(peer))
 
-    async with running(register=STALE_4_0, behaviour="vanilla", committer=committer) as peer:
+    async with running_controller(register=STALE_4_0, behaviour="vanilla", committer=committer) as peer:
         committer.hold()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(forward, peer)
             await committer.held()
-            assert STALE in peer.controller.state.committed.registrations
+            assert STALE_ID in peer.controller.state.committed.registrations
             assert error_codes == []
 
             committer.release()
@@ -92,18 +92,18 @@ async def test_response_waits_for_the_commit():
     ],
 )
 async def test_invalid_envelope_is_rejected(envelope, expected_error):
-    async with running() as peer:
-        response = await peer.ask(EnvelopeResponse, envelope)
+    async with running_controller() as peer:
+        response = await peer.send(EnvelopeResponse, envelope)
 
     assert response.error_code == expected_error
 
 
 async def test_follower_returns_not_controller_in_the_envelope_itself():
     """The broker, not its client, must see the error, so that it looks for the new controller."""
-    async with running(behaviour="vanilla") as peer:
+    async with running_controller(behaviour="vanilla") as peer:
         peer.controller.resign(3001)
 
-        response = await peer.ask(EnvelopeResponse, UNREGISTER_STALE)
+        response = await peer.send(EnvelopeResponse, UNREGISTER_STALE)
 
     assert response.error_code == ErrorCode.NOT_CONTROLLER
     assert response.response_data is None

@@ -11,7 +11,7 @@ from kafkaproto.records.entries import read_entries
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.fetching import build_fetch_request, catch_up, decode_batches, fetch
-from tests.unit.controller.harness import HOST, PORT, build_controller_registration, running
+from tests.unit.controller.harness import HOST, PORT, build_controller_registration, running_controller
 from tests.unit.controller.quorums import running_quorum
 
 LEADER = 3000
@@ -50,8 +50,8 @@ class LongPoll:
 
 
 async def test_new_node_learns_the_leader_its_epoch_and_its_endpoint():
-    async with running() as peer:
-        response = await peer.ask(FetchResponse, build_fetch_request(epoch=0), version=18)
+    async with running_controller() as peer:
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=0), version=18)
 
     assert [(node.node_id, node.host, node.port) for node in response.node_endpoints] == [(LEADER, HOST, PORT)]
     (partition,) = response.responses[0].partitions
@@ -64,7 +64,7 @@ async def test_new_node_learns_the_leader_its_epoch_and_its_endpoint():
 
 
 async def test_fetch_from_offset_0_returns_every_record_in_valid_batches():
-    async with running() as peer:
+    async with running_controller() as peer:
         partition = await fetch(peer, epoch=1)
 
     batches = decode_batches(partition)
@@ -92,7 +92,7 @@ async def test_fetch_from_offset_0_returns_every_record_in_valid_batches():
     ],
 )
 async def test_invalid_epoch_or_offset_is_rejected(epoch, offset, last_epoch, expected_error):
-    async with running() as peer:
+    async with running_controller() as peer:
         await lead_again_in_epoch_3(peer)
 
         partition = await fetch(peer, epoch, offset, last_epoch, max_wait_ms=MAX_WAIT_MS)
@@ -103,7 +103,7 @@ async def test_invalid_epoch_or_offset_is_rejected(epoch, offset, last_epoch, ex
 
 
 async def test_diverging_node_learns_the_last_common_epoch_and_its_end():
-    async with running() as peer:
+    async with running_controller() as peer:
         end_of_epoch_1 = await lead_again_in_epoch_3(peer)
         log_end = peer.controller.log.end_offset
 
@@ -122,7 +122,7 @@ async def test_diverging_node_learns_the_last_common_epoch_and_its_end():
 
 
 async def test_node_at_the_end_of_an_earlier_epoch_gets_the_following_records():
-    async with running() as peer:
+    async with running_controller() as peer:
         end_of_epoch_1 = await lead_again_in_epoch_3(peer)
 
         partition = await fetch(peer, epoch=3, offset=end_of_epoch_1, last_epoch=1)
@@ -136,7 +136,7 @@ LOST_LOG_FETCH = {"epoch": 100, "offset": 500, "last_epoch": 50}
 
 async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
     """After a diverging epoch it would drop its log too, but never learn who the voters are (§ 8)."""
-    async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
+    async with running_controller(raft=Raft(epoch=99, first_epoch=100)) as peer:
         log_end = peer.controller.log.end_offset
 
         partition = await fetch(peer, **LOST_LOG_FETCH)
@@ -146,7 +146,7 @@ async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
 
 
 async def test_log_continues_after_a_snapshot_although_a_later_fetch_got_a_newer_one():
-    async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
+    async with running_controller(raft=Raft(epoch=99, first_epoch=100)) as peer:
         log_end = peer.controller.log.end_offset
         await fetch(peer, **LOST_LOG_FETCH)
         await write_one_record(peer)
@@ -158,7 +158,7 @@ async def test_log_continues_after_a_snapshot_although_a_later_fetch_got_a_newer
 
 async def test_running_node_with_a_lost_log_gets_a_diverging_epoch():
     """A running node has a high watermark, below which it cannot go back to a snapshot."""
-    async with running(raft=Raft(epoch=99, first_epoch=100)) as peer:
+    async with running_controller(raft=Raft(epoch=99, first_epoch=100)) as peer:
         partition = await fetch(peer, **LOST_LOG_FETCH, high_watermark=400)
 
     assert partition.diverging_epoch.end_offset == 0
@@ -166,14 +166,14 @@ async def test_running_node_with_a_lost_log_gets_a_diverging_epoch():
 
 async def test_mock_warns_about_a_node_that_has_committed_records_it_lacks(caplog):
     """That node exits when it gets the response, and its own log does not say why."""
-    async with running() as peer:
+    async with running_controller() as peer:
         await fetch(peer, epoch=1, offset=100, high_watermark=90)
 
     assert "node 9991 has committed records that this log lacks" in caplog.text
 
 
 async def test_mock_does_not_warn_about_a_diverging_node_without_a_high_watermark(caplog):
-    async with running() as peer:
+    async with running_controller() as peer:
         await fetch(peer, epoch=1, offset=100)
 
     assert caplog.text == ""
@@ -188,22 +188,22 @@ async def test_mock_does_not_warn_about_a_diverging_node_without_a_high_watermar
     ],
 )
 async def test_fetch_of_another_cluster_or_topic_fails_as_a_whole(fields, expected_error):
-    async with running() as peer:
-        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1, **fields), version=18)
+    async with running_controller() as peer:
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=1, **fields), version=18)
 
     assert response.error_code == expected_error
     assert response.responses == []
 
 
 async def test_fetch_without_permission_is_rejected():
-    async with running(authorizer=lambda principal, operation: False) as peer:
-        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1), version=18)
+    async with running_controller(authorizer=lambda principal, operation: False) as peer:
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=1), version=18)
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_offset_within_a_batch_gets_the_whole_batch_even_above_max_bytes():
-    async with running() as peer:
+    async with running_controller() as peer:
         stored_batch = list(peer.controller.log)[1]
         assert len(stored_batch.records) > 1
 
@@ -215,7 +215,7 @@ async def test_offset_within_a_batch_gets_the_whole_batch_even_above_max_bytes()
 
 
 async def test_caught_up_node_waits_for_max_wait_ms(autojump_clock):
-    async with running() as peer, trio.open_nursery() as nursery:
+    async with running_controller() as peer, trio.open_nursery() as nursery:
         poll = LongPoll(nursery, peer)
 
     assert poll.waited_s == MAX_WAIT_MS / 1000
@@ -224,7 +224,7 @@ async def test_caught_up_node_waits_for_max_wait_ms(autojump_clock):
 
 @pytest.mark.parametrize("poll_count", [1, 200])
 async def test_new_record_ends_every_wait_at_once(autojump_clock, poll_count):
-    async with running() as peer, trio.open_nursery() as nursery:
+    async with running_controller() as peer, trio.open_nursery() as nursery:
         log_end = peer.controller.log.end_offset
         polls = [LongPoll(nursery, peer) for _ in range(poll_count)]
         await trio.testing.wait_all_tasks_blocked()
@@ -240,7 +240,7 @@ async def test_new_record_ends_every_wait_at_once(autojump_clock, poll_count):
 
 async def test_wait_is_capped_below_a_minute(autojump_clock):
     """Otherwise clients that are gone would occupy all connections of an idle mock."""
-    async with running() as peer:
+    async with running_controller() as peer:
         end = peer.controller.log.end_offset
         start = trio.current_time()
 
@@ -252,7 +252,7 @@ async def test_wait_is_capped_below_a_minute(autojump_clock):
 
 async def test_node_with_an_older_high_watermark_does_not_wait(autojump_clock):
     """KIP-1166, from version 18 on."""
-    async with running() as peer:
+    async with running_controller() as peer:
         end = peer.controller.log.end_offset
         start = trio.current_time()
 
@@ -265,7 +265,7 @@ async def test_node_with_an_older_high_watermark_does_not_wait(autojump_clock):
 
 
 async def test_resignation_ends_a_wait_at_once(autojump_clock):
-    async with running() as peer, trio.open_nursery() as nursery:
+    async with running_controller() as peer, trio.open_nursery() as nursery:
         poll = LongPoll(nursery, peer)
         await trio.testing.wait_all_tasks_blocked()
 
@@ -289,7 +289,7 @@ async def test_follower_rejects_a_fetch_and_names_the_leader():
 
 async def test_records_of_a_failed_commit_are_never_sent_and_the_high_watermark_never_falls():
     committer = HeldCommitter(holding=False)
-    async with running(committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running_controller(committer=committer) as peer, trio.open_nursery() as nursery:
         committed_end = await catch_up(peer)
         committer.hold()
         nursery.start_soon(write_one_record, peer)
@@ -309,7 +309,7 @@ async def test_records_of_a_failed_commit_are_never_sent_and_the_high_watermark_
 
 
 async def test_version_17_of_kafka_4_0_gets_records_too():
-    async with running() as peer:
-        response = await peer.ask(FetchResponse, build_fetch_request(epoch=1), version=17)
+    async with running_controller() as peer:
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=1), version=17)
 
     assert decode_batches(response.responses[0].partitions[0])

@@ -12,7 +12,7 @@ from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
 from tests.unit.controller.fetching import decode_batches, fetch
-from tests.unit.controller.harness import HOST, running
+from tests.unit.controller.harness import HOST, running_controller
 from tests.unit.storage.samples import PARTITION, write_cluster_directory
 
 # The log of the sample directory ends at this offset and epoch, and so does the snapshot of its copy.
@@ -30,7 +30,7 @@ async def run_copy(tmp_path, *, on_disk):
     store = open_store({}, StorageOptions(data_dir=data_dir, source=write_cluster_directory(tmp_path / "source")))
     try:
         options = {"node_id": 1, "voters": (1, 2, 3), "cluster_id": store.config.cluster_id}
-        async with running(options, raft=store.raft, committer=store.committer()) as peer:
+        async with running_controller(options, raft=store.raft, committer=store.committer()) as peer:
             yield peer
     finally:
         store.close()
@@ -50,7 +50,7 @@ async def fetch_snapshot(
     snapshot_id = SnapshotId(end_offset=end_offset, epoch=snapshot_epoch)
     partition = PartitionSnapshot(current_leader_epoch=epoch, snapshot_id=snapshot_id, position=position)
     default_fields = {"max_bytes": 1_048_576, "topics": [TopicSnapshot(name=topic, partitions=[partition])]}
-    return await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(**(default_fields | fields)), version=1)
+    return await peer.send(FetchSnapshotResponse, FetchSnapshotRequest(**(default_fields | fields)), version=1)
 
 
 async def download_in_chunks(peer):

@@ -14,7 +14,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_facts
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
-from tests.unit.controller.harness import STALE, build_controller_registration, running
+from tests.unit.controller.harness import STALE_ID, build_controller_registration, running_controller
 
 INCARNATION = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 HIGHEST_LEVEL = 32767
@@ -41,7 +41,9 @@ BYTES_BEFORE_FEATURES = "0000270600112233445566778899aabbccddeeff01020b434f4e545
 
 def build_registration(features):
     endpoint = Endpoint("CONTROLLER", "h", 9093, SSL)
-    return ControllerRegistration(STALE, INCARNATION, zk_migration_ready=True, endpoints=(endpoint,), features=features)
+    return ControllerRegistration(
+        STALE_ID, INCARNATION, zk_migration_ready=True, endpoints=(endpoint,), features=features
+    )
 
 
 def spell_record(features):
@@ -119,7 +121,7 @@ def test_d12_widening_keeps_unknown_features_and_appends_missing_ones():
 @pytest.mark.parametrize(("encoding", "features_before_marker"), [("A", FEATURES_OF_4_0), ("A+G", WIDENED_SINCE_4_1)])
 async def test_e1_decommissioning_changes_only_the_features_of_a_registration(encoding, features_before_marker):
     request = ControllerRegistrationRequest(
-        controller_id=STALE,
+        controller_id=STALE_ID,
         incarnation_id=INCARNATION,
         zk_migration_ready=True,
         listeners=[Listener(name="CONTROLLER", host="h", port=9093, security_protocol=SSL)],
@@ -128,20 +130,20 @@ async def test_e1_decommissioning_changes_only_the_features_of_a_registration(en
             for feature in FEATURES_OF_4_0
         ],
     )
-    async with running(release="4.2", encoding=encoding) as peer:
+    async with running_controller(release="4.2", encoding=encoding) as peer:
         await peer.reply(request)
-        assert encode_record(peer.registration(STALE)) == spell_record(FEATURES_OF_4_0)
+        assert encode_record(peer.registration(STALE_ID)) == spell_record(FEATURES_OF_4_0)
 
-        assert await peer.retire_code(STALE) == ErrorCode.NONE
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
-        assert encode_record(peer.registration(STALE)) == spell_record([*features_before_marker, MARKER])
+        assert encode_record(peer.registration(STALE_ID)) == spell_record([*features_before_marker, MARKER])
 
 
 async def test_d15_patched_node_writes_only_records_that_an_unpatched_node_can_read():
-    async with running(release="4.2", register=["9990=4.0", "9991=4.1"]) as peer:
+    async with running_controller(release="4.2", register=["9990=4.0", "9991=4.1"]) as peer:
         await peer.reply(build_controller_registration(9992, ("metadata.version", 7, 29)))
         for controller_id in (9990, 9991, 9992):
-            assert await peer.retire_code(controller_id) == ErrorCode.NONE
+            assert await peer.unregister_controller(controller_id) == ErrorCode.NONE
 
     record_names = set()
     for batch in peer.controller.log:

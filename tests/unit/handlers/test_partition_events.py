@@ -25,7 +25,7 @@ from kafkaproto.messages.assign_replicas_to_dirs_request import DirectoryData, P
 from kafkaproto.messages.create_partitions_request import CreatePartitionsAssignment, CreatePartitionsTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 
 from .broker_requests import CLUSTER_OPTIONS, SHUT_DOWN, UNFENCED, draw_uuid
 from .config_requests import BROKER, SET, TOPIC, alter_configs
@@ -55,7 +55,7 @@ def build_change(partition_id=0, **fields):
 @asynccontextmanager
 async def run_cluster(*, brokers, replicas, **options):
     """Run a controller with these brokers and one partition. The records of that setup are already taken."""
-    async with running(CLUSTER_OPTIONS, **options) as peer:
+    async with running_controller(CLUSTER_OPTIONS, **options) as peer:
         cluster = Cluster(peer)
         await cluster.start(*brokers)
         await cluster.create(replicas)
@@ -87,7 +87,7 @@ async def assign_directory(cluster, directory_id, *, index):
     topic = TopicData(topic_id=cluster.partition().topic_id, partitions=[PartitionData(partition_index=index)])
     directory = DirectoryData(id=directory_id, topics=[topic])
     request = AssignReplicasToDirsRequest(broker_id=1, broker_epoch=cluster.epochs[1], directories=[directory])
-    response = await cluster.peer.ask(AssignReplicasToDirsResponse, request)
+    response = await cluster.peer.send(AssignReplicasToDirsResponse, request)
     return response.directories[0].topics[0].partitions[0].error_code
 
 
@@ -96,7 +96,7 @@ async def create_partitions(cluster, *, count, assignments=(), name="t", validat
     entries = [CreatePartitionsAssignment(broker_ids=replicas) for replicas in assignments]
     topic = CreatePartitionsTopic(name=name, count=count, assignments=entries or None)
     request = CreatePartitionsRequest(topics=[topic], timeout_ms=1000, validate_only=validate_only)
-    response = await cluster.peer.ask(CreatePartitionsResponse, request, version=3)
+    response = await cluster.peer.send(CreatePartitionsResponse, request, version=3)
     return response.results[0].error_code
 
 
@@ -177,7 +177,7 @@ async def test_returning_leader_must_recover_only_after_a_crash(
     reports_previous_epoch, records_before_registration, recovery_state, autojump_clock
 ):
     """A broker that does not report its previous epoch may have lost records, so it stops being eligible."""
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         cluster = Cluster(peer)
         directories = [draw_uuid()]
         await cluster.start(1, log_dirs=directories)
@@ -198,7 +198,7 @@ async def test_returning_leader_must_recover_only_after_a_crash(
 
 async def test_unregistering_a_broker_moves_its_leaderships():
     async with run_cluster(brokers=[1, 2], replicas=[1, 2]) as cluster:
-        await cluster.peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=1))
+        await cluster.peer.send(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=1))
 
         assert cluster.take_records() == [build_change(isr=[2], leader=2), ("UnregisterBroker", {})]
 
@@ -206,7 +206,7 @@ async def test_unregistering_a_broker_moves_its_leaderships():
 @pytest.fixture
 async def jbod_cluster():
     """Two partitions on brokers 1 and 2. Their leader, broker 1, has two log directories."""
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         cluster = Cluster(peer)
         await cluster.start(1, log_dirs=[HEALTHY_DIRECTORY, FAILING_DIRECTORY])
         await cluster.start(2)
@@ -244,7 +244,7 @@ async def test_offline_directory_moves_only_the_partitions_assigned_to_it(jbod_c
 @pytest.mark.parametrize(("release", "eligible_replicas"), [("4.2", []), ("4.3", [2])])
 async def test_directory_assignment_clears_the_elr_before_4_3(release, eligible_replicas):
     directory = draw_uuid()
-    async with running(CLUSTER_OPTIONS, release=release) as peer:
+    async with running_controller(CLUSTER_OPTIONS, release=release) as peer:
         cluster = Cluster(peer)
         await cluster.start(1, log_dirs=[directory, draw_uuid()])
         await cluster.start(2)
@@ -311,7 +311,7 @@ async def test_reassignment_in_progress_lists_the_new_replicas_first():
         assert await cluster.reassign([3, 2]) == ErrorCode.NONE
 
         request = ListPartitionReassignmentsRequest(topics=None)
-        response = await cluster.peer.ask(ListPartitionReassignmentsResponse, request)
+        response = await cluster.peer.send(ListPartitionReassignmentsResponse, request)
 
         (reassignment,) = response.topics[0].partitions
         assert reassignment.replicas == [3, 2, 1]
@@ -421,7 +421,7 @@ async def test_periodic_unclean_election_runs_once_the_topic_allows_it(autojump_
 
 
 async def test_new_topic_gets_the_default_partition_count_and_replication_factor():
-    async with running(CLUSTER_OPTIONS, num_partitions=3, default_replication_factor=2) as peer:
+    async with running_controller(CLUSTER_OPTIONS, num_partitions=3, default_replication_factor=2) as peer:
         cluster = Cluster(peer)
         await cluster.start(1, 2)
 

@@ -11,7 +11,7 @@ import pytest
 
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.history_steps import BROKERS, NO_LEADER, list_directories, send_heartbeats, take_step
 
 from .broker_requests import CLUSTER_OPTIONS
@@ -85,5 +85,5 @@ async def run_history(cluster: Cluster, rng: random.Random) -> None:
 async def test_n2_partition_invariants_hold_after_every_step(variant, autojump_clock):
     print(f"KAFKAPROTO_SEED={SEED}")
     for number in range(HISTORIES * ROUNDS):
-        async with running(CLUSTER_OPTIONS, metadata_version=METADATA_VERSIONS[variant]) as peer:
+        async with running_controller(CLUSTER_OPTIONS, metadata_version=METADATA_VERSIONS[variant]) as peer:
             await run_history(Cluster(peer), random.Random(f"{SEED} {variant} {number}"))

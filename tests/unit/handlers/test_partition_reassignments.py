@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.messages import ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse
 from kafkaproto.messages.list_partition_reassignments_request import ListPartitionReassignmentsTopics
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 
 KNOWN = ListPartitionReassignmentsTopics(name="known", partition_indexes=[0, 5])
 UNKNOWN = ListPartitionReassignmentsTopics(name="unknown", partition_indexes=[0])
@@ -19,18 +19,18 @@ UNKNOWN = ListPartitionReassignmentsTopics(name="unknown", partition_indexes=[0]
 )
 @pytest.mark.parametrize("is_active", [True, False])
 async def test_without_reassignments_the_list_is_empty_on_any_node(topics, is_active):
-    async with running(topic="known") as peer:
+    async with running_controller(topic="known") as peer:
         if not is_active:
             peer.controller.resign(3001)
 
-        response = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest(topics=topics))
+        response = await peer.send(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest(topics=topics))
 
     assert response == ListPartitionReassignmentsResponse(error_message=None)
 
 
 async def test_listing_needs_permission_to_describe_the_cluster():
-    async with running(authorizer=lambda principal, operation: False) as peer:
-        response = await peer.ask(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest())
+    async with running_controller(authorizer=lambda principal, operation: False) as peer:
+        response = await peer.send(ListPartitionReassignmentsResponse, ListPartitionReassignmentsRequest())
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
     assert response.topics == []

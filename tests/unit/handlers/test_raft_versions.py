@@ -16,7 +16,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.fetching import build_fetch_request, decode_batches
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.controller.quorums import running_quorum
 from tests.unit.handlers.election_requests import build_begin_epoch, build_end_epoch, build_vote
 
@@ -82,7 +82,7 @@ async def send_in_each_version(peer, request):
     if api == ApiKey.FETCH:
         versions = range(FETCH_TOPIC_ID_VERSION, versions.stop)
     assert len(versions) > 1
-    return {version: await peer.ask(Message, request, version) for version in versions}
+    return {version: await peer.send(Message, request, version) for version in versions}
 
 
 def assert_partition_error(api, responses, error):
@@ -146,7 +146,7 @@ async def test_fetch_without_topic_ids_is_invalid(peer):
     request.topics[0].topic = METADATA_TOPIC
     versions = await list_versions(peer, ApiKey.FETCH)
     for version in range(versions.start, FETCH_TOPIC_ID_VERSION):
-        response = await peer.ask(Message, request, version)
+        response = await peer.send(Message, request, version)
         expected = ErrorCode.INVALID_REQUEST if version >= FETCH_ERROR_CODE_VERSION else ErrorCode.NONE
         assert response.error_code == expected, version
         assert response.responses == [], version
@@ -199,7 +199,7 @@ async def test_describe_quorum_needs_the_leader_and_the_metadata_topic(quorum, n
 
 async def test_a_principal_without_permission_is_rejected():
     requests = [build(EPOCH) for build in REQUEST_BUILDERS.values()]
-    async with running(authorizer=lambda _principal, _operation: False) as peer:
+    async with running_controller(authorizer=lambda _principal, _operation: False) as peer:
         for request in (*requests, build_describe_quorum()):
             responses = await send_in_each_version(peer, request)
             errors = {response.error_code for response in responses.values()}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.constants import METADATA_TOPIC, AclOperation
+from kafkaproto.constants import CONTROLLER_ENDPOINTS, METADATA_TOPIC, AclOperation
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -21,7 +21,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE, STALE_4_0, dispatch_request, running
+from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE_4_0, STALE_ID, dispatch_request, running_controller
 
 # As real controllers advertise them. Metadata (3) is not among them.
 API_KEYS_OF_EVERY_RELEASE = [
@@ -32,7 +32,6 @@ ADDITIONAL_API_KEYS = {"4.4": [ApiKey.UNREGISTER_CONTROLLER]}
 
 SELF = 3000
 BROKER_ENDPOINTS = 1
-CONTROLLER_ENDPOINTS = 2
 OPERATIONS_NOT_REQUESTED = -(2**31)
 METADATA_PARTITION = TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])
 WITH_ABSENT_VOTER = {"voters": [SELF, 3001], "register": ["3001=4.4@there.example:9095"]}
@@ -43,19 +42,19 @@ def deny_everything(principal, operation):
 
 
 async def describe_cluster(peer, *, version=2, endpoint_type=CONTROLLER_ENDPOINTS, **fields):
-    return await peer.ask(
+    return await peer.send(
         DescribeClusterResponse, DescribeClusterRequest(endpoint_type=endpoint_type, **fields), version
     )
 
 
 async def describe_quorum(peer, *, version=2, topics=(METADATA_PARTITION,)):
-    return await peer.ask(DescribeQuorumResponse, DescribeQuorumRequest(topics=list(topics)), version)
+    return await peer.send(DescribeQuorumResponse, DescribeQuorumRequest(topics=list(topics)), version)
 
 
 @pytest.mark.parametrize("release", RELEASES)
 async def test_api_versions_lists_the_keys_of_the_release(release):
     expected_keys = API_KEYS_OF_EVERY_RELEASE + ADDITIONAL_API_KEYS.get(release, [])
-    async with running(release=release, behaviour="vanilla") as peer:
+    async with running_controller(release=release, behaviour="vanilla") as peer:
         response = await peer.api_versions()
 
     assert [api.api_key for api in response.api_keys] == expected_keys
@@ -63,7 +62,7 @@ async def test_api_versions_lists_the_keys_of_the_release(release):
 
 @pytest.mark.parametrize("version", [0, 1, 2])
 async def test_api_versions_has_no_features_below_version_3(version):
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await peer.api_versions(version)
 
     assert response.supported_features == []
@@ -72,14 +71,14 @@ async def test_api_versions_has_no_features_below_version_3(version):
 
 
 async def test_api_versions_3_omits_features_whose_range_starts_at_0():
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await peer.api_versions(version=3)
 
     assert [feature.name for feature in response.supported_features] == ["metadata.version"]
 
 
 async def test_api_versions_4_has_every_supported_range():
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await peer.api_versions(version=4)
 
     ranges = {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features}
@@ -88,7 +87,7 @@ async def test_api_versions_4_has_every_supported_range():
 
 @pytest.mark.parametrize("version", [99, 6, -1])
 async def test_unsupported_api_versions_request_gets_a_version_0_response_with_its_own_range(version):
-    async with running() as peer:
+    async with running_controller() as peer:
         context = peer.context(ApiVersionsRequest(), version=0, unsupported_version=True)
         context.request.header.request_api_version = version
 
@@ -106,8 +105,8 @@ async def test_unsupported_api_versions_request_gets_a_version_0_response_with_i
 )
 async def test_invalid_client_software_gets_an_error_and_no_apis(version, software_name, software_version):
     request = ApiVersionsRequest(client_software_name=software_name, client_software_version=software_version)
-    async with running() as peer:
-        response = await peer.ask(ApiVersionsResponse, request, version)
+    async with running_controller() as peer:
+        response = await peer.send(ApiVersionsResponse, request, version)
 
     assert response == ApiVersionsResponse(error_code=ErrorCode.INVALID_REQUEST)
 
@@ -126,8 +125,8 @@ async def test_api_versions_5_needs_both_ids_or_neither_and_does_not_compare_the
     request = ApiVersionsRequest(
         client_software_name="a", client_software_version="1", cluster_id=cluster_id, node_id=node_id
     )
-    async with running() as peer:
-        response = await peer.ask(ApiVersionsResponse, request, version=5)
+    async with running_controller() as peer:
+        response = await peer.send(ApiVersionsResponse, request, version=5)
 
     assert response.error_code == expected_error
 
@@ -137,7 +136,7 @@ async def test_raising_kraft_version_finalizes_it_without_moving_the_features_ep
     conversion = PendingBatch.control_batch(
         KRaftVersionRecord(kraft_version=1), VotersRecord(voters=[Voter(voter_id=SELF)])
     )
-    async with running(quorum="static", voters=[SELF, 3001]) as peer:
+    async with running_controller(quorum="static", voters=[SELF, 3001]) as peer:
         await peer.controller.append(conversion)
 
         response = await peer.api_versions()
@@ -154,21 +153,21 @@ async def test_d13_no_response_reveals_the_marker(encoding):
         (DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), (1, 2)),
         (DescribeQuorumRequest(topics=[METADATA_PARTITION]), range(3)),
     ]
-    async with running(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
-        assert await peer.retire_code(STALE) == ErrorCode.NONE
+    async with running_controller(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
         for request, versions in requests:
             for version in versions:
                 reply = await peer.reply(request, version)
                 frame = peer.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
                 assert DECOMMISSION_MARKER.encode() not in frame
-        assert await peer.list_controller_ids() == [SELF, STALE]
+        assert await peer.list_controller_ids() == [SELF, STALE_ID]
 
 
 @pytest.mark.parametrize("version", [1, 2])
 async def test_describe_cluster_lists_the_registered_controllers_by_id(version):
     cluster_id = "zbYBjy6jQsecZuWVTQWD4g"
-    async with running(cluster_id=cluster_id, register=["2=4.4@there.example:9095"]) as peer:
+    async with running_controller(cluster_id=cluster_id, register=["2=4.4@there.example:9095"]) as peer:
         response = await describe_cluster(peer, version=version)
 
     assert response.error_code == ErrorCode.NONE
@@ -194,7 +193,7 @@ async def test_describe_cluster_lists_the_registered_controllers_by_id(version):
     ],
 )
 async def test_describe_cluster_rejects_other_endpoint_types(version, endpoint_type, expected_error):
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await describe_cluster(peer, version=version, endpoint_type=endpoint_type)
 
     assert response.error_code == expected_error
@@ -205,21 +204,21 @@ async def test_describe_cluster_rejects_other_endpoint_types(version, endpoint_t
 
 
 async def test_d8_describe_cluster_checks_the_metadata_version_before_the_permission():
-    async with running(release="4.0", metadata_version=14, authorizer=deny_everything) as peer:
+    async with running_controller(release="4.0", metadata_version=14, authorizer=deny_everything) as peer:
         response = await describe_cluster(peer)
 
     assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
 
 
 async def test_describe_cluster_checks_the_permission_before_the_endpoint_type():
-    async with running(authorizer=deny_everything) as peer:
+    async with running_controller(authorizer=deny_everything) as peer:
         response = await describe_cluster(peer, endpoint_type=9)
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_without_an_authorizer_every_cluster_operation_is_authorized():
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await describe_cluster(peer, include_cluster_authorized_operations=True)
 
     # A real controller returned this set of bits.
@@ -234,7 +233,7 @@ async def test_without_an_authorizer_every_cluster_operation_is_authorized():
     ],
 )
 async def test_authorized_operations_are_reported_only_to_a_principal_that_may_describe(allowed, expected_bits):
-    async with running(authorizer=lambda principal, operation: operation in allowed) as peer:
+    async with running_controller(authorizer=lambda principal, operation: operation in allowed) as peer:
         response = await describe_cluster(peer, include_cluster_authorized_operations=True)
 
     assert response.cluster_authorized_operations == expected_bits
@@ -247,15 +246,15 @@ async def test_describe_cluster_names_only_controllers_that_have_the_requests_li
     listener, listed_ids, controller_id
 ):
     request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
-    async with running(listener_name="INTERNAL") as peer:
-        response = await peer.ask(DescribeClusterResponse, request, version=2, listener=listener)
+    async with running_controller(listener_name="INTERNAL") as peer:
+        response = await peer.send(DescribeClusterResponse, request, version=2, listener=listener)
 
     assert [node.broker_id for node in response.brokers] == listed_ids
     assert response.controller_id == controller_id
 
 
 async def test_describe_quorum_reports_the_leader_and_its_high_watermark():
-    async with running(WITH_ABSENT_VOTER) as peer:
+    async with running_controller(WITH_ABSENT_VOTER) as peer:
         response = await describe_quorum(peer)
 
     partition = response.topics[0].partitions[0]
@@ -270,7 +269,7 @@ async def test_describe_quorum_reports_the_leader_and_its_high_watermark():
 
 
 async def test_describe_quorum_has_no_offset_or_times_for_a_voter_that_does_not_run():
-    async with running(WITH_ABSENT_VOTER) as peer:
+    async with running_controller(WITH_ABSENT_VOTER) as peer:
         response = await describe_quorum(peer)
 
     leader, absent_voter = response.topics[0].partitions[0].current_voters
@@ -291,7 +290,7 @@ async def test_describe_quorum_has_no_offset_or_times_for_a_voter_that_does_not_
     [(0, []), (1, []), (2, [(SELF, "CONTROLLER", HOST, PORT), (3001, "CONTROLLER", "there.example", 9095)])],
 )
 async def test_describe_quorum_has_the_voters_endpoints_from_version_2_on(version, expected_endpoints):
-    async with running(WITH_ABSENT_VOTER) as peer:
+    async with running_controller(WITH_ABSENT_VOTER) as peer:
         response = await describe_quorum(peer, version=version)
 
     endpoints = []
@@ -302,7 +301,7 @@ async def test_describe_quorum_has_the_voters_endpoints_from_version_2_on(versio
 
 
 async def test_voters_of_a_static_quorum_have_no_directory_ids():
-    async with running(quorum="static", voters=[SELF, 3001, 3002]) as peer:
+    async with running_controller(quorum="static", voters=[SELF, 3001, 3002]) as peer:
         response = await describe_quorum(peer)
 
     voters = response.topics[0].partitions[0].current_voters
@@ -322,7 +321,7 @@ async def test_voters_of_a_static_quorum_have_no_directory_ids():
     ],
 )
 async def test_describe_quorum_accepts_only_exactly_the_metadata_partition(topics):
-    async with running() as peer:
+    async with running_controller() as peer:
         response = await describe_quorum(peer, topics=topics)
 
     assert response.error_code == ErrorCode.NONE
@@ -335,7 +334,7 @@ async def test_describe_quorum_accepts_only_exactly_the_metadata_partition(topic
 
 
 async def test_follower_rejects_describe_quorum_with_a_partition_error():
-    async with running() as peer:
+    async with running_controller() as peer:
         peer.controller.resign(3001)
 
         response = await describe_quorum(peer)
@@ -345,7 +344,7 @@ async def test_follower_rejects_describe_quorum_with_a_partition_error():
 
 
 async def test_describe_quorum_without_permission_fails_as_a_whole():
-    async with running(authorizer=deny_everything) as peer:
+    async with running_controller(authorizer=deny_everything) as peer:
         response = await describe_quorum(peer)
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED

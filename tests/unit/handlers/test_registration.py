@@ -10,7 +10,7 @@ from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistr
 from kafkaproto.messages.controller_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration, running
+from tests.unit.controller.harness import STALE_4_0, STALE_ID, Peer, build_controller_registration, running_controller
 
 SELF = 3000
 FIRST_INCARNATION = uuid.UUID(int=1)
@@ -18,7 +18,7 @@ UNKNOWN_PROTOCOL = 9
 
 
 async def register(peer: Peer, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
-    return await peer.ask(ControllerRegistrationResponse, request)
+    return await peer.send(ControllerRegistrationResponse, request)
 
 
 @pytest.mark.parametrize(
@@ -33,10 +33,10 @@ async def register(peer: Peer, request: ControllerRegistrationRequest) -> Contro
     ],
 )
 async def test_f1_any_features_are_accepted_and_stored_unchanged(features):
-    async with running() as peer:
-        response = await register(peer, build_controller_registration(STALE, *features))
+    async with running_controller() as peer:
+        response = await register(peer, build_controller_registration(STALE_ID, *features))
 
-        stored = peer.registration(STALE).features
+        stored = peer.registration(STALE_ID).features
 
     assert response.error_code == ErrorCode.NONE
     assert response.error_message == ""
@@ -46,58 +46,58 @@ async def test_f1_any_features_are_accepted_and_stored_unchanged(features):
 
 @pytest.mark.parametrize("listener", [None, "OTHER"])
 async def test_controller_without_the_requests_listener_is_not_listed_but_counts(listener):
-    async with running() as peer:
-        await register(peer, build_controller_registration(STALE, ("metadata.version", 7, 30), listener=listener))
+    async with running_controller() as peer:
+        await register(peer, build_controller_registration(STALE_ID, ("metadata.version", 7, 30), listener=listener))
 
         assert await peer.list_controller_ids() == [SELF]
-        assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
-        assert await peer.retire_code(STALE) == ErrorCode.NONE
+        assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE_ID)
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
 
 @pytest.mark.parametrize("next_incarnation", [uuid.UUID(int=2), FIRST_INCARNATION], ids=["new incarnation", "same"])
 async def test_d3_registering_again_removes_the_marker_and_the_widened_ranges(next_incarnation):
-    request = build_controller_registration(STALE, ("metadata.version", 7, 25))
+    request = build_controller_registration(STALE_ID, ("metadata.version", 7, 25))
     request.incarnation_id = FIRST_INCARNATION
-    async with running(release="4.2") as peer:
+    async with running_controller(release="4.2") as peer:
         await register(peer, request)
-        await peer.retire(STALE)
+        await peer.unregister_controller(STALE_ID)
         # These are the seven features of 4.2, and the marker.
-        assert len(peer.feature_names(STALE)) == 8
+        assert len(peer.feature_names(STALE_ID)) == 8
         record_count = len(peer.records)
 
         request.incarnation_id = next_incarnation
         await register(peer, request)
 
         assert isinstance(peer.records[record_count], RegisterControllerRecord)
-        assert peer.feature_names(STALE) == ["metadata.version"]
-        assert peer.registration(STALE).incarnation_id == next_incarnation
+        assert peer.feature_names(STALE_ID) == ["metadata.version"]
+        assert peer.registration(STALE_ID).incarnation_id == next_incarnation
 
 
 async def test_zk_migration_ready_is_stored():
-    async with running() as peer:
-        await register(peer, ControllerRegistrationRequest(controller_id=STALE, zk_migration_ready=True))
+    async with running_controller() as peer:
+        await register(peer, ControllerRegistrationRequest(controller_id=STALE_ID, zk_migration_ready=True))
 
-        assert peer.registration(STALE).zk_migration_ready
+        assert peer.registration(STALE_ID).zk_migration_ready
 
 
 async def test_repeated_listener_keeps_its_first_position_and_its_last_address():
     listeners = [
         Listener(name=name, host=host, port=1) for name, host in (("CONTROLLER", "a"), ("B", "b"), ("CONTROLLER", "c"))
     ]
-    async with running() as peer:
-        await register(peer, ControllerRegistrationRequest(controller_id=STALE, listeners=listeners))
+    async with running_controller() as peer:
+        await register(peer, ControllerRegistrationRequest(controller_id=STALE_ID, listeners=listeners))
 
-        endpoints = peer.registration(STALE).end_points
+        endpoints = peer.registration(STALE_ID).end_points
 
     assert [(endpoint.name, endpoint.host) for endpoint in endpoints] == [("CONTROLLER", "c"), ("B", "b")]
 
 
 @pytest.mark.parametrize("security_protocol", [-1, 4, 32767])
 async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(security_protocol):
-    async with running() as peer:
+    async with running_controller() as peer:
         record_count = len(peer.records)
 
-        response = await register(peer, build_controller_registration(STALE, security_protocol=security_protocol))
+        response = await register(peer, build_controller_registration(STALE_ID, security_protocol=security_protocol))
 
         assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
         assert len(peer.records) == record_count
@@ -113,18 +113,20 @@ async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(s
     ],
 )
 async def test_permission_leadership_and_level_are_checked_in_this_order(is_allowed, is_active, expected_error):
-    async with running(release="4.0", metadata_version=14, authorizer=lambda principal, operation: is_allowed) as peer:
+    async with running_controller(
+        release="4.0", metadata_version=14, authorizer=lambda principal, operation: is_allowed
+    ) as peer:
         if not is_active:
             peer.controller.resign()
 
-        response = await register(peer, build_controller_registration(STALE, security_protocol=UNKNOWN_PROTOCOL))
+        response = await register(peer, build_controller_registration(STALE_ID, security_protocol=UNKNOWN_PROTOCOL))
 
     assert response.error_code == expected_error
 
 
 async def test_d17_marked_controller_keeps_a_registration():
     """An unpatched node looks up the registration of every static voter."""
-    async with running(release="4.2", register=[STALE_4_0]) as peer:
-        await peer.retire(STALE)
+    async with running_controller(release="4.2", register=[STALE_4_0]) as peer:
+        await peer.unregister_controller(STALE_ID)
 
-        assert STALE in peer.controller.state.committed.registrations
+        assert STALE_ID in peer.controller.state.committed.registrations

@@ -24,7 +24,7 @@ from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import HANDLERS, handler_of, reads
 from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.state.node import NodeState
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 
 MODULES_WITHOUT_OWN_API = {"__init__", "data_plane", "registry", "unserved"}
 MODULES_WITH_MANY_APIS = {"mockcontroller.broker_role.forwarding", "mockcontroller.handlers.data_plane"}
@@ -83,8 +83,8 @@ def test_every_module_handles_the_api_that_it_is_named_after():
 async def test_one_new_file_is_enough_to_serve_an_api(handler_file):
     handler_file.write_text(NEW_HANDLER_SOURCE, encoding="utf-8")
 
-    async with running() as peer:
-        response = await peer.ask(BeginQuorumEpochResponse, BeginQuorumEpochRequest(), version=1)
+    async with running_controller() as peer:
+        response = await peer.send(BeginQuorumEpochResponse, BeginQuorumEpochRequest(), version=1)
 
     assert response.error_code == ErrorCode.FENCED_LEADER_EPOCH
 

@@ -26,7 +26,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import OptionError
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.handlers.broker_requests import (
     CLUSTER_OPTIONS,
     build_broker_registration,
@@ -62,7 +62,7 @@ async def delete_topics(
         body = DeleteTopicsRequest(topics=[build_delete_entry(topic) for topic in topics], timeout_ms=timeout_ms)
     else:
         body = DeleteTopicsRequest(topic_names=list(topics), timeout_ms=timeout_ms)
-    response = await peer.ask(DeleteTopicsResponse, body, version, **context_options)
+    response = await peer.send(DeleteTopicsResponse, body, version, **context_options)
     return [result.error_code for result in response.responses]
 
 
@@ -84,7 +84,7 @@ def list_partition_records(peer: Peer) -> list[PartitionRecord]:
 
 
 async def test_create_without_brokers_is_rejected() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         assert await create_topics(peer, build_topic("t")) == [ErrorCode.INVALID_REPLICATION_FACTOR]
 
 
@@ -118,7 +118,7 @@ async def test_create_without_brokers_is_rejected() -> None:
     ],
 )
 async def test_create_validates_the_topic(topic: CreatableTopic, error_code: int) -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         assert await create_topics(peer, build_topic("a.b")) == [ErrorCode.NONE]
 
@@ -126,14 +126,14 @@ async def test_create_validates_the_topic(topic: CreatableTopic, error_code: int
 
 
 async def test_create_rejects_a_duplicate_name_once_and_creates_the_other_topics() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, *DUPLICATES, build_topic("e")) == [ErrorCode.INVALID_REQUEST, ErrorCode.NONE]
 
 
 async def test_validate_only_writes_nothing() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         records_before = peer.records
 
@@ -150,14 +150,14 @@ async def test_validate_only_writes_nothing() -> None:
     ids=["sum-exceeds-limit", "negative-count-does-not-reduce-sum"],
 )
 async def test_exceeding_the_partition_limit_fails_every_entry(topics: list[CreatableTopic]) -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, *topics) == [ErrorCode.POLICY_VIOLATION] * len(topics)
 
 
 async def test_expired_timeout_fails_every_entry() -> None:
-    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+    async with running_controller(CLUSTER_OPTIONS, topic="t") as peer:
         await add_broker(peer, broker_id=1)
 
         create_errors = await create_topics(peer, build_topic("u"), *DUPLICATES, timeout_ms=0)
@@ -168,13 +168,13 @@ async def test_expired_timeout_fails_every_entry() -> None:
 
 
 async def test_request_without_valid_entries_does_not_time_out() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         assert await create_topics(peer, *DUPLICATES, timeout_ms=0) == [ErrorCode.INVALID_REQUEST]
         assert await delete_topics(peer, None, None, timeout_ms=0) == [ErrorCode.INVALID_REQUEST] * 2
 
 
 async def test_inactive_controller_fails_every_entry() -> None:
-    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+    async with running_controller(CLUSTER_OPTIONS, topic="t") as peer:
         peer.controller.resign()
 
         create_errors = await create_topics(peer, build_topic("w"), METADATA_TOPIC, *DUPLICATES)
@@ -185,7 +185,7 @@ async def test_inactive_controller_fails_every_entry() -> None:
 
 
 async def test_inactive_controller_reports_entry_errors_if_there_is_nothing_to_write() -> None:
-    async with running(CLUSTER_OPTIONS, topic="t") as peer:
+    async with running_controller(CLUSTER_OPTIONS, topic="t") as peer:
         peer.controller.resign()
 
         create_errors = await create_topics(peer, *DUPLICATES, METADATA_TOPIC)
@@ -197,7 +197,7 @@ async def test_inactive_controller_reports_entry_errors_if_there_is_nothing_to_w
 
 async def test_broker_with_only_cordoned_directories_gets_no_replicas() -> None:
     """KIP-1066 applies to automatic and manual assignments."""
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         await add_broker(peer, broker_id=2, cordoned=True)
 
@@ -210,7 +210,7 @@ async def test_broker_with_only_cordoned_directories_gets_no_replicas() -> None:
 
 async def test_colliding_names_in_one_request_are_both_created() -> None:
     """Kafka checks for dot and underscore collisions only against the topics that already exist."""
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
 
         first_errors = await create_topics(peer, build_topic("a.b"), build_topic("a_b"))
@@ -222,7 +222,7 @@ async def test_colliding_names_in_one_request_are_both_created() -> None:
 
 async def test_create_writes_topic_then_configs_then_partitions_on_unfenced_brokers() -> None:
     topic = build_topic("t", partitions=2, replicas=2, retention_ms="5000")
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         directories = [await add_broker(peer, broker_id=1), await add_broker(peer, broker_id=2)]
         await add_broker(peer, broker_id=3, fenced=True)
         record_count = len(peer.records)
@@ -240,7 +240,7 @@ async def test_create_writes_topic_then_configs_then_partitions_on_unfenced_brok
 
 
 async def test_fenced_broker_is_last_replica_and_outside_the_isr() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         await add_broker(peer, broker_id=2)
         await add_broker(peer, broker_id=3, fenced=True)
@@ -254,7 +254,7 @@ async def test_fenced_broker_is_last_replica_and_outside_the_isr() -> None:
 
 
 async def test_assignment_to_only_fenced_brokers_is_rejected() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         await add_broker(peer, broker_id=3, fenced=True)
 
@@ -266,10 +266,10 @@ async def test_assignment_to_only_fenced_brokers_is_rejected() -> None:
 async def test_create_response_lists_all_configs_with_their_source() -> None:
     """KIP-525 adds the list. A topic of release 4.4.0 has 37 configs."""
     request = CreateTopicsRequest(topics=[build_topic("t", partitions=3, retention_ms="5000")])
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
 
-        response = await peer.ask(CreateTopicsResponse, request, version=7)
+        response = await peer.send(CreateTopicsResponse, request, version=7)
 
     (topic,) = response.topics
     assert topic.num_partitions == 3
@@ -283,7 +283,7 @@ async def test_create_response_lists_all_configs_with_their_source() -> None:
 
 
 async def test_delete_removes_topics_by_name_and_id_despite_invalid_entries() -> None:
-    async with running(topic=["by-name", "by-id", "twice", "untouched"]) as peer:
+    async with running_controller(topic=["by-name", "by-id", "twice", "untouched"]) as peer:
         state = peer.controller.state
         topic_id = state.committed.topics.id_of("by-id")
         assert topic_id is not None
@@ -301,14 +301,14 @@ async def test_delete_removes_topics_by_name_and_id_despite_invalid_entries() ->
 
 
 async def test_delete_version_5_takes_a_list_of_names() -> None:
-    async with running(topic="t") as peer:
+    async with running_controller(topic="t") as peer:
         error_codes = await delete_topics(peer, "t", "nope", version=5)
 
     assert error_codes == [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
 
 async def test_delete_removes_the_topics_configs() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         state = peer.controller.state
         await add_broker(peer, broker_id=1)
         await create_topics(peer, build_topic("t", retention_ms="5000"))
@@ -320,14 +320,14 @@ async def test_delete_removes_the_topics_configs() -> None:
 
 
 async def test_create_and_delete_need_authorization() -> None:
-    async with running(topic="t", authorizer=lambda principal, _: principal == "User:admin") as peer:
+    async with running_controller(topic="t", authorizer=lambda principal, _: principal == "User:admin") as peer:
         assert await create_topics(peer, build_topic("x")) == [ErrorCode.TOPIC_AUTHORIZATION_FAILED]
         assert await delete_topics(peer, "t", "nope") == [ErrorCode.TOPIC_AUTHORIZATION_FAILED] * 2
         assert await delete_topics(peer, "t", principal="User:admin") == [ErrorCode.NONE]
 
 
 async def test_topic_option_creates_partitions_without_replicas() -> None:
-    async with running(topic=["t:3", "u"]) as peer:
+    async with running_controller(topic=["t:3", "u"]) as peer:
         partitions = list_partition_records(peer)
 
     assert [partition.partition_id for partition in partitions] == [0, 1, 2, 0]
@@ -336,7 +336,7 @@ async def test_topic_option_creates_partitions_without_replicas() -> None:
 
 
 async def test_topic_option_does_not_create_topics_again_after_an_election() -> None:
-    async with running(topic=["t:3", "u"]) as peer:
+    async with running_controller(topic=["t:3", "u"]) as peer:
         peer.controller.resign()
         await peer.controller.lead()
 
@@ -362,7 +362,7 @@ def test_invalid_topic_or_config_option_raises_option_error(options: dict[str, o
 async def test_setting_min_insync_replicas_writes_clear_elr_record() -> None:
     """Eligible leader replicas (KIP-966) are valid only for the min.insync.replicas that they were chosen under."""
     topics = [build_topic("t"), build_topic("u", min_insync_replicas="1", retention_ms="5")]
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, broker_id=1)
         record_count = len(peer.records)
 
@@ -375,7 +375,7 @@ async def test_setting_min_insync_replicas_writes_clear_elr_record() -> None:
 
 
 async def test_new_partitions_start_at_epoch_0() -> None:
-    async with running(CLUSTER_OPTIONS, topic="from-option") as peer:
+    async with running_controller(CLUSTER_OPTIONS, topic="from-option") as peer:
         await add_broker(peer, broker_id=1)
 
         await create_topics(peer, build_assigned_topic("assigned", [1]), build_topic("placed"))
@@ -387,7 +387,7 @@ async def test_new_partitions_start_at_epoch_0() -> None:
 
 
 async def test_replica_directory_is_unassigned_if_the_broker_has_several() -> None:
-    async with running(CLUSTER_OPTIONS) as peer:
+    async with running_controller(CLUSTER_OPTIONS) as peer:
         only_directory = await add_broker(peer, broker_id=1)
         await add_broker(peer, broker_id=2, log_dirs=[draw_uuid(), draw_uuid()])
 
@@ -400,7 +400,7 @@ async def test_replica_directory_is_unassigned_if_the_broker_has_several() -> No
 
 @pytest.mark.parametrize(("release", "error_code"), [("4.2", ErrorCode.INVALID_CONFIG), ("4.4", ErrorCode.NONE)])
 async def test_create_accepts_only_configs_of_the_release(release: str, error_code: int) -> None:
-    async with running(CLUSTER_OPTIONS, release=release) as peer:
+    async with running_controller(CLUSTER_OPTIONS, release=release) as peer:
         await add_broker(peer, broker_id=1)
 
         assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [error_code]
@@ -409,9 +409,9 @@ async def test_create_accepts_only_configs_of_the_release(release: str, error_co
 async def list_new_topic_configs(release: str) -> set[str]:
     """Create a topic at a controller of this release, and return the config names in the response."""
     request = CreateTopicsRequest(topics=[build_topic("t")], timeout_ms=1000)
-    async with running(CLUSTER_OPTIONS, release=release) as peer:
+    async with running_controller(CLUSTER_OPTIONS, release=release) as peer:
         await add_broker(peer, broker_id=1)
-        response = await peer.ask(CreateTopicsResponse, request, version=7)
+        response = await peer.send(CreateTopicsResponse, request, version=7)
     return {config.name for config in response.topics[0].configs}
 
 

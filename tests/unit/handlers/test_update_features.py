@@ -24,7 +24,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration, running
+from tests.unit.controller.harness import STALE_4_0, STALE_ID, Peer, build_controller_registration, running_controller
 from tests.unit.handlers.feature_requests import (
     build_feature_update,
     send_feature_update,
@@ -47,7 +47,7 @@ async def get_finalized_epoch(peer: Peer) -> int:
 
 
 async def test_upgrade_changes_the_finalized_levels_and_their_epoch() -> None:
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         epoch_before = await get_finalized_epoch(peer)
         assert await get_finalized_levels(peer) == {"metadata.version": 21, "kraft.version": 1}
 
@@ -62,7 +62,7 @@ async def test_upgrade_changes_the_finalized_levels_and_their_epoch() -> None:
 
 
 async def test_feature_downgraded_to_level_0_is_no_longer_reported() -> None:
-    async with running(metadata_version=25) as peer:
+    async with running_controller(metadata_version=25) as peer:
         assert await update_features(peer, ("group.version", 1)) == ErrorCode.NONE
 
         assert await update_features(peer, ("group.version", 0), upgrade_type=SAFE_DOWNGRADE) == ErrorCode.NONE
@@ -72,7 +72,7 @@ async def test_feature_downgraded_to_level_0_is_no_longer_reported() -> None:
 
 async def test_one_invalid_update_rejects_the_whole_request() -> None:
     request = build_feature_update(("group.version", 1), ("metadata.version", 34), ("nope.version", 0))
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         records_before = peer.records
 
         response = await send_feature_update(peer, request)
@@ -83,7 +83,7 @@ async def test_one_invalid_update_rejects_the_whole_request() -> None:
 
 
 async def test_dry_run_validates_but_writes_nothing() -> None:
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         records_before = peer.records
 
         assert await update_features(peer, ("metadata.version", 33), dry_run=True) == ErrorCode.NONE
@@ -94,7 +94,7 @@ async def test_dry_run_validates_but_writes_nothing() -> None:
 @pytest.mark.parametrize("version", [0, 1])
 async def test_old_versions_list_each_feature_after_a_success(version: int) -> None:
     request = build_feature_update(("group.version", 1), ("transaction.version", 2))
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         response = await send_feature_update(peer, request, version)
 
     results = [(result.feature, result.error_code) for result in response.results]
@@ -103,7 +103,7 @@ async def test_old_versions_list_each_feature_after_a_success(version: int) -> N
 
 @pytest.mark.parametrize("version", [0, 1])
 async def test_old_versions_list_no_features_after_a_rejection(version: int) -> None:
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         response = await send_feature_update(peer, build_feature_update(("group.version", 9)), version)
 
     assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
@@ -112,7 +112,7 @@ async def test_old_versions_list_no_features_after_a_rejection(version: int) -> 
 
 async def test_version_0_cannot_downgrade_even_with_allow_downgrade() -> None:
     downgrade = UpdateFeaturesRequest(feature_updates=[FeatureUpdateKey(feature="group.version", allow_downgrade=True)])
-    async with running(metadata_version=21) as peer:
+    async with running_controller(metadata_version=21) as peer:
         assert await update_features(peer, ("group.version", 1)) == ErrorCode.NONE
 
         response = await send_feature_update(peer, downgrade, version=0)
@@ -121,17 +121,17 @@ async def test_version_0_cannot_downgrade_even_with_allow_downgrade() -> None:
 
 
 async def test_f2_rejection_names_the_node_its_range_and_the_remedy() -> None:
-    async with running(BLOCKED_BY_STALE_CONTROLLER) as peer:
+    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
         response = await send_feature_update(peer, build_feature_update(("metadata.version", 29)))
 
-    for fact in ("metadata.version", "29", str(STALE), "7", "25", "decommission-controller"):
+    for fact in ("metadata.version", "29", str(STALE_ID), "7", "25", "decommission-controller"):
         assert fact in response.error_message
 
 
 async def test_f2_update_names_the_first_obstacle_and_dry_run_names_all() -> None:
     """Real Kafka also names only the first obstacle of an update."""
     options = {"release": "4.2", "metadata_version": 21, "register": ["9990=4.0", "9991=4.1"]}
-    async with running(options, is_connected=lambda node_id: node_id == 9991) as peer:
+    async with running_controller(options, is_connected=lambda node_id: node_id == 9991) as peer:
         update = await send_feature_update(peer, build_feature_update(("metadata.version", 29)))
         dry_run = await send_feature_update(peer, build_feature_update(("metadata.version", 29), dry_run=True))
 
@@ -152,7 +152,7 @@ async def test_f2_update_names_the_first_obstacle_and_dry_run_names_all() -> Non
 )
 async def test_error_message_for_hundreds_of_obstacles_is_shortened(dry_run: bool, expected_ending: str) -> None:
     stale_controllers = [f"{node_id}=4.0" for node_id in range(9000, 9800)]
-    async with running(release="4.2", metadata_version=21, register=stale_controllers) as peer:
+    async with running_controller(release="4.2", metadata_version=21, register=stale_controllers) as peer:
         response = await send_feature_update(peer, build_feature_update(("metadata.version", 29), dry_run=dry_run))
 
     assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
@@ -161,28 +161,28 @@ async def test_error_message_for_hundreds_of_obstacles_is_shortened(dry_run: boo
 
 async def test_d2_decommissioned_controller_is_skipped_and_logged(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
-    async with running(BLOCKED_BY_STALE_CONTROLLER) as peer:
+    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
         assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-        assert await peer.retire_code(STALE) == ErrorCode.NONE
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
         for dry_run in (True, False):
             caplog.clear()
             assert await update_features(peer, ("metadata.version", 29), dry_run=dry_run) == ErrorCode.NONE
-            assert f"metadata.version=29 without controller {STALE}: it is decommissioned" in caplog.text
+            assert f"metadata.version=29 without controller {STALE_ID}: it is decommissioned" in caplog.text
 
 
 async def test_d3_decommissioned_controller_blocks_again_after_it_registers() -> None:
-    async with running(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        assert await peer.retire_code(STALE) == ErrorCode.NONE
+    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
+        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
-        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 25)))
+        await peer.reply(build_controller_registration(STALE_ID, ("metadata.version", 7, 25)))
 
         assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
 
 
 async def test_d13_decommission_marker_cannot_be_finalized() -> None:
-    async with running(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        await peer.retire(STALE)
+    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
+        await peer.unregister_controller(STALE_ID)
 
         for level in (0, 1):
             assert await update_features(peer, (DECOMMISSION_MARKER, level)) == ErrorCode.INVALID_UPDATE_VERSION
@@ -190,11 +190,11 @@ async def test_d13_decommission_marker_cannot_be_finalized() -> None:
 
 async def test_d16_unpatched_controller_ignores_the_decommission_marker(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
-    async with running(BLOCKED_BY_STALE_CONTROLLER, encoding="A") as patched:
-        await patched.retire(STALE)
-        marked_registration = patched.registration(STALE)
+    async with running_controller(BLOCKED_BY_STALE_CONTROLLER, encoding="A") as patched:
+        await patched.unregister_controller(STALE_ID)
+        marked_registration = patched.registration(STALE_ID)
 
-    async with running({**BLOCKED_BY_STALE_CONTROLLER, "behaviour": "vanilla"}) as vanilla:
+    async with running_controller({**BLOCKED_BY_STALE_CONTROLLER, "behaviour": "vanilla"}) as vanilla:
         await vanilla.controller.append(PendingBatch.data(marked_registration))
         caplog.clear()
 
@@ -204,9 +204,9 @@ async def test_d16_unpatched_controller_ignores_the_decommission_marker(caplog: 
 
 async def test_u2_unregistered_static_voter_blocks_every_update() -> None:
     options = {"quorum": "static", "voters": [3000, 3001], "register": ["3001=4.4"], "behaviour": "vanilla"}
-    async with running(options) as peer:
+    async with running_controller(options) as peer:
         assert await update_features(peer, ("metadata.version", 33)) == ErrorCode.NONE
-        assert await peer.retire_code(3001) == ErrorCode.NONE
+        assert await peer.unregister_controller(3001) == ErrorCode.NONE
 
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
 
@@ -216,7 +216,7 @@ async def test_u2_unregistered_static_voter_blocks_every_update() -> None:
 
 
 async def test_kraft_version_upgrade_records_the_voters_with_directory_ids() -> None:
-    async with running(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
+    async with running_controller(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
         assert "kraft.version" not in await get_finalized_levels(peer)
         assert await update_features(peer, ("kraft.version", 1), dry_run=True) == ErrorCode.NONE
 
@@ -235,7 +235,7 @@ async def test_kraft_version_upgrade_records_the_voters_with_directory_ids() -> 
 
 
 async def test_kraft_version_cannot_be_downgraded() -> None:
-    async with running(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
+    async with running_controller(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
         assert await update_features(peer, ("kraft.version", 1)) == ErrorCode.NONE
 
         error_code = await update_features(peer, ("kraft.version", 0), upgrade_type=SAFE_DOWNGRADE)
@@ -244,7 +244,7 @@ async def test_kraft_version_cannot_be_downgraded() -> None:
 
 
 async def test_enabling_eligible_leader_replicas_sets_min_insync_replicas() -> None:
-    async with running(metadata_version=25) as peer:
+    async with running_controller(metadata_version=25) as peer:
         assert await update_features(peer, ("eligible.leader.replicas.version", 1)) == ErrorCode.NONE
 
         config_record, level_record = peer.records[-2:]
@@ -264,7 +264,7 @@ async def test_u1_update_is_validated_against_pending_state_and_succeeds_after_t
 
     upgrade = build_feature_update(("metadata.version", 25))
     dependent_dry_run = build_feature_update(("eligible.leader.replicas.version", 1), dry_run=True)
-    async with running(metadata_version=21, committer=committer) as peer:
+    async with running_controller(metadata_version=21, committer=committer) as peer:
         committer.hold()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(send_in_background, peer, upgrade)
@@ -287,12 +287,12 @@ async def test_u1_update_is_validated_against_pending_state_and_succeeds_after_t
 
 
 async def test_unauthorized_update_is_rejected() -> None:
-    async with running(authorizer=lambda *_: False) as peer:
+    async with running_controller(authorizer=lambda *_: False) as peer:
         assert await update_features(peer, ("group.version", 1)) == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_inactive_controller_rejects_update_and_names_the_leader() -> None:
-    async with running() as peer:
+    async with running_controller() as peer:
         peer.controller.resign(3001)
 
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
@@ -303,7 +303,7 @@ async def test_inactive_controller_rejects_update_and_names_the_leader() -> None
 
 async def test_release_3_9_decides_on_each_feature_separately() -> None:
     request = build_feature_update(("metadata.version", 21), ("group.version", 1))
-    async with running(release="3.9", metadata_version=19) as peer:
+    async with running_controller(release="3.9", metadata_version=19) as peer:
         response = await send_feature_update(peer, request, version=1)
         levels = await get_finalized_levels(peer)
 
@@ -318,7 +318,9 @@ async def test_release_3_9_decides_on_each_feature_separately() -> None:
 )
 async def test_kraft_version_upgrade_takes_effect_from_release_4_1(release, reported_level, effective_level) -> None:
     """Older releases accept the upgrade without applying it to the quorum, and 3.9 even reports it in ApiVersions."""
-    async with running(release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]) as peer:
+    async with running_controller(
+        release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]
+    ) as peer:
         response = await send_feature_update(peer, build_feature_update(("kraft.version", 1)), version=1)
         levels = await get_finalized_levels(peer)
 

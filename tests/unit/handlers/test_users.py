@@ -29,7 +29,7 @@ from kafkaproto.messages.alter_client_quotas_request import EntityData, EntryDat
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialDeletion, ScramCredentialUpsertion
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import Peer, running_controller
 
 OK = ErrorCode.NONE
 INVALID = ErrorCode.INVALID_REQUEST
@@ -46,7 +46,7 @@ async def alter_quotas(peer: Peer, *entity: tuple[str, str | None], **quotas: fl
     """Set an entity's quotas, or remove those that are ``None``, and return the error code."""
     ops = [OpData(key=name, value=value or 0.0, remove=value is None) for name, value in quotas.items()]
     entry = EntryData(entity=[EntityData(entity_type=kind, entity_name=name) for kind, name in entity], ops=ops)
-    response = await peer.ask(AlterClientQuotasResponse, AlterClientQuotasRequest(entries=[entry]), version=1)
+    response = await peer.send(AlterClientQuotasResponse, AlterClientQuotasRequest(entries=[entry]), version=1)
     return response.entries[0].error_code
 
 
@@ -59,12 +59,12 @@ def build_credential(name="alice", mechanism=SCRAM_SHA_256, iterations=MIN_ITERA
 async def alter_credentials(peer, *, upsertions=(), deletions=()):
     """Send AlterUserScramCredentials, and return the error code of each user."""
     request = AlterUserScramCredentialsRequest(deletions=list(deletions), upsertions=list(upsertions))
-    response = await peer.ask(AlterUserScramCredentialsResponse, request)
+    response = await peer.send(AlterUserScramCredentialsResponse, request)
     return [result.error_code for result in response.results]
 
 
 async def test_only_quota_operations_that_change_something_write_a_record():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_quotas(peer, ALICE, producer_byte_rate=1024.0) == OK
         assert await alter_quotas(peer, ALICE, producer_byte_rate=1024.0) == OK
         assert await alter_quotas(peer, ALICE, DEFAULT_CLIENT, request_percentage=0.5) == OK
@@ -93,7 +93,7 @@ async def test_only_quota_operations_that_change_something_write_a_record():
     ],
 )
 async def test_invalid_quota_is_rejected_without_a_record(entity, quotas):
-    async with running() as peer:
+    async with running_controller() as peer:
         record_count = len(peer.records)
 
         assert await alter_quotas(peer, *entity, **quotas) == INVALID
@@ -117,12 +117,12 @@ async def test_invalid_quota_is_rejected_without_a_record(entity, quotas):
 )
 async def test_borderline_quota_gets_the_error_of_the_real_release(release, key, value, expected_error):
     """Only 4.4 rejects every non-finite value. An integer quota may be slightly above an integer, but not below."""
-    async with running(release=release) as peer:
+    async with running_controller(release=release) as peer:
         assert await alter_quotas(peer, ALICE, **{key: float(value)}) == expected_error
 
 
 async def test_credential_is_stored_as_the_keys_of_rfc_5802():
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_credentials(peer, upsertions=[build_credential()]) == [OK]
 
     record = peer.records[-1]
@@ -138,7 +138,7 @@ async def test_each_invalid_credential_gets_its_own_error():
         build_credential("b", mechanism=3),
         build_credential("c", iterations=MIN_ITERATIONS - 1),
     ]
-    async with running() as peer:
+    async with running_controller() as peer:
         errors = await alter_credentials(peer, upsertions=upsertions)
 
     assert errors == [
@@ -151,7 +151,7 @@ async def test_each_invalid_credential_gets_its_own_error():
 
 async def test_user_cannot_be_altered_twice_in_one_request():
     upsertions = [build_credential(mechanism=SCRAM_SHA_256), build_credential(mechanism=SCRAM_SHA_512)]
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await alter_credentials(peer, upsertions=upsertions) == [ErrorCode.DUPLICATE_RESOURCE]
 
     assert not peer.controller.state.committed.credentials
@@ -159,7 +159,7 @@ async def test_user_cannot_be_altered_twice_in_one_request():
 
 async def test_credential_can_be_deleted_once():
     deletions = [ScramCredentialDeletion(name="alice", mechanism=SCRAM_SHA_256)]
-    async with running() as peer:
+    async with running_controller() as peer:
         await alter_credentials(peer, upsertions=[build_credential()])
 
         assert await alter_credentials(peer, deletions=deletions) == [OK]
@@ -169,7 +169,7 @@ async def test_credential_can_be_deleted_once():
 
 
 async def test_credentials_need_metadata_version_11():
-    async with running(metadata_version=10) as peer:
+    async with running_controller(metadata_version=10) as peer:
         assert await alter_credentials(peer, upsertions=[build_credential()]) == [ErrorCode.UNSUPPORTED_VERSION]
 
 
@@ -184,16 +184,16 @@ async def test_credentials_need_metadata_version_11():
     ],
 )
 async def test_plaintext_controller_rejects_sasl_token_and_describe_requests(message, version, expected_error):
-    async with running() as peer:
-        response = await peer.ask(Message, message, version)
+    async with running_controller() as peer:
+        response = await peer.send(Message, message, version)
 
     assert response.error_code == expected_error
 
 
 @pytest.mark.parametrize(("version", "requester"), [(1, ""), (3, "ANONYMOUS")])
 async def test_rejected_token_creation_names_the_owner_and_from_version_3_the_requester(version, requester):
-    async with running() as peer:
-        response = await peer.ask(CreateDelegationTokenResponse, CreateDelegationTokenRequest(), version)
+    async with running_controller() as peer:
+        response = await peer.send(CreateDelegationTokenResponse, CreateDelegationTokenRequest(), version)
 
     assert response.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     assert response.principal_name == "ANONYMOUS"

@@ -20,7 +20,7 @@ from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.controller.quorums import (
     NEW_VOTER,
     NEW_VOTER_ADDRESS,
@@ -65,7 +65,7 @@ def build_version_range(lowest: int, highest: int) -> KRaftVersionFeature:
 
 
 async def test_add_commits_one_control_record_with_all_voters() -> None:
-    async with running(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=1)) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=1)) as peer:
         offset_before = peer.controller.log.end_offset
 
         assert await add_voter(peer) == ErrorCode.NONE
@@ -97,7 +97,7 @@ async def test_add_uses_the_last_of_listener_names_that_differ_only_in_case() ->
         return None
 
     listeners = [Listener(name="CONTROLLER", host="a", port=1), Listener(name="Controller", host="b", port=2)]
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer:
         assert await add_voter(peer, listeners=listeners) == ErrorCode.REQUEST_TIMED_OUT
 
     assert dialled == [("b", 2)]
@@ -122,7 +122,7 @@ async def test_invalid_add_is_rejected_without_contacting_the_new_voter(fields: 
     async def dial(_host: str, _port: int, _seconds: float) -> None:
         raise AssertionError("the new voter must not be contacted")
 
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer:
         log_before = list(peer.controller.log)
 
         assert await add_voter(peer, **fields) == error_code
@@ -137,7 +137,7 @@ async def test_add_of_silent_voter_blocks_only_voter_changes_until_it_times_out(
     async def dial(_host: str, _port: int, seconds: float) -> None:
         await trio.sleep(seconds)
 
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
         requests = BackgroundRequests(nursery)
         await requests.start(add_voter, peer, timeout_ms=500)
 
@@ -163,7 +163,7 @@ async def test_add_waits_for_request_timeout_but_at_most_two_seconds(
         dialled.append((host, port, seconds))
         await trio.sleep(seconds)
 
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer:
         start_time = trio.current_time()
 
         assert await add_voter(peer, timeout_ms=timeout_ms) == ErrorCode.REQUEST_TIMED_OUT
@@ -176,7 +176,7 @@ async def test_exception_while_contacting_new_voter_fails_only_that_request(capl
     async def dial(_host: str, _port: int, _seconds: float) -> None:
         raise ZeroDivisionError
 
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer:
         assert await add_voter(peer) == ErrorCode.UNKNOWN_SERVER_ERROR
         assert await remove_voter(peer, OTHER) == ErrorCode.NONE
 
@@ -184,7 +184,7 @@ async def test_exception_while_contacting_new_voter_fails_only_that_request(capl
 
 
 async def test_add_rejects_voter_that_does_not_support_the_finalized_kraft_version() -> None:
-    async with running(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=0)) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=0)) as peer:
         assert await add_voter(peer) == ErrorCode.INVALID_REQUEST
         assert list_voter_ids(peer) == [SELF, OTHER]
 
@@ -192,7 +192,10 @@ async def test_add_rejects_voter_that_does_not_support_the_finalized_kraft_versi
 async def test_add_without_ack_when_committed_responds_before_the_commit() -> None:
     """KIP-1186 adds the flag. Further changes still wait for the commit."""
     committer = HeldCommitter(holding=False)
-    async with running(DYNAMIC_QUORUM, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
+    async with (
+        running_controller(DYNAMIC_QUORUM, dial=build_probe(), committer=committer) as peer,
+        trio.open_nursery() as nursery,
+    ):
         requests = BackgroundRequests(nursery)
         committer.hold()
 
@@ -207,14 +210,17 @@ async def test_uncommitted_removal_allows_decommissioning_but_no_other_voter_cha
     """The removal and the decommissioning both respond only after the commit (U4, D10)."""
     committer = HeldCommitter(holding=False)
     fork = {**DYNAMIC_QUORUM, "behaviour": "patched", "release": "4.2", "register": [f"{OTHER}=4.2"]}
-    async with running(fork, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
-        assert await peer.retire_code(OTHER) == ErrorCode.INVALID_REQUEST
+    async with (
+        running_controller(fork, dial=build_probe(), committer=committer) as peer,
+        trio.open_nursery() as nursery,
+    ):
+        assert await peer.unregister_controller(OTHER) == ErrorCode.INVALID_REQUEST
         requests = BackgroundRequests(nursery)
         directory_id = get_directory_id(peer, OTHER)
 
         committer.hold()
         await requests.start(remove_voter, peer, OTHER)
-        await requests.start(peer.retire_code, OTHER)
+        await requests.start(peer.unregister_controller, OTHER)
         assert requests.error_codes == []
         assert await remove_voter(peer, SELF) == ErrorCode.REQUEST_TIMED_OUT
         assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
@@ -229,14 +235,16 @@ async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fa
     """Decommissioning rejects a voter (D10)."""
     committer = HeldCommitter(holding=False)
     async with (
-        running(release="4.2", register=[f"{NEW_VOTER}=4.2"], dial=build_probe(), committer=committer) as peer,
+        running_controller(
+            release="4.2", register=[f"{NEW_VOTER}=4.2"], dial=build_probe(), committer=committer
+        ) as peer,
         trio.open_nursery() as nursery,
     ):
         requests = BackgroundRequests(nursery)
 
         committer.hold()
         await requests.start(add_voter, peer)
-        error_code, error_message = await peer.retire(NEW_VOTER)
+        error_code, error_message = await peer.unregister_with_message(NEW_VOTER)
         assert error_code == ErrorCode.INVALID_REQUEST
         assert "remove-controller" in error_message
 
@@ -244,7 +252,7 @@ async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fa
         await trio.testing.wait_all_tasks_blocked()
         assert requests.error_codes == [ErrorCode.NOT_LEADER_OR_FOLLOWER]
         assert list_voter_ids(peer) == [SELF]
-        assert await peer.retire_code(NEW_VOTER) == ErrorCode.NONE
+        assert await peer.unregister_controller(NEW_VOTER) == ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
@@ -260,7 +268,7 @@ async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fa
 async def test_invalid_remove_is_rejected_and_writes_nothing(
     voter_id: int, directory_id: uuid.UUID, cluster_id: str | None, error_code: int
 ) -> None:
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         log_before = list(peer.controller.log)
 
         assert await remove_voter(peer, voter_id, directory_id, cluster_id) == error_code
@@ -268,12 +276,12 @@ async def test_invalid_remove_is_rejected_and_writes_nothing(
 
 
 async def test_only_voter_cannot_be_removed() -> None:
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await remove_voter(peer, SELF) == ErrorCode.VOTER_NOT_FOUND
 
 
 async def test_static_quorum_rejects_add_and_remove_after_validating_the_request() -> None:
-    async with running(STATIC_QUORUM, dial=build_probe()) as peer:
+    async with running_controller(STATIC_QUORUM, dial=build_probe()) as peer:
         log_before = list(peer.controller.log)
 
         assert await add_voter(peer) == ErrorCode.UNSUPPORTED_VERSION
@@ -286,7 +294,7 @@ async def test_static_quorum_rejects_add_and_remove_after_validating_the_request
 
 @pytest.mark.parametrize(("voter_id", "error_code"), [(OTHER, ErrorCode.NONE), (NON_VOTER, ErrorCode.VOTER_NOT_FOUND)])
 async def test_static_quorum_handles_update_without_writing(voter_id: int, error_code: int) -> None:
-    async with running(STATIC_QUORUM) as peer:
+    async with running_controller(STATIC_QUORUM) as peer:
         log_before = list(peer.controller.log)
 
         response = await update_voter(peer, voter_id, voter_directory_id=NEW_VOTER_DIRECTORY)
@@ -296,7 +304,7 @@ async def test_static_quorum_handles_update_without_writing(voter_id: int, error
 
 
 async def test_static_quorum_rejects_update_before_release_4_1() -> None:
-    async with running({**STATIC_QUORUM, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
+    async with running_controller({**STATIC_QUORUM, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
         response = await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)
 
     assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
@@ -304,7 +312,7 @@ async def test_static_quorum_rejects_update_before_release_4_1() -> None:
 
 async def test_update_responds_before_the_commit_and_blocks_further_changes() -> None:
     committer = HeldCommitter(holding=False)
-    async with running(DYNAMIC_QUORUM, committer=committer) as peer:
+    async with running_controller(DYNAMIC_QUORUM, committer=committer) as peer:
         committer.hold()
         first_response = await update_voter(peer, OTHER)
         second_response = await update_voter(peer, OTHER)
@@ -315,7 +323,7 @@ async def test_update_responds_before_the_commit_and_blocks_further_changes() ->
 
 
 async def test_update_response_names_the_leader() -> None:
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         response = await update_voter(peer, OTHER)
 
     leader = response.current_leader
@@ -326,7 +334,7 @@ async def test_update_response_names_the_leader() -> None:
 
 
 async def test_update_replaces_the_voters_endpoints() -> None:
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         directory_id = get_directory_id(peer, OTHER)
 
         await update_voter(peer, OTHER)
@@ -342,7 +350,7 @@ async def test_update_replaces_the_voters_endpoints() -> None:
 
 async def test_update_of_the_leader_itself_is_accepted() -> None:
     """The mock differs on purpose: this request stops a real leader with a fatal error."""
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         response = await update_voter(peer, SELF)
 
     assert response.error_code == ErrorCode.NONE
@@ -375,7 +383,7 @@ async def test_update_of_the_leader_itself_is_accepted() -> None:
 )
 async def test_update_validates_fields_in_kafkas_order(fields: dict, error_code: int) -> None:
     """The order is cluster id, epoch, the voter's fields, and membership. Of two errors, the first is reported."""
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         valid_fields = {"voter_id": OTHER, "voter_directory_id": get_directory_id(peer, OTHER)}
 
         response = await update_voter(peer, **(valid_fields | fields))
@@ -386,7 +394,7 @@ async def test_update_validates_fields_in_kafkas_order(fields: dict, error_code:
 
 @pytest.mark.parametrize("leader_id", [-1, OTHER], ids=["leader-unknown", "leader-known"])
 async def test_non_leader_rejects_changes_after_checking_cluster_id_and_epoch(leader_id: int) -> None:
-    async with running(DYNAMIC_QUORUM, dial=build_probe()) as peer:
+    async with running_controller(DYNAMIC_QUORUM, dial=build_probe()) as peer:
         peer.controller.resign(leader_id)
 
         assert await add_voter(peer) == ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -404,7 +412,7 @@ async def test_non_leader_rejects_changes_after_checking_cluster_id_and_epoch(le
 
 @pytest.mark.parametrize("leader_id", [-1, OTHER], ids=["leader-unknown", "leader-known"])
 async def test_non_leader_rejects_describe_quorum(leader_id: int) -> None:
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         peer.controller.resign(leader_id)
 
         partition, _ = await describe_quorum(peer)
@@ -418,7 +426,7 @@ async def test_add_that_outlives_its_leadership_fails_and_does_not_block_the_nex
         await voter_may_respond.wait()
         return await build_probe()(host, port, seconds)
 
-    async with running(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
+    async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
         requests = BackgroundRequests(nursery)
         await requests.start(add_voter, peer)
 
@@ -447,19 +455,19 @@ async def test_add_and_remove_need_alter_and_update_needs_cluster_action(
     def authorize(_principal: str, operation: AclOperation) -> bool:
         return operation == granted_operation
 
-    async with running(DYNAMIC_QUORUM, authorizer=authorize) as peer:
+    async with running_controller(DYNAMIC_QUORUM, authorizer=authorize) as peer:
         assert await add_voter(peer, cluster_id="x") == add_and_remove_error
         assert await remove_voter(peer, OTHER, cluster_id="x") == add_and_remove_error
         assert (await update_voter(peer, OTHER, cluster_id="x")).error_code == update_error
 
 
 async def test_leader_that_removes_itself_resigns_and_stays_registered(autojump_clock: trio.testing.MockClock) -> None:
-    async with running(DYNAMIC_QUORUM) as peer:
+    async with running_controller(DYNAMIC_QUORUM) as peer:
         state = peer.controller.state
 
         # The node stays active for a moment, and the active controller cannot be unregistered.
         assert await remove_voter(peer, SELF) == ErrorCode.NONE
-        assert await peer.retire_code(SELF) == ErrorCode.INVALID_REQUEST
+        assert await peer.unregister_controller(SELF) == ErrorCode.INVALID_REQUEST
         assert state.is_active
 
         await trio.sleep(1)
@@ -467,12 +475,12 @@ async def test_leader_that_removes_itself_resigns_and_stays_registered(autojump_
         assert state.is_active is False
         assert state.leader_id == OTHER
         assert await peer.list_controller_ids() == [SELF, OTHER]
-        assert await peer.retire_code(SELF) == ErrorCode.NOT_CONTROLLER
+        assert await peer.unregister_controller(SELF) == ErrorCode.NOT_CONTROLLER
 
 
 async def test_leader_stays_active_if_its_own_removal_never_commits(autojump_clock: trio.testing.MockClock) -> None:
     committer = HeldCommitter(holding=False)
-    async with running(DYNAMIC_QUORUM, committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running_controller(DYNAMIC_QUORUM, committer=committer) as peer, trio.open_nursery() as nursery:
         requests = BackgroundRequests(nursery)
 
         committer.hold()

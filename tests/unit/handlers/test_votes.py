@@ -13,7 +13,7 @@ from kafkaproto.messages import (
     VoteResponse,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import HOST, PORT, Peer, running
+from tests.unit.controller.harness import HOST, PORT, Peer, running_controller
 from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
 
 THREE_VOTERS = {"voters": (SELF, OTHER, THIRD)}
@@ -59,7 +59,7 @@ FOLLOWING_OTHER = BeginEpochResult(ErrorCode.NONE, leader_id=OTHER, epoch=2, hos
 
 async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: object) -> VoteResult:
     """Send a Vote request of a candidate. ``fields`` are the further arguments of ``build_vote``."""
-    response = await peer.ask(VoteResponse, build_vote(candidate_id, epoch, **fields), version=2)
+    response = await peer.send(VoteResponse, build_vote(candidate_id, epoch, **fields), version=2)
     assert response.error_code == ErrorCode.NONE
     (partition,) = response.topics[0].partitions
     endpoints = [(endpoint.node_id, endpoint.host, endpoint.port) for endpoint in response.node_endpoints]
@@ -70,7 +70,7 @@ async def request_vote(peer: Peer, candidate_id: int, *, epoch: int, **fields: o
 
 async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochResult:
     """Announce a newly elected leader with BeginQuorumEpoch."""
-    response = await peer.ask(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), version=1)
+    response = await peer.send(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), version=1)
     (partition,) = response.topics[0].partitions
     hosts = [endpoint.host for endpoint in response.node_endpoints]
     return BeginEpochResult(partition.error_code, partition.leader_id, partition.leader_epoch, hosts)
@@ -78,7 +78,7 @@ async def begin_epoch(peer: Peer, leader_id: int, *, epoch: int) -> BeginEpochRe
 
 @pytest.mark.parametrize("pre_vote", [False, True])
 async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool) -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         in_own_epoch = await request_vote(peer, OTHER, epoch=1, pre_vote=pre_vote)
         in_earlier_epoch = await request_vote(peer, OTHER, epoch=0, pre_vote=pre_vote)
 
@@ -88,22 +88,22 @@ async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool)
 
 
 async def test_only_first_candidate_of_an_epoch_gets_the_vote() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
         assert await request_vote(peer, OTHER, epoch=5) == GRANTED_IN_EPOCH_5
         assert await request_vote(peer, THIRD, epoch=5) == DENIED_IN_EPOCH_5
 
 
 async def test_vote_in_later_epoch_ends_the_leadership() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         await request_vote(peer, OTHER, epoch=5)
 
         assert not peer.controller.state.is_active
-        assert await peer.retire_code(OTHER) == ErrorCode.NOT_CONTROLLER
+        assert await peer.unregister_controller(OTHER) == ErrorCode.NOT_CONTROLLER
 
 
 async def test_candidate_with_shorter_log_is_denied_the_vote() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         end_offset = peer.controller.log.end_offset
 
         assert await request_vote(peer, OTHER, epoch=5, last_offset=end_offset - 1) == DENIED_IN_EPOCH_5
@@ -111,13 +111,13 @@ async def test_candidate_with_shorter_log_is_denied_the_vote() -> None:
 
 
 async def test_pre_vote_for_later_epoch_does_not_end_the_leadership() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         assert await request_vote(peer, OTHER, epoch=5, pre_vote=True) == DENIED_BY_LEADER
         assert peer.controller.state.is_active
 
 
 async def test_resigned_leader_grants_every_pre_vote_and_still_reports_itself_as_leader() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         peer.controller.state.raft.vacate()
 
         for candidate_id in (OTHER, THIRD):
@@ -126,7 +126,7 @@ async def test_resigned_leader_grants_every_pre_vote_and_still_reports_itself_as
 
 
 async def test_node_follows_newly_elected_leader() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
         assert not peer.controller.state.is_active
         assert await begin_epoch(peer, OTHER, epoch=2) == FOLLOWING_OTHER
@@ -134,14 +134,14 @@ async def test_node_follows_newly_elected_leader() -> None:
 
 @pytest.mark.parametrize(("epoch", "error_code"), [(2, ErrorCode.INVALID_REQUEST), (1, ErrorCode.FENCED_LEADER_EPOCH)])
 async def test_follower_rejects_another_leader_of_the_same_or_an_earlier_epoch(epoch: int, error_code: int) -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         await begin_epoch(peer, OTHER, epoch=2)
 
         assert await begin_epoch(peer, THIRD, epoch=epoch) == FOLLOWING_OTHER._replace(error_code=error_code)
 
 
 async def test_follower_denies_votes_and_reports_its_leader() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         await begin_epoch(peer, OTHER, epoch=2)
 
         result = await request_vote(peer, THIRD, epoch=2)
@@ -151,7 +151,7 @@ async def test_follower_denies_votes_and_reports_its_leader() -> None:
 
 
 async def test_begin_epoch_without_leader_is_rejected() -> None:
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         assert await begin_epoch(peer, NO_LEADER, epoch=2) == REJECTED_BY_LEADER
         assert peer.controller.state.is_active
 
@@ -159,7 +159,7 @@ async def test_begin_epoch_without_leader_is_rejected() -> None:
 async def test_largest_int32_epoch_is_rejected() -> None:
     """The node's next election would need a larger epoch, which no response could encode."""
     largest_epoch = 2**31 - 1
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         vote_result = await request_vote(peer, OTHER, epoch=largest_epoch)
         begin_result = await begin_epoch(peer, OTHER, epoch=largest_epoch)
 
@@ -170,9 +170,9 @@ async def test_largest_int32_epoch_is_rejected() -> None:
 
 async def test_end_epoch_checks_the_epoch_and_reports_the_leader() -> None:
     error_by_epoch = {1: ErrorCode.NONE, 0: ErrorCode.FENCED_LEADER_EPOCH, 2: ErrorCode.UNKNOWN_LEADER_EPOCH}
-    async with running(THREE_VOTERS) as peer:
+    async with running_controller(THREE_VOTERS) as peer:
         for epoch, error_code in error_by_epoch.items():
-            response = await peer.ask(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
+            response = await peer.send(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), version=1)
 
             (partition,) = response.topics[0].partitions
             assert partition.error_code == error_code
@@ -186,8 +186,8 @@ async def test_request_for_another_cluster_is_rejected(build_request, response_c
     request = build_request(OTHER, epoch=1)
     request.cluster_id = "another"
 
-    async with running(THREE_VOTERS) as peer:
-        response = await peer.ask(response_class, request, version=1)
+    async with running_controller(THREE_VOTERS) as peer:
+        response = await peer.send(response_class, request, version=1)
 
     assert response.error_code == ErrorCode.INCONSISTENT_CLUSTER_ID
 
@@ -198,8 +198,8 @@ async def test_request_for_another_topic_is_rejected(build_request, response_cla
     request.cluster_id = None
     request.topics[0].topic_name = "another"
 
-    async with running(THREE_VOTERS) as peer:
-        response = await peer.ask(response_class, request, version=1)
+    async with running_controller(THREE_VOTERS) as peer:
+        response = await peer.send(response_class, request, version=1)
 
     assert response.error_code == ErrorCode.INVALID_REQUEST
 
@@ -209,15 +209,15 @@ async def test_authorization_is_checked_before_the_topic(build_request, response
     request = build_request(OTHER, epoch=1)
     request.topics[0].topic_name = "another"
 
-    async with running(THREE_VOTERS, authorizer=lambda principal, operation: False) as peer:
-        response = await peer.ask(response_class, request, version=1)
+    async with running_controller(THREE_VOTERS, authorizer=lambda principal, operation: False) as peer:
+        response = await peer.send(response_class, request, version=1)
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 async def test_node_leads_again_if_no_candidate_wins(autojump_clock: trio.testing.MockClock) -> None:
     stray_candidate_id = 9999
-    async with running() as peer:
+    async with running_controller() as peer:
         assert await request_vote(peer, stray_candidate_id, epoch=7) == GRANTED_IN_EPOCH_5._replace(epoch=7)
 
         await trio.sleep(2)

@@ -37,5 +37,5 @@ async def create_topics(
 ) -> list[int]:
     """Send CreateTopics, and return each topic's error code."""
     body = CreateTopicsRequest(topics=list(topics), validate_only=validate_only, timeout_ms=timeout_ms)
-    response = await peer.ask(CreateTopicsResponse, body, version=7, **context_options)
+    response = await peer.send(CreateTopicsResponse, body, version=7, **context_options)
     return [result.error_code for result in response.topics]

@@ -24,7 +24,7 @@ from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.image import Image, UnknownRecordError
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
-from tests.unit.controller.harness import STALE, STALE_4_0, build_controller_registration, running
+from tests.unit.controller.harness import STALE_4_0, STALE_ID, build_controller_registration, running_controller
 
 
 def _build_log(*pending_batches: PendingBatch) -> InMemoryLog:
@@ -61,29 +61,29 @@ def _encode(messages: list[Message]) -> list[str]:
 
 @pytest.mark.parametrize("encoding", ["A", "A+G"])
 async def test_d13_marker_survives_snapshot_and_reload(encoding: str) -> None:
-    async with running(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
+    async with running_controller(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
         await peer.reply(
             build_controller_registration(9991, ("metadata.version", 7, 30), ("metadata.version", 7, 31), ("x", 5, 1))
         )
-        await peer.retire(STALE)
+        await peer.unregister_controller(STALE_ID)
         image = peer.controller.state.committed
         snapshot = list(image.records())
         control_batch = PendingBatch.control_batch(*image.quorum.records(metadata_version=33))
         reloaded = _replay(_build_log(control_batch, PendingBatch.data(*snapshot)))
         assert _encode(list(reloaded.records())) == _encode(snapshot)
         assert dict(reloaded.registrations) == dict(image.registrations)
-        assert not reloaded.registrations.counts_for_upgrades(STALE)
+        assert not reloaded.registrations.counts_for_upgrades(STALE_ID)
         assert reloaded.registrations.counts_for_upgrades(9991)
 
 
 async def test_d19_patched_and_unpatched_hold_equal_images() -> None:
     """D19: one log, replayed by either, makes equal images and equal snapshots."""
-    async with running(release="4.2", register=[STALE_4_0, "9991=4.1"]) as patched:
-        await patched.retire(STALE)
+    async with running_controller(release="4.2", register=[STALE_4_0, "9991=4.1"]) as patched:
+        await patched.unregister_controller(STALE_ID)
         await patched.reply(build_controller_registration(9992, ("metadata.version", 7, 29)))
         batches = list(patched.controller.log)
         expected = patched.controller.state.committed
-    async with running(release="4.2", behaviour="vanilla", registered=False) as vanilla:
+    async with running_controller(release="4.2", behaviour="vanilla", registered=False) as vanilla:
         image = vanilla.controller.state.committed
         for batch in batches:
             image.replay(batch)
@@ -93,10 +93,10 @@ async def test_d19_patched_and_unpatched_hold_equal_images() -> None:
 
 @pytest.mark.parametrize("level", [pytest.param(32, id="decommissioned"), pytest.param(33, id="unregistered")])
 async def test_d19_decommissioning_and_unregistering_leave_the_same_controllers_counted(level: int) -> None:
-    async with running(metadata_version=level, register=[STALE_4_0, "9991=4.1"]) as peer:
-        await peer.retire(STALE)
+    async with running_controller(metadata_version=level, register=[STALE_4_0, "9991=4.1"]) as peer:
+        await peer.unregister_controller(STALE_ID)
         registrations = peer.controller.state.committed.registrations
-    counted_ids = [node_id for node_id in (3000, STALE, 9991, 7777) if registrations.counts_for_upgrades(node_id)]
+    counted_ids = [node_id for node_id in (3000, STALE_ID, 9991, 7777) if registrations.counts_for_upgrades(node_id)]
     assert counted_ids == [3000, 9991]
 
 

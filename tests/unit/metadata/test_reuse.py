@@ -10,7 +10,7 @@ from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from mockcontroller.handlers import describe_configs
 from mockcontroller.metadata.image import Image
 from tests.seeding import SEED
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers import acl_requests
 from tests.unit.handlers.broker_requests import CLUSTER_OPTIONS
 from tests.unit.handlers.config_requests import BROKER, SET, TOPIC, alter_configs
@@ -96,7 +96,7 @@ def check_clone_is_unaffected_by_later_changes(peer, clone):
 async def test_cached_responses_and_clones_equal_those_of_a_fresh_replay(options, autojump_clock):
     rng = random.Random(SEED)
     clones = []
-    async with running({**CLUSTER_OPTIONS, **options}) as peer:
+    async with running_controller({**CLUSTER_OPTIONS, **options}) as peer:
         cluster = await start_cluster_with_topics(peer)
         running_ids = set(BROKERS)
 

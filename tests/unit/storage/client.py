@@ -44,7 +44,7 @@ class Client:
     ) -> None:
         self._socket.close()
 
-    def ask(self, request: Message, version: int) -> Message:
+    def send(self, request: Message, version: int) -> Message:
         """Send a request, and return the body of its response."""
         api_key = request.schema().api_key
         assert api_key is not None
@@ -75,17 +75,17 @@ class Client:
         request = ControllerRegistrationRequest(
             controller_id=node_id, incarnation_id=uuid.uuid4(), listeners=[listener], features=features
         )
-        response = self.ask(request, version=0)
+        response = self.send(request, version=0)
         assert isinstance(response, ControllerRegistrationResponse)
         return response.error_code
 
-    def retire(self, node_id: int) -> int:
+    def unregister_controller(self, node_id: int) -> int:
         """Unregister or decommission a controller with API key 94, and return the error code."""
-        response = self.ask(DecommissionControllerRequest(controller_id=node_id), version=0)
+        response = self.send(DecommissionControllerRequest(controller_id=node_id), version=0)
         return int(response.error_code)  # type: ignore[attr-defined]
 
     def list_controller_ports(self) -> dict[int, int]:
         """Return the port of each registered controller, by id."""
-        response = self.ask(DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=1)
+        response = self.send(DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS), version=1)
         assert isinstance(response, DescribeClusterResponse)
         return {node.broker_id: node.port for node in response.brokers}

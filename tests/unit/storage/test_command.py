@@ -13,14 +13,14 @@ import pytest
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.storage.lock import DirectoryLock
-from tests.unit.command.process import MockProcess, run
+from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import CLUSTER_ID, fingerprint_files, write_cluster_directory
 
 
 def get_start_error(*options: str | Path, code: int) -> str:
     """Run a start that must fail with ``code``, and return its error line without the program's name."""
-    result = run("--listen", "127.0.0.1:0", "--log-level", "error", *map(str, options))
+    result = run_mock_controller("--listen", "127.0.0.1:0", "--log-level", "error", *map(str, options))
     assert result.returncode == code
     assert result.stdout == ""
     (line,) = result.stderr.splitlines()
@@ -63,7 +63,7 @@ def test_copy_leaves_its_source_unchanged(tmp_path: Path) -> None:
         assert mock.ready["cluster_id"] == CLUSTER_ID
         assert mock.ready["node_id"] == 1
         with Client(mock.port) as client:
-            assert client.retire(9990) == ErrorCode.NONE
+            assert client.unregister_controller(9990) == ErrorCode.NONE
             assert set(client.list_controller_ports()) == {1, 2, 3, 9990, 9991}
     assert fingerprint_files(root) == before
 
@@ -75,7 +75,7 @@ def test_copy_can_run_several_nodes(tmp_path: Path) -> None:
         assert mock.ready["node_id"] == 2
         ports = {node_id: Address.parse(address).port for node_id, address in mock.ready["nodes"].items()}
         with Client(ports["2"]) as leader, Client(ports["3"]) as follower:
-            assert leader.retire(9990) == ErrorCode.NONE
+            assert leader.unregister_controller(9990) == ErrorCode.NONE
             assert leader.list_controller_ports() == follower.list_controller_ports()
             assert set(leader.list_controller_ports()) == {1, 2, 3, 9990, 9991}
 

@@ -22,7 +22,7 @@ from mockcontroller import MockController, running, running_cluster
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
-from tests.unit.command.process import run
+from tests.unit.command.process import run_mock_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import (
@@ -103,7 +103,7 @@ def test_static_configs_cannot_be_read_without_the_overlay(data_dir: Path) -> No
         ("--from", data_dir),
         ("--from", data_dir, "--nodes", "3000=4.4,3001=4.4"),
     ):
-        result = run("--listen", "127.0.0.1:0", *map(str, options))
+        result = run_mock_controller("--listen", "127.0.0.1:0", *map(str, options))
         assert result.returncode == 1
         assert result.stdout == ""
         assert result.stderr.count("\n") == 1

@@ -21,7 +21,7 @@ from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.command.process import run
+from tests.unit.command.process import run_mock_controller
 from tests.unit.storage.samples import (
     CLUSTER_ID,
     NOW_MS,
@@ -37,7 +37,7 @@ from tests.unit.storage.samples import (
 def get_start_error(root: Path) -> str:
     """Return the error line of a failed start, and check that no file has changed."""
     before = fingerprint_files(root)
-    result = run("--listen", "127.0.0.1:0", "--log-level", "error", "--data-dir", str(root))
+    result = run_mock_controller("--listen", "127.0.0.1:0", "--log-level", "error", "--data-dir", str(root))
     after = fingerprint_files(root)
     after.pop(".lock", None)
     assert result.returncode == 1

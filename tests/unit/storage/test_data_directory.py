@@ -78,7 +78,7 @@ def test_restart_continues_the_log_in_a_new_epoch(tmp_path: Path) -> None:
     with running(data_dir=tmp_path, register=["9990=4.0"], release="4.2") as mock, Client(mock.port) as client:
         cluster_id = mock.cluster_id
         first_registration = mock.registrations[SELF]
-        assert client.retire(STALE) == ErrorCode.NONE
+        assert client.unregister_controller(STALE) == ErrorCode.NONE
         marked = mock.registrations[STALE]
         before = mock.records
 
@@ -128,14 +128,14 @@ def test_d3_node_that_was_marked_counts_again_after_its_restart(tmp_path: Path) 
 def check_retirement_is_rejected(**options) -> None:
     with running(release="4.2", **options) as mock, Client(mock.port) as client:
         before = mock.registrations[STALE]
-        assert client.retire(STALE) == ErrorCode.INVALID_REQUEST
+        assert client.unregister_controller(STALE) == ErrorCode.INVALID_REQUEST
         assert mock.registrations[STALE] == before
 
 
 def check_retirement_succeeds(**options) -> None:
     with running(release="4.2", **options) as mock, Client(mock.port) as client:
         before = mock.registrations[STALE]
-        assert client.retire(STALE) == ErrorCode.NONE
+        assert client.unregister_controller(STALE) == ErrorCode.NONE
         assert mock.registrations[STALE] != before
 
 
@@ -153,7 +153,7 @@ def test_d9_shortened_static_voter_list_survives_a_restart(tmp_path: Path) -> No
     root = write_cluster_directory(tmp_path, voters=(1, STALE), dynamic=False, leader_id=1)
     check_retirement_succeeds(data_dir=root, static_voters="1")
     with running(data_dir=root, release="4.2") as restarted, Client(restarted.port) as client:
-        assert client.retire(STALE) == ErrorCode.NONE
+        assert client.unregister_controller(STALE) == ErrorCode.NONE
         assert [voter.voter_id for voter in get_last_election(restarted).voters] == [1]
 
 
@@ -165,7 +165,7 @@ def test_d10_static_quorum_has_no_other_voters_than_its_list(tmp_path: Path) -> 
             running(from_=root, static_voters=static_voters, guards="live", release="4.2") as mock,
             Client(mock.port) as client,
         ):
-            assert client.retire(STALE) == code
+            assert client.unregister_controller(STALE) == code
 
 
 def validate_downgrade(root: Path, *, static_voters: str) -> UpdateFeaturesResponse:
@@ -174,7 +174,7 @@ def validate_downgrade(root: Path, *, static_voters: str) -> UpdateFeaturesRespo
     update = FeatureUpdateKey(feature="metadata.version", max_version_level=24, upgrade_type=UpgradeType.SAFE_DOWNGRADE)
     request = UpdateFeaturesRequest(timeout_ms=1000, feature_updates=[update], validate_only=True)
     with running(from_=root, static_voters=static_voters, release="4.2") as mock, Client(mock.port) as client:
-        return client.ask(request, version=1)
+        return client.send(request, version=1)
 
 
 def test_d17_decommissioned_id_outside_the_static_list_allows_feature_updates(tmp_path: Path) -> None:
@@ -278,7 +278,7 @@ def test_two_mocks_cannot_share_a_directory(tmp_path: Path) -> None:
 
 def test_d13_marker_survives_a_snapshot_and_a_restart(tmp_path: Path) -> None:
     with running(data_dir=tmp_path, register=["9990=4.0"], release="4.2") as mock, Client(mock.port) as client:
-        assert client.retire(STALE) == ErrorCode.NONE
+        assert client.unregister_controller(STALE) == ErrorCode.NONE
         path = mock.snapshot()
         assert path is not None
         assert mock.snapshot() is None, "an unchanged log needs no second snapshot"
@@ -374,10 +374,10 @@ def test_s3_retirements_in_a_copy_leave_the_source_unchanged(tmp_path: Path) -> 
     before = fingerprint_files(root)
     with running(from_=root) as mock, Client(mock.port) as client:
         startup_record_count = len(mock.records)
-        assert client.retire(9990) == ErrorCode.NONE
-        assert client.retire(9991) == ErrorCode.NONE
-        assert client.retire(2) == ErrorCode.INVALID_REQUEST
-        assert client.retire(7) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert client.unregister_controller(9990) == ErrorCode.NONE
+        assert client.unregister_controller(9991) == ErrorCode.NONE
+        assert client.unregister_controller(2) == ErrorCode.INVALID_REQUEST
+        assert client.unregister_controller(7) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
         assert list_record_names(mock)[startup_record_count:] == ["RegisterControllerRecord"]
     assert fingerprint_files(root) == before
 
@@ -385,7 +385,7 @@ def test_s3_retirements_in_a_copy_leave_the_source_unchanged(tmp_path: Path) -> 
 def test_copy_with_a_data_directory_survives_a_restart(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "source", dynamic=False)
     with running(from_=root, data_dir=tmp_path / "copy") as mock, Client(mock.port) as client:
-        assert client.retire(9990) == ErrorCode.NONE
+        assert client.unregister_controller(9990) == ErrorCode.NONE
         marked = mock.registrations[9990]
     with running(data_dir=tmp_path / "copy") as restarted:
         assert restarted.cluster_id == CLUSTER_ID

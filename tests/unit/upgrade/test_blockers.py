@@ -18,7 +18,7 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA, Behaviour
 from mockcontroller.options.configs import ConfigSettings
 from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
-from tests.unit.controller.harness import STALE, running
+from tests.unit.controller.harness import STALE_ID, running_controller
 from tests.unit.decisions.features.contexts import (
     RANGES_4_0,
     RANGES_4_4,
@@ -324,8 +324,8 @@ def test_c5_config_obstacles_follow_node_obstacles() -> None:
 async def test_mock_logs_every_obstacle_and_skipped_node(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, "mockcontroller")
     options = {"release": "4.2", "metadata_version": 21, "register": ["9990=4.0", "9991=4.1", "9992=4.0"]}
-    async with running(options, is_connected=ALIVE.__contains__) as peer:
-        await peer.retire(9992)
+    async with running_controller(options, is_connected=ALIVE.__contains__) as peer:
+        await peer.unregister_controller(9992)
         error_code = await update_features(peer, ("metadata.version", 29), ("share.version", 1))
         assert error_code == ErrorCode.INVALID_UPDATE_VERSION
 
@@ -333,4 +333,4 @@ async def test_mock_logs_every_obstacle_and_skipped_node(caplog: pytest.LogCaptu
     text = "\n".join(logged)
     assert "without controller 9992: it is decommissioned" in text
     assert "controller 9991 supports only level 7 to 27 [observer]" in text
-    assert f"controller {STALE} supports only level 7 to 25 [stale registration]" in text
+    assert f"controller {STALE_ID} supports only level 7 to 25 [stale registration]" in text

@@ -20,7 +20,7 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import Peer, running
+from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID, build_broker_registration
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET, TOPIC, alter_configs
@@ -86,7 +86,7 @@ def get_last_record(peer: Peer):
 
 
 async def register(peer: Peer, body: overlay.BrokerRegistrationRequest, version: int = 6) -> int:
-    response = await peer.ask(overlay.BrokerRegistrationResponse, body, version)
+    response = await peer.send(overlay.BrokerRegistrationResponse, body, version)
     return response.error_code
 
 
@@ -102,7 +102,7 @@ VIOLATIONS = (
 @asynccontextmanager
 async def running_with_violations(rules: Path):
     """Run a controller at level 30 whose configs would have the ``VIOLATIONS`` from level 31."""
-    async with running(
+    async with running_controller(
         static_configs=True, config_constraints=rules, metadata_version=30, cluster_id=CLUSTER_ID, topic="t"
     ) as peer:
         few_threads = ("num.io.threads", "5")
@@ -165,7 +165,7 @@ async def test_c5_upgrade_succeeds_once_every_violation_is_fixed(rules: Path) ->
 
 async def test_fenced_brokers_are_audited_too(rules: Path) -> None:
     """C5: fencing changes only the role in the message."""
-    async with running(
+    async with running_controller(
         static_configs=True, config_constraints=rules, metadata_version=30, cluster_id=CLUSTER_ID
     ) as peer:
         for broker_id in (1, 2):
@@ -184,7 +184,7 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
     """C5, F1: the response gives the feature error. A dry run and the log list the configs after it."""
     caplog.set_level(logging.INFO)
     options = {"release": "4.4", "metadata_version": 25, "register": ["9990=4.0"], "config_constraints": rules}
-    async with running(options) as peer:
+    async with running_controller(options) as peer:
         assert await alter_configs(peer, BROKER, "", ("num.io.threads", "3", SET)) == ErrorCode.NONE
         code, text = await upgrade(peer, level=29)
         assert code == ErrorCode.INVALID_UPDATE_VERSION
@@ -199,9 +199,11 @@ async def test_audit_comes_after_the_checks_of_features(rules: Path, caplog: pyt
 
 
 async def test_violation_blocks_only_the_change_to_the_level_of_its_rule(rules: Path) -> None:
-    async with running(release="4.4", metadata_version=25, register=["9990=4.0"], config_constraints=rules) as peer:
+    async with running_controller(
+        release="4.4", metadata_version=25, register=["9990=4.0"], config_constraints=rules
+    ) as peer:
         assert await alter_configs(peer, BROKER, "", ("num.io.threads", "3", SET)) == ErrorCode.NONE
-        await peer.retire(9990)
+        await peer.unregister_controller(9990)
         response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
         assert response.error_code == ErrorCode.NONE
         assert (await upgrade(peer, level=25)).code == ErrorCode.NONE
@@ -216,7 +218,7 @@ async def test_oversized_error_message_is_shortened_but_names_every_config(
     """Together the padded values exceed the 32,767 bytes of a string."""
     names = [f"t{number}" for number in range(topic_count)]
     value = "1" + " " * padding
-    async with running(config_constraints=rules, metadata_version=30, topic=names) as peer:
+    async with running_controller(config_constraints=rules, metadata_version=30, topic=names) as peer:
         for name in names:
             assert await alter_configs(peer, TOPIC, name, ("retention.ms", value, SET)) == ErrorCode.NONE
         for validate_only in (True, False):
@@ -227,7 +229,7 @@ async def test_oversized_error_message_is_shortened_but_names_every_config(
 
 
 async def test_without_validation_nothing_is_audited() -> None:
-    async with running(metadata_version=30, cluster_id=CLUSTER_ID, static_configs=True) as peer:
+    async with running_controller(metadata_version=30, cluster_id=CLUSTER_ID, static_configs=True) as peer:
         assert await register(peer, build_reporting_registration(1, ("num.io.threads", "abc"))) == ErrorCode.NONE
         assert (await upgrade(peer, level=33)).code == ErrorCode.NONE
 
@@ -237,11 +239,11 @@ def test_without_validation_no_definition_is_read() -> None:
     program = """
 import sys, trio
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import running
+from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.feature_requests import update_features
 
 async def main():
-    async with running(metadata_version=30) as peer:
+    async with running_controller(metadata_version=30) as peer:
         for level, code in ((31, ErrorCode.NONE), (99, ErrorCode.INVALID_UPDATE_VERSION)):
             assert await update_features(peer, ("metadata.version", level)) == code
 
@@ -255,7 +257,7 @@ print(*[name for name in sys.modules if name.startswith(packages)])
 
 async def test_c1_registration_v6_is_advertised_only_with_static_configs() -> None:
     for enabled, highest in ((True, 6), (False, 4)):
-        async with running(static_configs=enabled) as peer:
+        async with running_controller(static_configs=enabled) as peer:
             response = await peer.api_versions()
             ranges = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
             assert ranges[ApiKey.BROKER_REGISTRATION] == (0, highest)
@@ -267,7 +269,7 @@ REPORTED = (("num.io.threads", "8"), ("ssl.key.password", None))
 @pytest.mark.parametrize(("level", "record_version", "stored"), [(29, 3, ()), (30, 5, REPORTED), (33, 5, REPORTED)])
 async def test_static_configs_are_stored_from_level_30(level, record_version, stored) -> None:
     """C2: log, image and snapshot hold them."""
-    async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
+    async with running_controller(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
         assert await register(peer, build_reporting_registration(1, *REPORTED)) == ErrorCode.NONE
         record = get_last_record(peer)
         image = peer.controller.state.committed
@@ -286,7 +288,7 @@ async def test_static_configs_are_stored_from_level_30(level, record_version, st
 @pytest.mark.parametrize("request_version", [4, 5])
 @pytest.mark.parametrize(("level", "record_version"), [(29, 3), (30, 4), (33, 4)])
 async def test_registration_of_an_older_version_clears_static_configs(level, record_version, request_version) -> None:
-    async with running(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
+    async with running_controller(static_configs=True, metadata_version=level, cluster_id=CLUSTER_ID) as peer:
         first_request = build_reporting_registration(1, *REPORTED)
         assert await register(peer, first_request) == ErrorCode.NONE
         directory_id = build_broker_registration().incarnation_id  # any UUID will do
@@ -298,7 +300,7 @@ async def test_registration_of_an_older_version_clears_static_configs(level, rec
 
 async def test_c1_registration_v4_works_with_and_without_static_configs() -> None:
     for enabled in (True, False):
-        async with running(static_configs=enabled, cluster_id=CLUSTER_ID) as peer:
+        async with running_controller(static_configs=enabled, cluster_id=CLUSTER_ID) as peer:
             frame = SchemaSet.bundled().encode_request(
                 build_broker_registration(), version=4, correlation_id=1, client_id="b"
             )
@@ -363,7 +365,7 @@ def test_c2_record_v5_matches_its_expected_bytes() -> None:
 
 async def test_dynamic_configs_of_a_log_are_audited(rules: Path) -> None:
     """C5: the audit covers records that bypassed validation, and downgrades too."""
-    async with running(config_constraints=rules, metadata_version=31) as peer:
+    async with running_controller(config_constraints=rules, metadata_version=31) as peer:
         record = ConfigRecord(resource_type=BROKER, resource_name="", name="num.io.threads", value="0")
         await peer.controller.append(PendingBatch.data(record))
         code, text = await upgrade(peer, level=30, upgrade_type=UpgradeType.SAFE_DOWNGRADE)

@@ -16,7 +16,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.configs import ConfigSettings
 from tests.unit.tools.command_lines import run_line
-from tests.unit.tools.kafka.storage_node import Node, run
+from tests.unit.tools.kafka.storage_node import Node, run_storage_tool
 
 BROKER = Resource(ConfigResourceType.BROKER, "1")
 TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
@@ -119,7 +119,7 @@ def test_format_and_audit_reject_the_same_synonym(tmp_path, name, static, reject
     node.write(**static)
     file.write_text(f'[[constraint]]\nconfig = "{name}"\nfrom = {CONSTRAINED_LEVEL}\nat_least = {DAY_MS}\n')
 
-    _, _, stderr = run(*node.format_arguments("-s", "--dry-run", "--config-constraints", file))
+    _, _, stderr = run_storage_tool(*node.format_arguments("-s", "--dry-run", "--config-constraints", file))
 
     assert parse_rejected_configs(stderr) == rejected
     check_audit([constraint], static=static, expected=[(BROKER, STATIC, config) for config in rejected])
@@ -129,9 +129,14 @@ def test_format_and_audit_reject_the_same_synonym(tmp_path, name, static, reject
 def test_builtin_constraints_apply_to_format_by_level(tmp_path, version, code):
     node = Node(tmp_path)
     node.write(log_segment_bytes="1000")
-    assert run(*node.format_arguments("-s", "--dry-run", "-r", version, "--config-constraints", "builtin")).code == code
+    assert (
+        run_storage_tool(
+            *node.format_arguments("-s", "--dry-run", "-r", version, "--config-constraints", "builtin")
+        ).code
+        == code
+    )
     # Without the constraints, the latest release's minimum applies at every level.
-    assert run(*node.format_arguments("-s", "--dry-run", "-r", version)).code == 1
+    assert run_storage_tool(*node.format_arguments("-s", "--dry-run", "-r", version)).code == 1
 
 
 @pytest.mark.parametrize("release", RELEASES)

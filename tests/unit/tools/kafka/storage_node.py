@@ -15,7 +15,7 @@ OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
 OWN_DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
 
-def run(*arguments: object) -> in_process.RunResult:
+def run_storage_tool(*arguments: object) -> in_process.RunResult:
     return in_process.run(main, *arguments)
 
 

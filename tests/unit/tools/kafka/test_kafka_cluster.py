@@ -18,7 +18,7 @@ from tests.unit.client.scripted import (
     BROKER_APIS,
     CLUSTER_ID,
     CONTROLLER_APIS,
-    Raw,
+    RawResponse,
     ScriptedNode,
     build_cluster_response,
     build_unregister_broker_response,
@@ -391,7 +391,7 @@ def test_unreachable_cluster_is_reported(capsys: Capture, one_retry: list[str]) 
 
 
 def test_http_server_is_reported(controller: ServedNode, capsys: Capture) -> None:
-    controller.node.handlers[ApiKey.API_VERSIONS] = Raw(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+    controller.node.handlers[ApiKey.API_VERSIONS] = RawResponse(b"HTTP/1.1 400 Bad Request\r\n\r\n")
     assert main(["cluster-id", "-C", controller.bootstrap]) == 1
     assert "it speaks HTTP" in read_error_line(capsys)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.tools.kafka.storage_node import Node, run
+from tests.unit.tools.kafka.storage_node import Node, run_storage_tool
 
 CANARY = "canary-7b1f"
 
@@ -26,7 +26,7 @@ def test_c6_violation_leaves_everything_untouched(node: Node, dry_run_option: tu
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
     rules = write_constraints(node)
     before = node.hash_files()
-    code, out, err = run(*node.format_arguments("-s", *rules, *dry_run_option))
+    code, out, err = run_storage_tool(*node.format_arguments("-s", *rules, *dry_run_option))
     assert code == 1
     assert out == ""
     assert node.hash_files() == before
@@ -42,7 +42,7 @@ def test_c6_violation_leaves_everything_untouched(node: Node, dry_run_option: tu
 
 def test_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
     node.write(num_io_threads=f"8 ssl.key.password={CANARY}")
-    code, out, err = run(*node.format_arguments("-s"))
+    code, out, err = run_storage_tool(*node.format_arguments("-s"))
     assert code == 1
     assert "num.io.threads=[hidden]" in err
     assert CANARY not in out + err
@@ -51,7 +51,7 @@ def test_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
 def test_c6_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
     """The value violates both Kafka's own minimum and that of the constraints file."""
     node.write(num_io_threads="0")
-    code, _, err = run(*node.format_arguments("-s", "--dry-run", *write_constraints(node)))
+    code, _, err = run_storage_tool(*node.format_arguments("-s", "--dry-run", *write_constraints(node)))
     (violation,) = [line for line in err.splitlines() if "num.io.threads" in line]
     assert code == 1
     assert violation == "kafka-storage: num.io.threads=0: must be at least 1 and must be at least 16"
@@ -59,7 +59,7 @@ def test_c6_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
 
 def test_c6_constraints_of_later_levels_do_not_apply(node: Node) -> None:
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
-    code, _, err = run(*node.format_arguments("-s", "--dry-run", *write_constraints(node), "-r", "4.1"))
+    code, _, err = run_storage_tool(*node.format_arguments("-s", "--dry-run", *write_constraints(node), "-r", "4.1"))
     assert code == 0
     assert err == ""
 
@@ -78,7 +78,7 @@ def test_c6_constraints_apply_at_the_initial_metadata_version(
 ) -> None:
     """That is --release-version, or --feature metadata.version=N, or else the latest production level."""
     node.write(log_segment_bytes="1048576", ssl_key_password=CANARY)
-    code, _, err = run(*node.format_arguments("-s", "--dry-run", *write_constraints(node), *level))
+    code, _, err = run_storage_tool(*node.format_arguments("-s", "--dry-run", *write_constraints(node), *level))
     *violations, _summary = err.splitlines()
     reported_configs = [line.removeprefix("kafka-storage: ").partition("=")[0] for line in violations]
     assert code == 1
@@ -89,9 +89,9 @@ def test_c6_controller_alone_has_only_kafkas_own_rules(node: Node) -> None:
     """Rules by metadata.version are checked where process.roles has broker."""
     changes = {"process_roles": "controller", "listeners": "CONTROLLER://127.0.0.1:19093"}
     node.write(log_segment_bytes="1048576", **changes)
-    assert run(*node.format_arguments("-s", "--dry-run", *write_constraints(node))).code == 0
+    assert run_storage_tool(*node.format_arguments("-s", "--dry-run", *write_constraints(node))).code == 0
     node.write(log_cleaner_threads="abc", **changes)
-    code, out, err = run(*node.format_arguments("-s"))
+    code, out, err = run_storage_tool(*node.format_arguments("-s"))
     assert code == 1
     assert out == ""
     assert "log.cleaner.threads=abc" in err
@@ -102,14 +102,14 @@ def test_c6_minimal_properties_are_valid(node: Node, id_name: str) -> None:
     """Kafka's own defaults obey Kafka's own rules, at the first level as at the last."""
     node.write(**{"node_id": None, id_name: "1"})
     for level in ("3.3-IV3", "4.4"):
-        assert run(*node.format_arguments("-s", "--dry-run", "-r", level)).err == ""
+        assert run_storage_tool(*node.format_arguments("-s", "--dry-run", "-r", level)).err == ""
 
 
 def test_c8_secret_is_in_no_output(node: Node) -> None:
     """This covers sensitive configs, their listener overrides, and unknown configs."""
     for name in ("sasl_jaas_config", "ssl_keystore_password"):
         node.write(**{name: CANARY, "listener_name_x_ssl_key_password": CANARY, "acme_secret": CANARY})
-        code, out, err = run(*node.format_arguments("-s", "--dry-run", *write_constraints(node)))
+        code, out, err = run_storage_tool(*node.format_arguments("-s", "--dry-run", *write_constraints(node)))
         assert code == 1
         assert "listener.name.x.ssl.key.password=[hidden]" in err
         assert CANARY not in out + err
@@ -117,7 +117,7 @@ def test_c8_secret_is_in_no_output(node: Node) -> None:
 
 def test_c8_line_with_an_invalid_escape_is_not_shown(node: Node) -> None:
     node.file.write_text(f"acme={CANARY}\\u12\n")
-    code, out, err = run(*node.format_arguments("-s"))
+    code, out, err = run_storage_tool(*node.format_arguments("-s"))
     assert code == 1
     assert CANARY not in out + err
     assert "Traceback" not in err
@@ -129,7 +129,7 @@ def test_missing_or_invalid_constraints_file_is_rejected(node: Node, text: str |
     if text is not None:
         file.write_text(text)
     before = node.hash_files()
-    code, out, err = run(*node.format_arguments("-s", "--config-constraints", str(file)))
+    code, out, err = run_storage_tool(*node.format_arguments("-s", "--config-constraints", str(file)))
     assert code == 1
     assert out == ""
     assert err.count("\n") == 1
@@ -147,7 +147,7 @@ def test_missing_or_invalid_constraints_file_is_rejected(node: Node, text: str |
 def test_config_that_would_prevent_startup_is_rejected(node, changes, expected):
     node.write(**changes)
     before = node.hash_files()
-    code, _, err = run(*node.format_arguments("-s"))
+    code, _, err = run_storage_tool(*node.format_arguments("-s"))
     assert code == 1
     assert expected in err
     assert node.hash_files() == before
@@ -156,19 +156,19 @@ def test_config_that_would_prevent_startup_is_rejected(node, changes, expected):
 @pytest.mark.parametrize(("version", "code"), [("3.7", 0), ("3.8", 1)])
 def test_wildcard_voter_is_formatted_only_for_a_release_that_starts_with_it(node, version, code):
     node.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@0.0.0.0:19093")
-    assert run(*node.format_arguments("--dry-run", "-r", version)).code == code
+    assert run_storage_tool(*node.format_arguments("--dry-run", "-r", version)).code == code
 
 
 def test_placeholder_that_formatting_does_not_need_may_be_unresolvable(node):
     node.write(config_providers="v", config_providers_v_class="com.example.Vault", replica_lag_time_max_ms="${v:a:b}")
-    assert run(*node.format_arguments("-s", "--dry-run")).code == 0
+    assert run_storage_tool(*node.format_arguments("-s", "--dry-run")).code == 0
 
 
 def test_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
     monkeypatch.setenv("NAME", CANARY)
     provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
     node.write(config_providers="env", config_providers_env_class=provider, inter_broker_listener_name="${env:NAME}")
-    code, _, err = run(*node.format_arguments("-s", "--dry-run"))
+    code, _, err = run_storage_tool(*node.format_arguments("-s", "--dry-run"))
     assert code == 1
     assert CANARY not in err.lower()
 
@@ -181,6 +181,6 @@ def test_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
 def test_absorbed_value_is_hidden_in_all_output(node, command, name, value):
     node.write(**{name: f"{value}\\\nssl.key.password={CANARY}"})
     arguments = node.format_arguments("-s", "--dry-run") if command == "format" else ("info", "--config", node.file)
-    _, out, err = run(*arguments)
+    _, out, err = run_storage_tool(*arguments)
     assert out or err
     assert "canary" not in (out + err).lower()

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.tools.kafka.storage_node import Node, run
+from tests.unit.tools.kafka.storage_node import Node, run_storage_tool
 
 BROKER = {"process_roles": "broker", "listeners": "PLAINTEXT://h:1"}
 STATIC = {"controller_quorum_bootstrap_servers": None, "controller_quorum_voters": "1@h:1"}
@@ -47,7 +47,7 @@ def test_conflicting_properties_are_rejected(node: Node, changes: dict[str, str 
     before = node.hash_files()
     # A static quorum does not allow -N (--no-initial-controllers).
     option = "-g" if "controller_quorum_voters" in changes else "-N"
-    code, out, err = run(*node.format_arguments(option))
+    code, out, err = run_storage_tool(*node.format_arguments(option))
     assert code == 1
     assert out == ""
     assert node.hash_files() == before
@@ -68,4 +68,4 @@ def test_conflicting_properties_are_rejected(node: Node, changes: dict[str, str 
 )
 def test_compatible_properties_are_accepted(node: Node, changes: dict[str, str | None]) -> None:
     node.write(**changes)
-    assert run(*node.format_arguments("-N")).code == 0
+    assert run_storage_tool(*node.format_arguments("-N")).code == 0
