@@ -74,7 +74,10 @@ NAMES = {
     },
     "kafkaproto.captures.response_detection": {"Fit": "ResponseCandidate", "answers_that_fit": "detect_responses"},
     "kafkaproto.captures.summary": {"Digester": "Summarizer"},
-    "kafkaproto.captures.tcp_reassembly": {"connections": "reassemble"},
+    "kafkaproto.captures.tcp_reassembly": {
+        "connections": "reassemble",
+        "Piece": "kafkaproto.captures.tcp_stream:Piece",
+    },
     "kafkaproto.client.admin": {"open_stream": "kafkaproto.client.connect:open_stream"},
     "kafkaproto.client.cluster": {
         "telling": "kafkaproto.client.router:report_retries",

@@ -5,8 +5,8 @@ The modules, in pipeline order:
 * ``dumps`` parses the text forms in which programs print bytes.
 * ``pcap_reader`` reads pcap and pcapng; ``pcap_writer`` writes pcap.
 * ``headers`` parses links, IP and tunnels, and ``packets`` finds the TCP segment after them.
-* ``tcp_reassembly`` orders each connection's bytes. ``sequence_index`` recognizes a connection across NAT and tunnels,
-  and ``route_comparison`` verifies the match by comparing bytes.
+* ``tcp_reassembly`` assigns segments to connections, and ``tcp_stream`` orders each side's bytes. ``sequence_index``
+  recognizes a connection across NAT and tunnels, and ``route_comparison`` verifies the match by comparing bytes.
 * ``preamble`` removes the headers that ``proxy_protocol`` parses, and detects TLS.
 * ``frames`` splits the remaining bytes into frames, and ``conversations`` matches responses to requests.
 * ``flows`` applies these steps to one captured connection, and ``capture`` to all connections, in bounded memory.

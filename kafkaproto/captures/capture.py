@@ -21,7 +21,8 @@ from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, re
 from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.response_detection import detect_responses
-from kafkaproto.captures.tcp_reassembly import Connection, ConnectionTable, Piece
+from kafkaproto.captures.tcp_reassembly import Connection, ConnectionTable
+from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet

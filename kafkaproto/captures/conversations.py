@@ -9,7 +9,7 @@ from functools import partial
 
 from kafkaproto.captures.frames import Frame, FrameCutter
 from kafkaproto.captures.preamble import Preamble
-from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.layout.text import text_in
 from kafkaproto.protocol.api_keys import ApiKey

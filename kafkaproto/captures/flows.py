@@ -9,7 +9,8 @@ from kafkaproto.captures.frames import Frame
 from kafkaproto.captures.packet_counts import Outcome, PacketCounts
 from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.proxy_protocol import SIGNATURES
-from kafkaproto.captures.tcp_reassembly import Connection, Stream
+from kafkaproto.captures.tcp_reassembly import Connection
+from kafkaproto.captures.tcp_stream import Stream
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.sets import SchemaSet

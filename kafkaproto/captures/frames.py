@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from kafkaproto.captures.pcap_reader import new_tuple
-from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.protocol.frames import LENGTH_BYTES
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kafkaproto.captures.proxy_protocol import SIGNATURES, ProxyHeaderError, parse_proxy_header
-from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.protocol.addresses import Address
 
 TLS = b"\x16\x03"

@@ -1,7 +1,7 @@
 """Decides whether two routes carry copies of one TCP connection, by comparing their captured bytes.
 
 Equal sequence numbers are not proof, since distinct connections may have them too. The comparison covers the segments
-that are still buffered, which are those that `tcp_reassembly.Stream.take` has not yet taken.
+that are still buffered, which are those that `tcp_stream.Stream.take` has not yet taken.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from kafkaproto.captures.pcap_reader import Packet
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.preamble import Preamble
 from kafkaproto.captures.proxy_protocol import SIGNATURES, ProxyHeaderError, parse_proxy_header
-from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.captures.tcp_stream import Piece
 from tests.seeding import SEED
 from tests.unit.captures import builders
 from tests.unit.captures.builders import (

@@ -19,7 +19,7 @@ from kafkaproto.captures.capture import CapturedConnection
 from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped
 from kafkaproto.captures.nodes import may_name_nodes, named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
-from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.addresses import PORT_MAX, Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
