@@ -98,12 +98,17 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
     unlisted_ids = grouped_partitions.broker_ids - facts.brokers.keys()
     brokers += [Broker(node_id=node_id, ranges=_NOT_LISTED, fenced=True, running=False) for node_id in unlisted_ids]
 
+    gaps = _list_topic_gaps(metadata, topic_configs)
+    if not views:
+        # The bootstrap broker has described the topics' configs, so those are still checked.
+        gaps.append(Gap("the dynamic configs of the brokers", Unknown("no broker responded at its advertised address")))
+
     return replace(
         facts.with_brokers(*brokers),
         partitions=grouped_partitions,
         topic_names=tuple(topic_names),
         dynamic_configs=_merge_configs(topic_configs, views.values()),
-        gaps=(*facts.gaps, *_list_topic_gaps(metadata, topic_configs)),
+        gaps=(*facts.gaps, *gaps),
     )
 
 

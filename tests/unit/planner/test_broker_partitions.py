@@ -131,6 +131,13 @@ async def test_dynamic_configs_are_the_visible_values_among_the_synonyms(cluster
     assert facts.dynamic_configs[ALL_BROKERS] == {"num.io.threads": "4"}
 
 
+async def test_dynamic_broker_configs_are_a_gap_if_only_the_bootstrap_address_responds(cluster):
+    discovery = cluster.make_discovery(BROKER_ADDRESS, role=BROKER)
+    facts = await add_partitions(build_cluster(brokers=(BROKER_ID,)), discovery, probes={})
+    reason = Unknown("no broker responded at its advertised address")
+    assert facts.gaps == (Gap("the dynamic configs of the brokers", reason),)
+
+
 async def test_inheriting_topic_reveals_the_min_isr_of_a_broker_that_denies_its_configs(cluster):
     def describe_only_topics(request):
         if request.body.resources[0].resource_type == ConfigResourceType.TOPIC:
