@@ -388,7 +388,7 @@ def _may_be_waived(configs: Properties, waiver: str) -> bool:
     `list_relevant_unknowns` reports an unknown waiver, so it is not reported as a hazard too.
     """
     values = [configs[prefix + waiver] for prefix in list_prefixes(configs, waiver)]
-    return any(isinstance(value, Unknown) or value.lower() == "true" for value in values)
+    return any(isinstance(value, Unknown) or value.strip().lower() == "true" for value in values)
 
 
 def list_prefixes(configs: Properties, name: str) -> list[str]:
