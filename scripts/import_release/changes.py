@@ -97,8 +97,12 @@ def _compare_tables(before: _Table, after: _Table) -> Iterator[str]:
             values = [f"{key} {value}" for key, value in after[title].items()]
             yield f"+ {title}: {', '.join(values)}"
         else:
-            old = before[title]
-            new = after[title]
-            changes = [f"{key} {old[key]} → {new[key]}" for key in new if old.get(key) != new[key]]
+            changes = list(_compare_rows(before[title], after[title]))
             if changes:
                 yield f"~ {title}: {'; '.join(changes)}"
+
+
+def _compare_rows(old: Mapping[str, str], new: Mapping[str, str]) -> Iterator[str]:
+    for key in {**old, **new}:
+        if old.get(key) != new.get(key):
+            yield f"{key} {old.get(key, 'absent')} → {new.get(key, 'absent')}"

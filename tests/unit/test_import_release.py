@@ -216,6 +216,12 @@ def test_comparison_lists_changed_apis() -> None:
     ]
 
 
+def test_comparison_lists_added_and_removed_columns():
+    before = build_facts() | {"errors": [{"code": 1, "old": "a"}]}
+    after = build_facts() | {"errors": [{"code": 1, "new": "b"}]}
+    assert list(changes.compare_facts(before, after)) == ["~ error 1: old a → absent; new absent → b"]
+
+
 def write_release(schemas: Path, version: str, text: str) -> None:
     file = schemas / f"kafka-{version}" / "message" / "Sample.json"
     file.parent.mkdir(parents=True)
