@@ -17,8 +17,9 @@ from pathlib import Path
 from tests.bench import (
     clusters,
     codec,
+    compilation,
+    explain_usage,
     inspection,
-    large_messages,
     peers,
     planner,
     proxy,
@@ -37,7 +38,7 @@ _PARTS = (
     "clusters",
     "scale",
     inspection.PART,
-    large_messages.PART,
+    explain_usage.PART,
     planner.PART,
     real_brokers.PART,
 )
@@ -59,7 +60,7 @@ def main() -> int:
         print(f"{row.what:<72} {figures}  {row.unit}{comparison}", flush=True)
     more_targets = (
         *inspection.TARGETS,
-        *large_messages.TARGETS,
+        *explain_usage.TARGETS,
         *planner.TARGETS,
         *real_brokers.TARGETS,
         *proxy.TARGETS,
@@ -82,6 +83,7 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from codec.measure_rows(rounds)
     if "start" in parts:
         yield from starting.measure_rows()
+        yield from compilation.measure_rows()
     if "server" in parts:
         yield from serving.measure_rows()
     if "clusters" in parts:
@@ -90,8 +92,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from scale.measure_rows()
     if inspection.PART in parts:
         yield from inspection.measure_rows()
-    if large_messages.PART in parts:
-        yield from large_messages.measure_rows()
+    if explain_usage.PART in parts:
+        yield from explain_usage.measure_rows()
     if planner.PART in parts:
         yield from planner.measure_rows()
     if real_brokers.PART in parts:

@@ -6,7 +6,8 @@ import json
 
 import trio
 
-# Size, correlation id, header tags, throttle time, error code, null error message, tags.
+# An UnregisterController error response: size, correlation id, header tags, throttle time, error code, null error
+# message, tags.
 RESPONSE = bytes.fromhex("0000000d 00000000 00 00000000 0088 00 00")
 LENGTH_BYTES = 4
 

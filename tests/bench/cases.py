@@ -86,6 +86,8 @@ SHRUNKEN = Case(
 
 BATCH = (_SAMPLES / "batch1000.bin").read_bytes()
 """1,000 records, uncompressed."""
+BATCH_LETTER = "e"
+"""The id by which the targets refer to the batch."""
 
 
 def _build_shrunken_metadata() -> bytes:

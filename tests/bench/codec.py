@@ -1,4 +1,8 @@
-"""Times decoding and encoding against the codec's reference path, other Python codecs and Kafka's Java classes."""
+"""Times decoding and encoding the samples of cases.py.
+
+The baselines are other Python codecs ("peers"), Kafka's Java classes, and kafkaproto's own reference codec, a slow
+implementation on the construct library.
+"""
 
 from __future__ import annotations
 
@@ -11,14 +15,18 @@ from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages import RequestHeader
 from kafkaproto.records import decode_batch, encode_batch
 from tests.bench import java, peers
-from tests.bench.cases import BATCH, MESSAGES, SHRUNKEN, Case
+from tests.bench.cases import BATCH, BATCH_LETTER, MESSAGES, SHRUNKEN, Case
+from tests.bench.peers import CodecCalls
 from tests.bench.rows import Row
-from tests.bench.timing import Call, time_calls
+from tests.bench.timing import time_calls
 
 OWN = "kafkaproto"
 REFERENCE = "own reference path"
 JAVA = "Java, warm"
 _REQUEST_HEADER_VERSION = 2
+
+_Times = dict[str, dict[str, float]]
+"""The µs per call, by operation ("decode" or "encode") and then by codec."""
 
 
 def measure_rows(rounds: int) -> Iterator[Row]:
@@ -29,57 +37,74 @@ def measure_rows(rounds: int) -> Iterator[Row]:
         print(f"skipping codecs that are not installed: {', '.join(missing)} (see docs/performance.md)")
     java_times = java.measure()
     for case in (*MESSAGES, SHRUNKEN):
-        pairs: dict[str, peers.Pair] = {OWN: _build_own_calls(case), REFERENCE: _build_reference_calls(case)}
-        # aiokafka is measured only on the record batch.
-        pairs |= {peer: peers.build_message_calls(peer, case) for peer in installed if peer != "aiokafka"}
-        title = f"{case.letter} {case.title} ({len(case.data):,} bytes)"
-        yield from _measure_case(case.letter, title, pairs, rounds, java_times.get(case.letter))
+        calls_by_codec = {OWN: _build_own_calls(case), REFERENCE: _build_reference_calls(case)}
+        for peer in installed:
+            if calls := peers.build_message_calls(peer, case):
+                calls_by_codec[peer] = calls
+        times = _time_codecs(calls_by_codec, rounds)
+        for operation, microseconds in java_times.get(case.letter, {}).items():
+            times[operation][JAVA] = microseconds
+        yield from _build_rows(times, letter=case.letter, title=f"{case.title} ({len(case.data):,} bytes)")
+    yield from _measure_batch(list(installed), rounds)
+
+
+def _measure_batch(installed_peers: list[str], rounds: int) -> Iterator[Row]:
     records = list(decode_batch(BATCH))
-    pairs = {OWN: (lambda: list(decode_batch(BATCH)), partial(encode_batch, records))}
-    pairs |= {peer: peers.build_batch_calls(peer) for peer in installed}
-    yield from _measure_case("e", f"e record batch, {len(records):,} records ({len(BATCH):,} bytes)", pairs, rounds)
+    calls_by_codec = {OWN: CodecCalls(decode=lambda: list(decode_batch(BATCH)), encode=partial(encode_batch, records))}
+    for peer in installed_peers:
+        calls_by_codec[peer] = peers.build_batch_calls(peer)
+    title = f"record batch, {len(records):,} records ({len(BATCH):,} bytes)"
+    yield from _build_rows(_time_codecs(calls_by_codec, rounds), letter=BATCH_LETTER, title=title)
 
 
-def _build_own_calls(case: Case) -> peers.Pair:
-    message_class = type(case.message)
-    version = case.version
-    message = case.message
+def _build_own_calls(case: Case) -> CodecCalls:
     if case.has_header:
         request = kafkaproto.decode_request(case.frame)
         encode = partial(kafkaproto.encode_request, correlation_id=request.correlation_id, client_id=request.client_id)
-        return partial(kafkaproto.decode_request, case.frame), partial(encode, message, version)
-    return partial(kafkaproto.decode, message_class, version, case.data), partial(kafkaproto.encode, message, version)
+        return CodecCalls(
+            decode=partial(kafkaproto.decode_request, case.frame),
+            encode=partial(encode, case.message, case.version),
+        )
+    return CodecCalls(
+        decode=partial(kafkaproto.decode, type(case.message), case.version, case.data),
+        encode=partial(kafkaproto.encode, case.message, case.version),
+    )
 
 
-def _build_reference_calls(case: Case) -> peers.Pair:
+def _build_reference_calls(case: Case) -> CodecCalls:
     message_class = type(case.message)
-    body = Codec(resolve(message_class.schema(), case.version), message_class).reference
+    body_codec = Codec(resolve(message_class.schema(), case.version), message_class).reference
     if not case.has_header:
-        return partial(body.decode, case.data), partial(body.encode, case.message)
-    header = Codec(resolve(RequestHeader.schema(), _REQUEST_HEADER_VERSION), RequestHeader).reference
-    decoded_header, _ = header.decode(case.data)
+        return CodecCalls(decode=partial(body_codec.decode, case.data), encode=partial(body_codec.encode, case.message))
+    header_codec = Codec(resolve(RequestHeader.schema(), _REQUEST_HEADER_VERSION), RequestHeader).reference
+    sample_header, _ = header_codec.decode(case.data)
 
     def decode() -> object:
-        head, offset = header.decode(case.data)
-        return head, body.decode(case.data, offset)
+        header, body_offset = header_codec.decode(case.data)
+        return header, body_codec.decode(case.data, body_offset)
 
-    return decode, lambda: header.encode(decoded_header) + body.encode(case.message)
+    def encode() -> bytes:
+        return header_codec.encode(sample_header) + body_codec.encode(case.message)
+
+    return CodecCalls(decode, encode)
 
 
-def _measure_case(
-    letter: str,
-    title: str,
-    pairs: dict[str, peers.Pair],
-    rounds: int,
-    java_times: tuple[float, float] | None = None,
-) -> Iterator[Row]:
-    for index, operation in enumerate(("decode", "encode")):
-        calls: dict[str, Call] = {name: call for name, pair in pairs.items() if (call := pair[index]) is not None}
-        times = time_calls(calls, rounds)
-        if java_times is not None:
-            times[JAVA] = java_times[index]
-        for name, time in times.items():
-            if name != OWN:
-                yield Row(
-                    f"{operation} {title}", "µs", times[OWN], time, against=name, case=letter, operation=operation
-                )
+def _time_codecs(calls_by_codec: dict[str, CodecCalls], rounds: int) -> _Times:
+    decoders = {codec: calls.decode for codec, calls in calls_by_codec.items()}
+    encoders = {codec: calls.encode for codec, calls in calls_by_codec.items()}
+    return {"decode": time_calls(decoders, rounds), "encode": time_calls(encoders, rounds)}
+
+
+def _build_rows(times: _Times, *, letter: str, title: str) -> Iterator[Row]:
+    for operation, time_by_codec in times.items():
+        baselines = [codec for codec in time_by_codec if codec != OWN]
+        for baseline in baselines:
+            yield Row(
+                f"{operation} {letter} {title}",
+                unit="µs",
+                own=time_by_codec[OWN],
+                yardstick=time_by_codec[baseline],
+                against=baseline,
+                case=letter,
+                operation=operation,
+            )

@@ -1,6 +1,6 @@
 """Times Kafka's own serializers on the sample messages, in a warmed-up JVM.
 
-Case ``a`` uses UnregisterBroker, whose request has the same layout as UnregisterController.
+The samples are those of cases.py. For UnregisterController, Java uses UnregisterBroker, which has the same layout.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _HERE = Path(__file__).parent
 _TIMEOUT_S = 300
 
 
-def measure() -> dict[str, tuple[float, float]]:
+def measure() -> dict[str, dict[str, float]]:
     """Return the µs to decode and to encode each case, by letter. If Java cannot run, print why and return nothing."""
     try:
         classpath = KafkaDistribution.fetch("4.4.0").classpath
@@ -32,5 +32,5 @@ def measure() -> dict[str, tuple[float, float]]:
     times = {}
     for line in result.stdout.splitlines():
         case, decode, encode = line.split()
-        times[case] = float(decode), float(encode)
+        times[case] = {"decode": float(decode), "encode": float(encode)}
     return times

@@ -38,9 +38,10 @@ from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
+from tests.large_cluster import CLUSTER_ID
 
 NODE_ID = 3000
-METADATA_VERSION = 25
+METADATA_VERSION_4_0 = 25
 NOW_MS = 1_790_000_000_000
 PARTITIONS_PER_TOPIC = 10
 DIRECTORY_ID = uuid.UUID(int=9 << 64 | 9, version=4)
@@ -59,7 +60,7 @@ def generate_history(count: int, rng: random.Random) -> Iterator[tuple[Message, 
 
 def _generate_records(record_count: int, rng: random.Random) -> Iterator[Message]:
     """Yield the records. The first 5% create topics, and the rest are changes and no-ops."""
-    yield FeatureLevelRecord(name="metadata.version", feature_level=METADATA_VERSION)
+    yield FeatureLevelRecord(name="metadata.version", feature_level=METADATA_VERSION_4_0)
     for broker_id, log_dir in zip(BROKER_IDS, LOG_DIRS, strict=True):
         yield RegisterBrokerRecord(
             broker_id=broker_id,
@@ -114,7 +115,7 @@ def _draw_change(rng: random.Random, topic_ids: list[uuid.UUID], *, retention_ms
 
 def write_directory(root: Path, record_count: int, records_per_batch: int) -> None:
     """Write the directory of a static quorum, from which a real controller can also start."""
-    write_meta_properties(root / "meta.properties", MetaProperties("zbYBjy6jQsecZuWVTQWD4g", NODE_ID, DIRECTORY_ID))
+    write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, NODE_ID, DIRECTORY_ID))
     voters = [Voter(voter_id=NODE_ID)]
     leader = LeaderChangeMessage(leader_id=NODE_ID, voters=voters, granting_voters=voters)
     with LogWriter(root / METADATA_PARTITION) as log:

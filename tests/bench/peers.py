@@ -2,21 +2,22 @@
 
 Peers are imported from ``.venv/bench-peers`` or the current environment.
 
-- kio reads in Rust and writes in Python. For case ``a`` it uses UnregisterBroker, which has the same layout.
-- kafka-python lacks the messages of cases ``a`` and ``d``, so its own loader gets Kafka's definitions of them.
+- kio reads in Rust and writes in Python. For UnregisterController it uses UnregisterBroker, which has the same layout.
+- kafka-python lacks UnregisterController and BrokerRegistration, so its own loader gets Kafka's definitions of them.
 - aiokafka is only measured on record batches, which it handles in Cython.
 """
 
 from __future__ import annotations
 
 import importlib
+import importlib.metadata
 import io
 import sys
 import tempfile
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.records import decode_batch
@@ -25,17 +26,26 @@ from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
 
 PEERS_DIRECTORY = Path(__file__).parents[2] / ".venv" / "bench-peers"
-PEERS = ("kio", "kafka-python", "aiokafka")
+PEERS = {"kio": "kio.serial", "kafka-python": "kafka.protocol", "aiokafka": "aiokafka.record"}
+"""For each distribution, a module that can be imported if it is installed."""
 
-Pair = tuple[Call | None, Call | None]
-"""Decode and encode; ``None`` for what the peer does not do."""
-
-_KIO_CLASSES = {
-    "b": ("kio.schema.api_versions.v4.response", "ApiVersionsResponse"),
-    "c": ("kio.schema.metadata.v12.response", "MetadataResponse"),
-    "c2": ("kio.schema.metadata.v12.response", "MetadataResponse"),
-    "d": ("kio.schema.broker_registration.v4.request", "BrokerRegistrationRequest"),
+_KIO_MODULES = {
+    "ApiVersionsResponse": "kio.schema.api_versions.v4.response",
+    "MetadataResponse": "kio.schema.metadata.v12.response",
+    "BrokerRegistrationRequest": "kio.schema.broker_registration.v4.request",
 }
+"""kio has a module per version. These are the versions of the samples."""
+_BATCH_MODULES = {"kafka-python": "kafka.record.default_records", "aiokafka": "aiokafka.record.default_records"}
+"""Both have the same interface."""
+_START_OFFSET = 0
+"""kio's readers take a buffer and an offset, and return a value and its size."""
+
+
+class CodecCalls(NamedTuple):
+    """A codec's calls, bound to one sample."""
+
+    decode: Call
+    encode: Call
 
 
 def import_installed() -> dict[str, str]:
@@ -43,39 +53,42 @@ def import_installed() -> dict[str, str]:
     if PEERS_DIRECTORY.is_dir() and str(PEERS_DIRECTORY) not in sys.path:
         sys.path.append(str(PEERS_DIRECTORY))
     versions = {}
-    for name, module in (("kio", "kio.serial"), ("kafka-python", "kafka.protocol"), ("aiokafka", "aiokafka.record")):
+    for name, module in PEERS.items():
         try:
             importlib.import_module(module)
         except ImportError:
             continue
-        versions[name] = importlib.import_module("importlib.metadata").version(name)
+        versions[name] = importlib.metadata.version(name)
     return versions
 
 
-def build_message_calls(peer: str, case: Case) -> Pair:
-    """The peer's calls for a message."""
+def build_message_calls(peer: str, case: Case) -> CodecCalls | None:
+    """Return the peer's calls for a message, or None if it is not measured on that message."""
     match peer:
         case "kio" if case.has_header:
             return _prepare_kio_request(case)
-        case "kio" if case.letter in _KIO_CLASSES:
+        case "kio" if case.name in _KIO_MODULES:
             return _prepare_kio(case)
         case "kafka-python" if case.name != "RegisterControllerRecord":  # A metadata record is not an API message.
             return _prepare_kafka_python(case)
         case _:
-            return None, None
+            return None
 
 
-def build_batch_calls(peer: str) -> Pair:
+def build_batch_calls(peer: str) -> CodecCalls:
     """Return the peer's calls for the batch. Decoding verifies the checksum and reads every record."""
-    makers: dict[str, Callable[[], Pair]] = {
-        "kio": _prepare_kio_batch,
-        "kafka-python": _prepare_kafka_python_batch,
-        "aiokafka": _prepare_aiokafka_batch,
-    }
-    return makers[peer]()
+    if peer == "kio":
+        return _prepare_kio_batch()
+    module = importlib.import_module(_BATCH_MODULES[peer])
+    return CodecCalls(
+        decode=_bind_batch_reader(module.DefaultRecordBatch),
+        encode=_bind_batch_writer(module.DefaultRecordBatchBuilder),
+    )
 
 
-def _bind_kio_writers(*parts: tuple[Any, Any]) -> Call:
+def _bind_kio_writers(*parts: tuple[Callable[[io.BytesIO, object], None], object]) -> Call:
+    """Return a call that encodes these pairs of a writer and its value into one buffer."""
+
     def call() -> bytes:
         buffer = io.BytesIO()
         for write, value in parts:
@@ -85,59 +98,60 @@ def _bind_kio_writers(*parts: tuple[Any, Any]) -> Call:
     return call
 
 
-def _prepare_kio(case: Case) -> Pair:
+def _prepare_kio(case: Case) -> CodecCalls:
     serial = importlib.import_module("kio.serial")
-    module, name = _KIO_CLASSES[case.letter]
-    message_class = getattr(importlib.import_module(module), name)
-    read = serial.entity_reader(message_class)
-    message, _ = read(case.data, 0)
-    write = _bind_kio_writers((serial.entity_writer(message_class), message))
-    assert write() == case.data
-    return partial(read, case.data, 0), write
+    message_class = getattr(importlib.import_module(_KIO_MODULES[case.name]), case.name)
+    decode = partial(serial.entity_reader(message_class), case.data, _START_OFFSET)
+    message, _ = decode()
+    encode = _bind_kio_writers((serial.entity_writer(message_class), message))
+    assert encode() == case.data
+    return CodecCalls(decode, encode)
 
 
-def _prepare_kio_request(case: Case) -> Pair:
+def _prepare_kio_request(case: Case) -> CodecCalls:
     serial = importlib.import_module("kio.serial")
-    header = importlib.import_module("kio.schema.request_header.v2.header").RequestHeader
-    body = importlib.import_module("kio.schema.unregister_broker.v0.request").UnregisterBrokerRequest
-    read_header = serial.entity_reader(header)
-    read_body = serial.entity_reader(body)
+    header_class = importlib.import_module("kio.schema.request_header.v2.header").RequestHeader
+    body_class = importlib.import_module("kio.schema.unregister_broker.v0.request").UnregisterBrokerRequest
+    read_header = serial.entity_reader(header_class)
+    read_body = serial.entity_reader(body_class)
     # Replace the API key, which is the first int16 of the header.
     data = ApiKey.UNREGISTER_BROKER.to_bytes(2) + case.data[2:]
 
-    def read() -> object:
-        decoded_header, size = read_header(data, 0)
-        return decoded_header, read_body(data, size)[0]
+    def decode() -> tuple[object, object]:
+        header, header_size = read_header(data, _START_OFFSET)
+        body, _ = read_body(data, header_size)
+        return header, body
 
-    header_value, size = read_header(data, 0)
-    body_value, _ = read_body(data, size)
-    assert size
-    write = _bind_kio_writers((serial.entity_writer(header), header_value), (serial.entity_writer(body), body_value))
-    assert write() == data
-    return read, write
+    header, body = decode()
+    encode = _bind_kio_writers((serial.entity_writer(header_class), header), (serial.entity_writer(body_class), body))
+    assert encode() == data
+    return CodecCalls(decode, encode)
 
 
-def _prepare_kio_batch() -> Pair:
+def _prepare_kio_batch() -> CodecCalls:
     readers = importlib.import_module("kio.records.readers")
     writers = importlib.import_module("kio.records.writers")
-    batch, _ = readers.read_batch(BATCH, 0)
-    return partial(readers.read_batch, BATCH, 0), _bind_kio_writers((writers.write_batch, batch))
+    decode = partial(readers.read_batch, BATCH, _START_OFFSET)
+    batch, _ = decode()
+    return CodecCalls(decode, encode=_bind_kio_writers((writers.write_batch, batch)))
 
 
-def _prepare_kafka_python(case: Case) -> Pair:
+def _prepare_kafka_python(case: Case) -> CodecCalls:
     message_class = _load_kafka_python_class(case)
     if case.has_header:
-        message = message_class.decode(case.data, version=case.version, header=True)
+        decode = partial(message_class.decode, case.data, version=case.version, header=True)
+        message = decode()
         message.with_header(correlation_id=1, client_id="client")
-        decode: Call = partial(message_class.decode, case.data, version=case.version, header=True)
-        return decode, partial(message.encode, version=case.version, header=True)
-    message = message_class.decode(case.data, version=case.version)
+        return CodecCalls(decode, encode=partial(message.encode, version=case.version, header=True))
+    decode = partial(message_class.decode, case.data, version=case.version)
+    message = decode()
     message._header = None  # Its decode omits this attribute, but its encode needs it.
-    assert bytes(message.encode(version=case.version)) == case.data
-    return partial(message_class.decode, case.data, version=case.version), partial(message.encode, version=case.version)
+    encode = partial(message.encode, version=case.version)
+    assert bytes(encode()) == case.data
+    return CodecCalls(decode, encode)
 
 
-def _load_kafka_python_class(case: Case) -> Any:
+def _load_kafka_python_class(case: Case) -> type:
     """Return kafka-python's class for the message, or generate one from a temporary package with its definition."""
     for module in ("metadata", "admin", "consumer", "producer"):
         message_class = getattr(importlib.import_module(f"kafka.protocol.{module}"), case.name, None)
@@ -154,26 +168,13 @@ def _load_kafka_python_class(case: Case) -> Any:
         sys.modules.pop(package.name, None)
         try:
             definitions = importlib.import_module(package.name)
-            return type(base)(case.name, (base,), {"__slots__": ()}, load_json=definitions)
+            metaclass = type(base)
+            return metaclass(case.name, (base,), {"__slots__": ()}, load_json=definitions)
         finally:
             sys.path.remove(directory)
 
 
-def _prepare_kafka_python_batch() -> Pair:
-    return _bind_batch_calls("kafka.record.default_records")
-
-
-def _prepare_aiokafka_batch() -> Pair:
-    return _bind_batch_calls("aiokafka.record.default_records")
-
-
-def _bind_batch_calls(module_name: str) -> Pair:
-    """Bind the batch classes of kafka-python or aiokafka, which have the same interface."""
-    module = importlib.import_module(module_name)
-    return _bind_batch_reader(module.DefaultRecordBatch), _bind_batch_writer(module.DefaultRecordBatchBuilder)
-
-
-def _bind_batch_reader(batch_class: Any) -> Call:
+def _bind_batch_reader(batch_class: type) -> Call:
     def read() -> object:
         batch = batch_class(BATCH)
         assert batch.validate_crc()
@@ -182,7 +183,7 @@ def _bind_batch_reader(batch_class: Any) -> Call:
     return read
 
 
-def _bind_batch_writer(builder_class: Any) -> Call:
+def _bind_batch_writer(builder_class: type) -> Call:
     # As for the other codecs, the input is prepared outside the measured call.
     records = list(decode_batch(BATCH))
     rows = [

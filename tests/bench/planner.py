@@ -1,4 +1,8 @@
-"""An upgrade plan for a large cluster, beside loading its metadata. Times are this process's CPU time."""
+"""Measures ``kafka-upgrade plan`` for a large cluster.
+
+Its CPU time is compared with that of only loading the metadata. Its lists of topics must stay within the limit that
+docs/upgrading.md gives, however many topics a step affects.
+"""
 
 import gc
 import io
@@ -58,35 +62,36 @@ def measure_rows():
             outdated_cluster.write_directory(
                 Path(directory), partition_count=PARTITION_COUNT, broker_count=BROKER_COUNT, gone_ids=gone_ids
             )
-            yield from measure(Path(directory), gone_ids)
+            yield _measure_planning_time(Path(directory), gone_ids)
+            yield from _measure_topic_lists(Path(directory), gone_ids)
 
 
-def measure(directory, gone_ids):
-    """Yield the best planning time of alternating rounds, and the size of the plan's topic lists."""
+def _measure_planning_time(directory, gone_ids):
+    """Return a row with the best times of planning and of loading, from alternating rounds."""
     loading_ms = []
     planning_ms = []
     for _ in range(_ROUNDS):
         loading_ms.append(_measure_cpu_ms(partial(load_metadata, directory)))
-        planning_ms.append(_measure_cpu_ms(partial(make_plan, directory, gone_ids, "json")))
-    text = make_plan(directory, gone_ids, "text")
-    document = make_plan(directory, gone_ids, "json")
-    steps = json.loads(document)["plan"]
-    _check_steps(steps, gone_ids)
+        planning_ms.append(_measure_cpu_ms(partial(make_plan, directory, gone_ids, output_format="json")))
     title = f"plan, {PARTITION_COUNT:,} partitions, {BROKER_COUNT} brokers, {len(gone_ids)} gone"
-    yield Row(title, "ms", min(planning_ms), min(loading_ms), against=LOADING, case="plan", operation=PART)
-    most_in_text = max(line.count(outdated_cluster.TOPIC_PREFIX) for line in text.splitlines())
-    yield Row(
-        f"most topics in a line of its text ({len(text):,} bytes)",
-        "topics",
-        most_in_text,
-        MAX_LISTED_TOPICS,
-        against=LISTED_TOPICS,
-        case="list",
-        operation=PART,
-    )
-    most_in_json = max(map(_count_topics, _list_leaves(json.loads(document))))
-    title = f"most topics in a value of its JSON ({len(document):,} bytes)"
-    yield Row(title, "topics", most_in_json, MAX_LISTED_TOPICS, against=LISTED_TOPICS, case="list", operation=PART)
+    return Row(title, "ms", min(planning_ms), min(loading_ms), against=LOADING, case="plan", operation=PART)
+
+
+def _measure_topic_lists(directory, gone_ids):
+    """Yield a row for the longest list of topics in each output format of a complete plan."""
+    text = make_plan(directory, gone_ids, output_format="text")
+    json_text = make_plan(directory, gone_ids, output_format="json")
+    report = json.loads(json_text)
+    _check_steps(report["plan"], gone_ids)
+
+    yield _build_topic_count_row(f"most topics in a line of its text ({len(text):,} bytes)", text.splitlines())
+    values = [json.dumps(leaf) for leaf in _list_leaves(report)]
+    yield _build_topic_count_row(f"most topics in a value of its JSON ({len(json_text):,} bytes)", values)
+
+
+def _build_topic_count_row(title, texts):
+    most_topics = max(text.count(outdated_cluster.TOPIC_PREFIX) for text in texts)
+    return Row(title, "topics", most_topics, MAX_LISTED_TOPICS, against=LISTED_TOPICS, case="list", operation=PART)
 
 
 def load_metadata(directory):
@@ -115,14 +120,18 @@ def _measure_cpu_ms(job):
 def _check_steps(steps, gone_ids):
     """Check that the plan is complete, since one that gave up early would look fast."""
     remaining = set(range(1, BROKER_COUNT + 1)) - gone_ids
-    assert all(step["done"] for step in steps)
-    assert remaining <= {restart["nodeId"] for step in steps for restart in step["restarts"]}
-    assert remaining <= {outage["nodeId"] for step in steps for outage in step["outages"]}
-    assert any(step["kind"] == "reassign" for step in steps) == bool(gone_ids)
+    restarted_ids = {restart["nodeId"] for step in steps for restart in step["restarts"]}
+    ids_with_outages = {outage["nodeId"] for step in steps for outage in step["outages"]}
+    reassigns_replicas = any(step["kind"] == "reassign" for step in steps)
+    assert all(step["done"] for step in steps), "a step would fail"
+    assert remaining <= restarted_ids
+    # In the generated cluster, each broker's restart affects some topic.
+    assert remaining <= ids_with_outages
+    assert reassigns_replicas == bool(gone_ids), "replicas must move exactly if a broker is gone"
 
 
 def _list_leaves(value):
-    """The scalars of a JSON value, and its lists of scalars."""
+    """Return the scalars of a JSON value, and its lists of scalars."""
     if isinstance(value, dict):
         children = list(value.values())
     elif isinstance(value, list) and any(isinstance(item, dict | list) for item in value):
@@ -130,7 +139,3 @@ def _list_leaves(value):
     else:
         return [value]
     return [leaf for child in children for leaf in _list_leaves(child)]
-
-
-def _count_topics(leaf):
-    return json.dumps(leaf).count(outdated_cluster.TOPIC_PREFIX)

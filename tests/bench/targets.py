@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 
+from tests.bench.cases import BATCH_LETTER
 from tests.bench.rows import Row
 
 
@@ -29,6 +30,21 @@ class Target:
     part: str = "codec"
     """The part of the benchmark that measures the rows."""
 
+    @classmethod
+    def limit_ratio(cls, part: str, case: str, *, against: str, must: float, aim: float | None = None) -> Target:
+        """Create an upper bound for one case, in a part whose rows have the part's name as their operation."""
+        return cls(
+            f"{case} against {against}",
+            operation=part,
+            against=against,
+            cases=(case,),
+            aggregate=max,
+            must=must,
+            aim=aim,
+            at_most=True,
+            part=part,
+        )
+
     def format_verdict(self, rows: Iterable[Row]) -> str:
         """Return this target's line of the report."""
         values = [row.ratio if self.at_most else row.speed for row in rows if self._matches(row)]
@@ -45,17 +61,22 @@ class Target:
         return f"{text}; aim {sign} {self.aim:g}: {progress}"
 
     def _matches(self, row: Row) -> bool:
-        return row.case in self.cases and row.operation in self.operation and row.against == self.against
+        return row.case in self.cases and row.operation == self.operation and row.against == self.against
 
     def _satisfies(self, value: float, bound: float) -> bool:
         return value <= bound if self.at_most else value >= bound
 
 
+def report(rows: Sequence[Row], parts: Collection[str], extra_targets: Sequence[Target] = ()) -> list[str]:
+    """Return a line for each target of these parts of the benchmark."""
+    return [target.format_verdict(rows) for target in (*TARGETS, *extra_targets) if target.part in parts]
+
+
 _MESSAGES = ("a", "b", "c", "c2", "d")
-"""Letters of the samples in cases.py. Case "e" is the record batch."""
+"""Samples of cases.py: UnregisterController (a), ApiVersions (b), Metadata (c, c2) and BrokerRegistration (d)."""
 TARGETS = (
     Target(
-        "decode time against kio, a–d and c2, the most",
+        "decode time against kio, a–d and c2, worst case",
         operation="decode",
         against="kio",
         cases=_MESSAGES,
@@ -65,7 +86,7 @@ TARGETS = (
         at_most=True,
     ),
     Target(
-        "encode against kio, b–d, the least",
+        "encode against kio, b–d, worst case",
         operation="encode",
         against="kio",
         cases=("b", "c", "d"),
@@ -74,7 +95,7 @@ TARGETS = (
         aim=60,
     ),
     Target(
-        "decode against kafka-python, messages, the least",
+        "decode against kafka-python, messages, worst case",
         operation="decode",
         against="kafka-python",
         cases=_MESSAGES,
@@ -83,7 +104,7 @@ TARGETS = (
         aim=9,
     ),
     Target(
-        "encode against kafka-python, messages, the least",
+        "encode against kafka-python, messages, worst case",
         operation="encode",
         against="kafka-python",
         cases=_MESSAGES,
@@ -95,7 +116,7 @@ TARGETS = (
         "time to read a record batch against aiokafka",
         operation="decode",
         against="aiokafka",
-        cases=("e",),
+        cases=(BATCH_LETTER,),
         aggregate=max,
         must=1,
         aim=0.7,
@@ -105,7 +126,7 @@ TARGETS = (
         "time to write a record batch against aiokafka",
         operation="encode",
         against="aiokafka",
-        cases=("e",),
+        cases=(BATCH_LETTER,),
         aggregate=max,
         must=1,
         aim=0.7,
@@ -133,6 +154,7 @@ TARGETS = (
         at_most=True,
         part="clusters",
     ),
+    # kfake is franz-go's mock broker. These cases are connections × requests in flight on each.
     Target(
         "requests a second against kfake, 1 × 64",
         operation="serve",
@@ -163,35 +185,19 @@ TARGETS = (
         aim=1.2,
         part="server",
     ),
-    *(
-        Target(
-            f"{case} against {against}",
-            operation="scale",
-            against=against,
-            cases=(case,),
-            aggregate=max,
-            must=must,
-            aim=aim,
-            at_most=True,
-            part="scale",
-        )
-        for case, against, must, aim in (
-            ("wait", "loading", 0.2, 0.05),
-            ("Metadata, 1,000 topics", "kfake", 1, 0.3),
-            ("a topic change and Metadata", "kfake", 1, 0.3),
-            ("DescribeConfigs", "kfake", 3, 1),
-            ("CreateTopics", "kfake", 1.5, 1),
-            ("CreateTopics", "20,000 partitions", 1.5, 1),
-            ("DescribeTopicPartitions", "20,000 partitions", 1.5, 1),
-            ("ListPartitionReassignments", "20,000 partitions", 1.5, 1),
-            ("state", "loading", 1.5, 1),
-            ("every-fault", "10 partitions", 2, 1.3),
-            ("memory", "1 GB", 1.2, None),
-        )
-    ),
+    # The CPU time of admin requests in a cluster of 1,000 topics.
+    Target.limit_ratio("scale", "Metadata, 1,000 topics", against="kfake", must=1, aim=0.3),
+    Target.limit_ratio("scale", "a topic change and Metadata", against="kfake", must=1, aim=0.3),
+    Target.limit_ratio("scale", "DescribeConfigs", against="kfake", must=3, aim=1),
+    Target.limit_ratio("scale", "CreateTopics", against="kfake", must=1.5, aim=1),
+    # Requests that should take no longer at 200,000 partitions.
+    Target.limit_ratio("scale", "CreateTopics", against="20,000 partitions", must=1.5, aim=1),
+    Target.limit_ratio("scale", "DescribeTopicPartitions", against="20,000 partitions", must=1.5, aim=1),
+    Target.limit_ratio("scale", "ListPartitionReassignments", against="20,000 partitions", must=1.5, aim=1),
+    # Another client's longest wait during an expensive operation, and GET /state, both at 200,000 partitions.
+    Target.limit_ratio("scale", "wait", against="loading", must=0.2, aim=0.05),
+    Target.limit_ratio("scale", "state", against="loading", must=1.5, aim=1),
+    # The every-fault command at 20,000 partitions, and the peak memory at 1,000,000.
+    Target.limit_ratio("scale", "every-fault", against="10 partitions", must=2, aim=1.3),
+    Target.limit_ratio("scale", "memory", against="1 GB", must=1.2),
 )
-
-
-def report(rows: Sequence[Row], parts: Collection[str], extra_targets: Sequence[Target] = ()) -> list[str]:
-    """A line for each target of these parts of the benchmark."""
-    return [target.format_verdict(rows) for target in (*TARGETS, *extra_targets) if target.part in parts]

@@ -17,7 +17,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from mockcontroller import running
-from tests.clients.clients import CLIENTS, OPERATIONS, RELEASES, Client, Target, install
+from tests.clients.clients import CLIENTS, OPERATIONS, RELEASES, STALE_CONTROLLER_ID, Client, Target
+from tests.clients.installation import install
 from tests.clients.page import Row, update_page
 from tests.interop.real_kafka import RealBroker, RealController
 
@@ -54,7 +55,7 @@ def has_failure(outcomes_by_security: Mapping[str, Mapping[str, str]]) -> bool:
 def run_operations(client: Client, target: Target, environment: Mapping[str, str]) -> dict[str, str]:
     """Run a client's commands, and return each operation's outcome."""
     outcomes = dict.fromkeys(OPERATIONS, "lacks")
-    for operations, command in client.commands(target, OPERATIONS).items():
+    for operations, command in client.build_commands(target, OPERATIONS).items():
         result = subprocess.run(
             command,
             env={**os.environ, **dict(client.environment), **environment},
@@ -75,7 +76,7 @@ def run_against_mock(client: Client, security: str, directory: Path, environment
     """Run a client's operations against a new mock with this security protocol."""
     options = SECURITY_OPTIONS[security]
     uses_tls = "tls" in options
-    with running(broker_listen="127.0.0.1:0", register=["9990=4.4"], **options) as mock:  # type: ignore[arg-type]
+    with running(broker_listen="127.0.0.1:0", register=[f"{STALE_CONTROLLER_ID}=4.4"], **options) as mock:
         bootstrap = mock.bootstrap_server if client.listener == "brokers" else mock.bootstrap
         client_environment = dict(environment)
         if uses_tls:

@@ -16,26 +16,29 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from tests.soak.kill import ExpectedPort
+from tests.soak.expected_ports import ExpectedPort, copy_expected
 
 DESCRIPTOR_CALLS = ("write", "ftruncate", "fsync")
 PATH_CALLS = ("open", "mkdir", "replace", "unlink")
 
 
 class Disk:
-    """Calls ``before`` and ``after`` around each change under ``root``, inside ``intercepting``."""
+    """Calls ``before`` and ``after`` around each change under ``root``, inside ``intercepting``.
+
+    Both get the name of the ``os`` function, the path that it changes, and its positional arguments.
+    """
 
     def __init__(self, root: Path) -> None:
         self.root = root
-        self.real: dict[str, Callable[..., Any]] = {
-            name: getattr(os, name) for name in (*DESCRIPTOR_CALLS, *PATH_CALLS)
+        self.unpatched: dict[str, Callable[..., Any]] = {
+            call_name: getattr(os, call_name) for call_name in (*DESCRIPTOR_CALLS, *PATH_CALLS)
         }
         self._lock = threading.RLock()
 
-    def before(self, name: str, path: Path, *args: Any) -> None:
+    def before(self, call_name: str, path: Path, *args: Any) -> None:
         """Called before each change. An ``OSError`` raised here reaches the caller of the ``os`` function."""
 
-    def after(self, name: str, path: Path, *args: Any) -> None:
+    def after(self, call_name: str, path: Path, *args: Any) -> None:
         """Called after each change."""
 
     def copy(self, target: Path) -> None:
@@ -46,33 +49,33 @@ class Disk:
     @contextmanager
     def intercepting(self) -> Iterator[None]:
         with ExitStack() as patches:
-            for name in self.real:
-                patches.enter_context(mock.patch.object(os, name, self._wrap(name)))
+            for call_name in self.unpatched:
+                patches.enter_context(mock.patch.object(os, call_name, self._wrap(call_name)))
             yield
 
-    def _wrap(self, name: str) -> Callable[..., Any]:
+    def _wrap(self, call_name: str) -> Callable[..., Any]:
         def call(*args: Any, **kwargs: Any) -> Any:
-            path = self._find_changed_path(name, args)
+            path = self._find_changed_path(call_name, args)
             if path is None:
-                return self.real[name](*args, **kwargs)
+                return self.unpatched[call_name](*args, **kwargs)
             with self._lock:
-                self.before(name, path, *args)
-                result = self.real[name](*args, **kwargs)
-                self.after(name, path, *args)
+                self.before(call_name, path, *args)
+                result = self.unpatched[call_name](*args, **kwargs)
+                self.after(call_name, path, *args)
                 return result
 
         return call
 
-    def _find_changed_path(self, name: str, args: tuple[Any, ...]) -> Path | None:
+    def _find_changed_path(self, call_name: str, args: tuple[Any, ...]) -> Path | None:
         """Return the path that a call changes, or None if it changes nothing under the root."""
         target = args[0]
-        path = Path(f"/proc/self/fd/{target}").readlink() if name in DESCRIPTOR_CALLS else Path(target)
-        if name == "open":
+        path = Path(f"/proc/self/fd/{target}").readlink() if call_name in DESCRIPTOR_CALLS else Path(target)
+        if call_name == "open":
             flags = args[1]
             creates_file = flags & os.O_CREAT and not path.exists()
             if not creates_file:
                 return None
-        if name == "unlink" and not path.exists():
+        if call_name == "unlink" and not path.exists():
             return None
         return path if path.is_relative_to(self.root) else None
 
@@ -83,11 +86,15 @@ class CrashPoint:
 
     directory: Path
     expected: dict[int, ExpectedPort]
+    """By controller id. A registration is identified by its port."""
     change: str
 
 
 class RecordingDisk(Disk):
-    """Records a crash point before each change."""
+    """Records a crash point before each change.
+
+    ``expected`` has the controller registrations that must survive a crash. The caller keeps updating it as it writes.
+    """
 
     ignored_calls = frozenset({"fsync"})
     """The calls that make no difference to a copy."""
@@ -100,13 +107,10 @@ class RecordingDisk(Disk):
         self.root.mkdir(parents=True)
         self._copies.mkdir()
 
-    def before(self, name: str, path: Path, *args: Any) -> None:
-        if name in self.ignored_calls:
+    def before(self, call_name: str, path: Path, *args: Any) -> None:
+        if call_name in self.ignored_calls:
             return
-        change = f"{len(self.crash_points)}: {name} {path.relative_to(self.root)}"
+        change = f"{len(self.crash_points)}: {call_name} {path.relative_to(self.root)}"
         directory = self._copies / str(len(self.crash_points))
         self.copy(directory)
-        # Other threads keep writing, so read both fields of each entry in one atomic step.
-        states = {key: dict(vars(port)) for key, port in self._expected.items()}
-        expected = {key: ExpectedPort(state["acknowledged"], list(state["pending"])) for key, state in states.items()}
-        self.crash_points.append(CrashPoint(directory, expected, change))
+        self.crash_points.append(CrashPoint(directory, copy_expected(self._expected), change))

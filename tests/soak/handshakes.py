@@ -1,17 +1,16 @@
-"""``python -m tests.soak.handshakes [--count N] [--seed N]``: stalled, truncated and invalid handshakes (L2).
+"""``python -m tests.soak.handshakes [--count N] [--seed N]``: tests stalled, truncated and invalid TLS handshakes.
 
 While many such clients are connected, valid clients keep authenticating over TLS, and one long-lived client keeps
-sending requests. No valid client may fail or wait long.
+sending requests. No valid client may fail or wait long (L2 in docs/requirements.md).
 """
 
 from __future__ import annotations
 
 import argparse
 import random
-import ssl
 import statistics
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -21,46 +20,16 @@ import trio
 from kafkaproto.client import AdminClient, ClientConfig, ClientError
 from kafkaproto.config.static import read_properties
 from kafkaproto.security.jaas import build_sasl_properties
+from tests.soak.handshake_samples import build_client_hello, draw_bad_handshake
 from tests.unit.command.process import MockProcess
 
 CONCURRENT_BAD_CLIENTS = 50
 MAX_LATENCY_S = 10.0
 """The limit for a valid client. It is generous, since other tests may load the machine."""
 MAX_STALL_S = 3.0
-PLAINTEXT_REQUEST = bytes.fromhex("00000014 005e 0000 00000001 0004 74657374 00 0000270600")
-"""An UnregisterController frame, sent where the mock expects TLS."""
-
-
-def build_client_hello() -> bytes:
-    sent = ssl.MemoryBIO()
-    with suppress(ssl.SSLWantReadError):
-        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), sent, server_hostname="x").do_handshake()
-    return sent.read()
-
-
+INVALID_PASSWORD_PROBABILITY = 0.1
+"""The share of bad clients that complete the TLS handshake, and then fail to authenticate."""
 HELLO = build_client_hello()
-
-
-def corrupt(data: bytes, rng: random.Random) -> bytes:
-    """Overwrite one to four random bytes."""
-    corrupted = bytearray(data)
-    for _ in range(rng.randrange(1, 5)):
-        corrupted[rng.randrange(len(corrupted))] = rng.randrange(256)
-    return bytes(corrupted)
-
-
-def draw_bad_handshake(rng: random.Random) -> bytes:
-    """Draw what a bad client sends: nothing, a partial or damaged handshake, or something other than TLS."""
-    choices: list[Callable[[], bytes]] = [
-        lambda: b"",
-        lambda: HELLO,
-        lambda: HELLO[: rng.randrange(1, len(HELLO))],
-        lambda: corrupt(HELLO, rng),
-        lambda: HELLO + rng.randbytes(rng.randrange(1, 5000)),
-        lambda: rng.randbytes(rng.randrange(1, 5000)),
-        lambda: PLAINTEXT_REQUEST,
-    ]
-    return rng.choice(choices)()
 
 
 @dataclass
@@ -101,10 +70,7 @@ class Clients:
             await connected.describe_cluster()
             nursery.start_soon(self._request_repeatedly, connected)
             nursery.start_soon(self._connect_repeatedly)
-            async with trio.open_nursery() as bad:
-                numbers = iter(range(count))
-                for _ in range(CONCURRENT_BAD_CLIENTS):
-                    bad.start_soon(self._run_bad_clients, numbers)
+            await self._run_bad_clients(count)
             nursery.cancel_scope.cancel()
 
     async def _connect_repeatedly(self) -> None:
@@ -119,28 +85,37 @@ class Clients:
     def _make_client(self, config: ClientConfig) -> AdminClient:
         return AdminClient(bootstrap_controllers=f"127.0.0.1:{self._port}", config=config)
 
-    async def _run_bad_clients(self, numbers: Iterator[int]) -> None:
-        for _ in numbers:
-            if self._rng.random() < 0.1:
-                with suppress(ClientError):
-                    async with self._make_client(self._invalid_config) as client:
-                        await client.describe_cluster()
+    async def _run_bad_clients(self, count: int) -> None:
+        remaining_attempts = iter(range(count))
+        async with trio.open_nursery() as nursery:
+            for _ in range(CONCURRENT_BAD_CLIENTS):
+                nursery.start_soon(self._misbehave_repeatedly, remaining_attempts)
+
+    async def _misbehave_repeatedly(self, shared_attempts: Iterator[int]) -> None:
+        for _ in shared_attempts:
+            if self._rng.random() < INVALID_PASSWORD_PROBABILITY:
+                await self._send_invalid_password()
             else:
-                await self._stall()
+                await self._abandon_handshake()
             self.tally.bad += 1
 
-    async def _stall(self) -> None:
-        """Begin a handshake, then leave immediately or stall until the timeout or until the mock disconnects."""
+    async def _send_invalid_password(self) -> None:
+        with suppress(ClientError):
+            async with self._make_client(self._invalid_config) as client:
+                await client.describe_cluster()
+
+    async def _abandon_handshake(self) -> None:
+        """Attempt a bad handshake, and cancel it immediately or after a random time."""
         stall_s = self._rng.choice([0, self._rng.random() * MAX_STALL_S])
-        with trio.move_on_after(stall_s), suppress(OSError):
-            stream = await trio.open_tcp_stream("127.0.0.1", self._port)
-            try:
-                with suppress(trio.BrokenResourceError):
-                    await stream.send_all(draw_bad_handshake(self._rng))
-                    while await stream.receive_some():
-                        pass
-            finally:
-                await trio.aclose_forcefully(stream)
+        with trio.move_on_after(stall_s), suppress(OSError, trio.BrokenResourceError):
+            async with await trio.open_tcp_stream("127.0.0.1", self._port) as stream:
+                await stream.send_all(draw_bad_handshake(HELLO, self._rng))
+                await _read_until_closed(stream)
+
+
+async def _read_until_closed(stream: trio.SocketStream) -> None:
+    while await stream.receive_some():
+        pass
 
 
 async def _time_request(client: AdminClient, latencies: list[float]) -> None:

@@ -3,6 +3,8 @@
 In each round several connections continuously register and unregister their own controllers. At a random moment the
 process is killed and restarted on the same directory. Every acknowledged change must survive, a change in flight may
 or may not, and nothing else may appear. Snapshots and segment rolls are frequent enough to be interrupted too.
+
+Each registration has a random port, so a controller's port shows which change was the last to be stored.
 """
 
 from __future__ import annotations
@@ -14,21 +16,22 @@ import sys
 import tempfile
 import threading
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
+from tests.soak.expected_ports import ExpectedPort, make_random_change, verify_and_settle
 from tests.unit.command.process import MockProcess
 from tests.unit.storage.client import Client
 
 WRITERS = 4
 IDS_PER_WRITER = 6
+FIRST_CONTROLLER_ID = 100
+CONTROLLER_IDS = range(FIRST_CONTROLLER_ID, FIRST_CONTROLLER_ID + WRITERS * IDS_PER_WRITER)
 MIN_KILL_DELAY_S = 0.02
 MAX_KILL_DELAY_S = 0.4
-
-MOCK_NODE_ID = 3000
-UNREGISTERED = None
 
 OPTIONS = (
     "--release", "4.4", "--log-level", "warning",
@@ -39,19 +42,9 @@ OPTIONS = (
 
 
 @dataclass
-class ExpectedPort:
-    """The ports that a controller may have: the last acknowledged one, or any that was requested since."""
-
-    acknowledged: int | None = UNREGISTERED
-    pending: list[int | None] = field(default_factory=list)
-
-    @property
-    def possible(self) -> list[int | None]:
-        return [self.acknowledged, *self.pending]
-
-
-@dataclass
 class Tally:
+    """The totals of a run. ``acknowledged`` and ``in_flight`` count changes."""
+
     rounds: int = 0
     acknowledged: int = 0
     in_flight: int = 0
@@ -81,40 +74,30 @@ class Writer(threading.Thread):
                 while True:
                     self._change(client)
         except OSError:
+            # The kill has closed the connection.
             return
         except Exception as error:
             self.error = repr(error)
 
     def _change(self, client: Client) -> None:
         error_code = make_random_change(client, self._expected, self._rng)
-        if error_code:
-            self.error = f"error code {error_code}"
-            raise ConnectionError
+        assert error_code == ErrorCode.NONE, f"error code {error_code}"
         self.acknowledged += 1
 
 
-def make_random_change(client: Client, expected: dict[int, ExpectedPort], rng: random.Random) -> int:
-    """Register or unregister one of these controllers, and return the error code."""
-    controller_id, state = rng.choice(list(expected.items()))
-    # A random port distinguishes each registration from the previous ones.
-    delete = state.acknowledged is not UNREGISTERED and rng.random() < 0.3
-    port = UNREGISTERED if delete else rng.randrange(1, 65536)
-    state.pending.append(port)
-    error_code = client.retire(controller_id) if delete else client.register(controller_id, port or 0)
-    if not error_code:
-        state.acknowledged = port
-        state.pending = []
-    return error_code
+def _create_writers(port: int, expected: dict[int, ExpectedPort], rng: random.Random) -> list[Writer]:
+    """Divide the controllers among the writers, so that the changes to each controller have a known order."""
+    writers = []
+    for writer_index in range(WRITERS):
+        own_ids = CONTROLLER_IDS[writer_index::WRITERS]
+        own_ports = {controller_id: expected[controller_id] for controller_id in own_ids}
+        writers.append(Writer(port, own_ports, seed=rng.randrange(2**32)))
+    return writers
 
 
-def verify_and_settle(ports: dict[int, int], expected: dict[int, ExpectedPort]) -> None:
-    """Check that each controller has a possible port, and expect exactly that port from now on."""
-    for controller_id, state in expected.items():
-        port = ports.get(controller_id)
-        assert port in state.possible, f"controller {controller_id} has {port}, which is none of {state.possible}"
-        state.acknowledged = port
-        state.pending = []
-    assert set(ports) - set(expected) == {MOCK_NODE_ID}
+def _request_ports(mock: MockProcess) -> dict[int, int]:
+    with Client(mock.port) as client:
+        return client.list_controller_ports()
 
 
 def _kill_during_writes(mock: MockProcess, writers: list[Writer], *, delay_s: float) -> None:
@@ -128,32 +111,51 @@ def _kill_during_writes(mock: MockProcess, writers: list[Writer], *, delay_s: fl
     mock.process.wait()
 
 
-def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
-    """Kill and restart a mock ``rounds`` times. Raises ``AssertionError`` if a change is lost."""
-    rng = random.Random(seed)
-    expected = {100 + number: ExpectedPort() for number in range(WRITERS * IDS_PER_WRITER)}
-    writer_shares = [dict(list(expected.items())[start::WRITERS]) for start in range(WRITERS)]
-    tally = Tally()
-    for _ in range(rounds):
-        with MockProcess("--data-dir", str(directory), *OPTIONS) as mock:
-            with Client(mock.port) as client:
-                verify_and_settle(client.list_controller_ports(), expected)
-            writers = [Writer(mock.port, share, rng.randrange(2**32)) for share in writer_shares]
-            _kill_during_writes(mock, writers, delay_s=rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
-        tally.acknowledged += sum(writer.acknowledged for writer in writers)
-        tally.in_flight += sum(len(state.pending) for state in expected.values())
+class KillTest:
+    """The state that lasts across the rounds: the data directory, its expected registrations and the totals."""
 
-        # Check the files before the next start modifies them.
-        metadata = load(MetadataDirectory.of(directory))
-        if metadata.dropped is not None:
-            tally.torn_logs += 1
+    def __init__(self, directory: Path, seed: int) -> None:
+        self._directory = directory
+        self._rng = random.Random(seed)
+        self._expected = {controller_id: ExpectedPort() for controller_id in CONTROLLER_IDS}
+        self.tally = Tally()
+
+    def run_round(self) -> None:
+        """Start the mock, check its registrations, kill it during writes, and check its files."""
+        with self._start_mock() as mock:
+            verify_and_settle(_request_ports(mock), self._expected)
+            writers = _create_writers(mock.port, self._expected, self._rng)
+            _kill_during_writes(mock, writers, delay_s=self._rng.uniform(MIN_KILL_DELAY_S, MAX_KILL_DELAY_S))
+        self.tally.rounds += 1
+        self.tally.acknowledged += sum(writer.acknowledged for writer in writers)
+        self.tally.in_flight += sum(len(state.pending) for state in self._expected.values())
+        self._inspect_files()
+
+    def restart_and_verify(self) -> None:
+        with self._start_mock() as mock:
+            verify_and_settle(_request_ports(mock), self._expected)
+
+    def _start_mock(self) -> MockProcess:
+        return MockProcess("--data-dir", str(self._directory), *OPTIONS)
+
+    def _inspect_files(self) -> None:
+        """Count a torn tail and verify the stored registrations, before the next start modifies the files."""
+        metadata = load(MetadataDirectory.of(self._directory))
+        has_torn_tail = metadata.dropped is not None
+        if has_torn_tail:
+            self.tally.torn_logs += 1
         registrations = metadata.image.registrations
         stored_ports = {node_id: registration.endpoints[0].port for node_id, registration in registrations.items()}
-        verify_and_settle(stored_ports, expected)
-        tally.rounds += 1
-    with MockProcess("--data-dir", str(directory), *OPTIONS) as mock, Client(mock.port) as client:
-        verify_and_settle(client.list_controller_ports(), expected)
-    return tally
+        verify_and_settle(stored_ports, self._expected)
+
+
+def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
+    """Kill and restart a mock ``rounds`` times. Raises ``AssertionError`` if a change is lost."""
+    test = KillTest(directory, seed)
+    for _ in range(rounds):
+        test.run_round()
+    test.restart_and_verify()
+    return test.tally
 
 
 def main() -> int:

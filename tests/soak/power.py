@@ -14,9 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.records.segment import PAGE
+from tests.soak.crash_workload import check_every_crash_point
 from tests.soak.disk import RecordingDisk
-from tests.soak.kill import ExpectedPort
-from tests.soak.lives import check_every_crash_point
+from tests.soak.expected_ports import ExpectedPort
 from tests.soak.rounds import run_rounds
 
 
@@ -75,26 +75,32 @@ class VolatileDisk(RecordingDisk):
     def copy(self, target: Path) -> None:
         self._top.write_after_cut(target, self._rng)
 
-    def before(self, name: str, path: Path, *args: Any) -> None:
-        super().before(name, path, *args)
-        removed = Path(args[1]) if name == "replace" else path
-        if name in {"replace", "unlink"} and removed.exists():
-            self._find_file(removed).deleted_content = removed.read_bytes()
+    def before(self, call_name: str, path: Path, *args: Any) -> None:
+        super().before(call_name, path, *args)
+        if call_name == "replace":
+            _source, destination = args
+            self._keep_final_content(Path(destination))
+        elif call_name == "unlink":
+            self._keep_final_content(path)
 
-    def after(self, name: str, path: Path, *args: Any) -> None:
-        if name == "fsync":
+    def after(self, call_name: str, path: Path, *args: Any) -> None:
+        if call_name == "fsync":
             self._sync(path)
-        elif name == "replace":
+        elif call_name == "replace":
             file = self._find_file(path)
-            new = Path(args[1])
-            file.path = new
-            self._find_directory(path.parent).changes.append({path.name: None, new.name: file})
-        elif name == "open":
+            _source, destination = args
+            file.path = Path(destination)
+            self._find_directory(path.parent).changes.append({path.name: None, file.path.name: file})
+        elif call_name == "open":
             self._find_directory(path.parent).changes.append({path.name: File(path)})
-        elif name == "mkdir":
+        elif call_name == "mkdir":
             self._find_directory(path.parent).changes.append({path.name: Directory()})
-        elif name == "unlink":
+        elif call_name == "unlink":
             self._find_directory(path.parent).changes.append({path.name: None})
+
+    def _keep_final_content(self, path: Path) -> None:
+        if path.exists():
+            self._find_file(path).deleted_content = path.read_bytes()
 
     def _sync(self, path: Path) -> None:
         if path.is_dir():

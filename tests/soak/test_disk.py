@@ -1,4 +1,4 @@
-"""Tests that acknowledged writes survive kills, power cuts and disk failures (S2, S3)."""
+"""Tests that acknowledged writes survive kills, power cuts and disk failures (S2 and S3 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -8,12 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from tests.soak.crash_workload import check_every_crash_point
 from tests.soak.disk import RecordingDisk
 from tests.soak.failing import run_disk_failures
-from tests.soak.lives import check_every_crash_point
 from tests.soak.power import run_power_cuts
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="file descriptors are resolved through /proc")
+
+TOO_FEW_INTERRUPTIONS = 10
+"""A round that intercepted almost no file changes would pass without testing anything."""
 
 
 def run_simulated_kills(directory: Path, seed: int) -> int:
@@ -25,4 +28,4 @@ def run_simulated_kills(directory: Path, seed: int) -> int:
 def test_nothing_acknowledged_is_lost(tmp_path: Path, run_round: Callable[[Path, int], int], seed: int) -> None:
     # The round itself asserts that nothing is lost.
     interruption_count = run_round(tmp_path, seed)
-    assert interruption_count > 10
+    assert interruption_count > TOO_FEW_INTERRUPTIONS

@@ -1,4 +1,7 @@
-"""Tests that acknowledged writes survive ``kill -9`` (S2). ``make kill-test`` is the long form."""
+"""Tests that acknowledged writes survive ``kill -9`` (S2 in docs/requirements.md).
+
+``make kill-test`` runs more rounds.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +10,13 @@ from pathlib import Path
 from tests.soak.kill import run_kills
 
 ROUNDS = 5
+TOO_FEW_WRITES = 100
+"""A run that killed an almost idle mock would pass without testing anything."""
 
 
 def test_nothing_acknowledged_is_lost_by_kill_9(tmp_path: Path, seed: int) -> None:
+    # run_kills asserts after each kill that nothing is lost.
     tally = run_kills(tmp_path / "data", ROUNDS, seed)
     print(tally)
     assert tally.rounds == ROUNDS
-    assert tally.acknowledged > 100
+    assert tally.acknowledged > TOO_FEW_WRITES

@@ -1,5 +1,9 @@
-"""600 MB of piped traffic is explained within 300 MB of address space. KAFKAPROTO_ROUNDS > 1 adds the slow shapes."""
+"""Tests that ``kafkaproto explain`` streams a piped capture that is twice as large as its address space.
 
+The slow shapes of traffic run only if the environment variable KAFKAPROTO_ROUNDS is above 1.
+"""
+
+import os
 import subprocess
 import sys
 from typing import NamedTuple
@@ -15,12 +19,14 @@ from tests.bench.traffic import (
     build_produce_exchange,
     write_capture,
 )
-from tests.property.random_messages import ROUNDS
 
-EXPLAIN_WITH_MEMORY_LIMIT = """
+IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
+ADDRESS_SPACE_BYTES = 300 * 10**6
+CAPTURE_BYTES = 2 * ADDRESS_SPACE_BYTES
+EXPLAIN_WITH_MEMORY_LIMIT = f"""
 import resource, sys
 if sys.platform == "linux":
-    resource.setrlimit(resource.RLIMIT_AS, (300 * 10**6, 300 * 10**6))
+    resource.setrlimit(resource.RLIMIT_AS, ({ADDRESS_SPACE_BYTES}, {ADDRESS_SPACE_BYTES}))
 from kafkaproto.tools.inspect.kafkaproto_command import main
 sys.exit(main(["explain", "-"]))
 """
@@ -37,6 +43,12 @@ def drop_response(exchange):
     return exchange._replace(response=None)
 
 
+def count_explained_requests(output_path):
+    """Count the lines of the form "REQUEST → RESPONSE", except for those that report missing data."""
+    with output_path.open(encoding="utf-8") as output:
+        return sum("→" in line and "not captured" not in line for line in output)
+
+
 # Functions, so that the large batches are not built during collection.
 SHAPES = {
     "50 MB responses": lambda: Traffic(
@@ -48,7 +60,7 @@ SHAPES = {
         [drop_response(build_heartbeat_exchange()), build_fetch_exchange(build_batch(records=500))], connection_count=2
     ),
 }
-if ROUNDS > 1:
+if IS_LONG_RUN:
     SHAPES |= {
         "mixed": lambda: Traffic(build_mixed_exchanges()),
         "many connections": lambda: Traffic([build_fetch_exchange(build_batch(records=30))], connection_count=10**6),
@@ -56,14 +68,15 @@ if ROUNDS > 1:
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-def test_memory_is_bounded(shape, tmp_path):
-    exchanges, connections = SHAPES[shape]()
-    with (tmp_path / "output").open("w+", encoding="utf-8") as output:
-        with subprocess.Popen(
-            [sys.executable, "-c", EXPLAIN_WITH_MEMORY_LIMIT], stdin=subprocess.PIPE, stdout=output
-        ) as process:
-            request_count = write_capture(process.stdin, 600 * 10**6, exchanges, connections)
-        assert process.returncode == 0
-        output.seek(0)
-        explained_requests = sum("→" in line and "not captured" not in line for line in output)
-    assert explained_requests == request_count
+def test_every_request_is_explained_within_the_memory_limit(shape, tmp_path):
+    traffic = SHAPES[shape]()
+    output_path = tmp_path / "output"
+    command = [sys.executable, "-c", EXPLAIN_WITH_MEMORY_LIMIT]
+
+    with output_path.open("wb") as output, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output) as process:
+        request_count = write_capture(
+            process.stdin, traffic.exchanges, min_bytes=CAPTURE_BYTES, connection_count=traffic.connection_count
+        )
+
+    assert process.returncode == 0
+    assert count_explained_requests(output_path) == request_count

@@ -1,20 +1,32 @@
-"""Each shape of a large message is explained within the memory limit, by a process of its own.
+"""Tests that ``kafkaproto explain`` needs bounded memory for a message with very many elements.
 
-By default one shape runs at a fifth of the size, which exceeds the limit if rows are kept. KAFKAPROTO_ROUNDS > 1 runs
-all at full size, which takes up to three minutes each.
+If the environment variable KAFKAPROTO_ROUNDS is above 1, every shape of message runs with a million elements, which
+takes up to three minutes each.
 """
 
+import os
 import sys
 
 import pytest
 
-from tests.bench.large_messages import FULL_COUNT, MEMORY_LIMIT_MB, SHAPES, measure
-from tests.property.random_messages import ROUNDS
+from tests.bench.explain_usage import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
+from tests.bench.large_messages import SHAPES
+
+IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
+if IS_LONG_RUN:
+    TESTED_SHAPES = list(SHAPES)
+    OUTPUT_FORMATS = ["text", "json"]
+    ELEMENT_COUNT = FULL_COUNT
+else:
+    TESTED_SHAPES = ["topics in a request frame"]
+    OUTPUT_FORMATS = ["json"]
+    # Still enough to exceed the limit if the command kept its whole explanation in memory.
+    ELEMENT_COUNT = FULL_COUNT // 5
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="peak memory is read from /proc")
-@pytest.mark.parametrize("output_format", ["text", "json"] if ROUNDS > 1 else ["json"])
-@pytest.mark.parametrize("shape", SHAPES if ROUNDS > 1 else ["topics in a request frame"])
-def test_memory_is_bounded(shape, output_format):
-    peak_mb, _ = measure(shape, output_format, FULL_COUNT if ROUNDS > 1 else FULL_COUNT // 5)
-    assert peak_mb < MEMORY_LIMIT_MB
+@pytest.mark.parametrize("output_format", OUTPUT_FORMATS)
+@pytest.mark.parametrize("shape", TESTED_SHAPES)
+def test_large_message_is_explained_within_the_memory_limit(shape, output_format):
+    usage = measure_explain(shape, output_format, element_count=ELEMENT_COUNT)
+    assert usage.peak_mb < MEMORY_LIMIT_MB

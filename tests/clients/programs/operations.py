@@ -5,7 +5,7 @@
 - ``topics`` lists the topics, and ``create`` creates one.
 - ``configs`` describes that topic's configs, and ``alter`` changes one of them.
 - ``cluster``, ``features`` and ``quorum`` call the corresponding describe API.
-- ``unregister`` unregisters a stale controller.
+- ``unregister`` unregisters controller 9990, whose stale registration the cluster must have.
 
 The driver prints one line per operation: ``done``, ``lacks`` if the client has no such call, or ``failed`` with the
 error. It exits with 0 if all are done.
@@ -21,7 +21,6 @@ from collections.abc import Callable
 
 TOPIC = "orders"
 CONFIG = ("retention.ms", "60000")
-STALE = 9990
 
 BOOTSTRAP = sys.argv[1]
 CA_FILE = os.environ.get("CA_FILE", "")

@@ -1,6 +1,7 @@
 """A storage workload for crash tests, and the checks that must hold after a crash at any point of it.
 
-The workload covers writes, failed commits, segment rolls, snapshots and retention.
+The workload covers writes, failed commits, segment rolls, snapshots and retention. Its writes register and unregister
+controllers. Each registration has a random port, so a controller's port shows which change was the last to be stored.
 """
 
 from __future__ import annotations
@@ -11,25 +12,29 @@ import shutil
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from unittest import mock
 
 import pytest
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.storage.data_directory import UNFINISHED_COPY
 from mockcontroller.storage.errors import DirectoryError
 from tests.soak.disk import CrashPoint, RecordingDisk
-from tests.soak.kill import UNREGISTERED, ExpectedPort, make_random_change, verify_and_settle
+from tests.soak.expected_ports import ExpectedPort, make_random_change, verify_and_settle
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import fingerprint_files
 
 STALE_IDS = range(9900, 9930)
+"""The controllers that the mock registers at its first start."""
 CHANGED_IDS = range(100, 140)
 """Each is written on its own connection, so that one flush spans several pages."""
 PLACEHOLDER_PORT = 1
 """The port of a controller from ``--register``, and of every other node in a copied directory."""
+RETENTION_BYTES = 20_000
+SEGMENT_SIZES = (1500, 20_000)
+"""In bytes: less than a page, for frequent rolls, and several pages."""
 
 
 @dataclass
@@ -45,8 +50,8 @@ class Workload:
         """Create the workload for an empty directory. Its stale registrations are pending until the mock is up."""
         options = MockOptions(
             register=[f"{node_id}=4.0" for node_id in STALE_IDS],
-            metadata_log_segment_bytes=rng.choice([1500, 20_000]),
-            metadata_max_retention_bytes=20_000,
+            metadata_log_segment_bytes=rng.choice(SEGMENT_SIZES),
+            metadata_max_retention_bytes=RETENTION_BYTES,
         )
         expected = {node_id: ExpectedPort() for node_id in CHANGED_IDS}
         expected |= {node_id: ExpectedPort(pending=[PLACEHOLDER_PORT]) for node_id in STALE_IDS}
@@ -56,8 +61,8 @@ class Workload:
         """Create the workload for a mock that starts from a copy of ``directory``."""
         expected = {}
         for node_id, state in self.expected.items():
-            port = UNREGISTERED if state.acknowledged is UNREGISTERED else PLACEHOLDER_PORT
-            expected[node_id] = ExpectedPort(port)
+            is_registered = state.acknowledged is not None
+            expected[node_id] = ExpectedPort(acknowledged=PLACEHOLDER_PORT if is_registered else None)
         return Workload(self.rng, MockOptions(from_=directory), expected)
 
     def run_and_check(self, disk: RecordingDisk, starts: int) -> int:
@@ -79,19 +84,26 @@ class Workload:
         """Start a mock, change every controller, take a snapshot, and recover from a failed commit."""
         with running(**options) as controller, ThreadPoolExecutor(len(CHANGED_IDS)) as pool:
             verify_and_settle(read_ports(controller), self.expected)
-            list(pool.map(partial(self._change, controller.port), CHANGED_IDS))
+            changes = [pool.submit(self._change, controller.port, controller_id) for controller_id in CHANGED_IDS]
+            for change in changes:
+                change.result()
             controller.snapshot()
             controller.fail_commits()
             self._change(controller.port, self.rng.choice(CHANGED_IDS))
 
-    def _change(self, port: int, controller_id: int) -> None:
+    def _change(self, mock_port: int, controller_id: int) -> None:
         """Change a controller, and retry until a change is acknowledged."""
-        with Client(port) as client:
-            while make_random_change(client, {controller_id: self.expected[controller_id]}, self.rng):
+        expected = {controller_id: self.expected[controller_id]}
+        with Client(mock_port) as client:
+            while make_random_change(client, expected, self.rng) != ErrorCode.NONE:
                 pass
 
     def _check(self, crash_point: CrashPoint) -> None:
-        """Check that the same command starts, or reports the one that does, and that no acknowledged change is lost."""
+        """Restart the mock from a crash point, and check that no acknowledged change is lost.
+
+        A mock that was copying a directory needs ``from_`` again if the copy is unfinished, and must be started without
+        it if the copy is complete. In both cases it must reject the other choice.
+        """
         directory = crash_point.directory / "data"
         options: MockOptions = {**self.options, "data_dir": directory}
         if (directory / UNFINISHED_COPY).exists():

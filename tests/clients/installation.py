@@ -1,0 +1,53 @@
+"""Installs the client libraries, builds their drivers in ``programs``, and reads their pinned versions."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Mapping
+from pathlib import Path
+
+DRIVERS_DIRECTORY = Path(__file__).with_name("programs")
+_PYTHON_PACKAGES = ("confluent-kafka==2.16.0", "kafka-python==3.0.13", "aiokafka==0.15.0")
+_MANIFESTS = {"Go": "go/go.mod", "Node": "node/package.json", "Rust": "rust/Cargo.toml"}
+
+
+def read_pinned_version(package: str, language: str) -> str:
+    """Return the version of a library that ``install`` installs."""
+    # Matches pip's `name==1.2`, Go's `name v1.2`, npm's `"name": "1.2"` and Cargo's `name = { version = "1.2"`.
+    match = re.search(rf"{re.escape(package)}\W+(?:version = \W*)?v?([\d.]+)", _read_manifest(language))
+    assert match is not None, package
+    return match[1]
+
+
+def _read_manifest(language: str) -> str:
+    if language == "Python":
+        return "\n".join(_PYTHON_PACKAGES)
+    return (DRIVERS_DIRECTORY / _MANIFESTS[language]).read_text("utf-8")
+
+
+def install(directory: Path) -> Mapping[str, str]:
+    """Install and build the clients in a directory, and return the environment variables that they need."""
+    directory.mkdir(parents=True, exist_ok=True)
+    python_directory = directory / "python"
+    node_directory = directory / "node"
+    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
+    if not python_directory.exists():
+        subprocess.run([*pip, "--target", str(python_directory), *_PYTHON_PACKAGES], check=True)
+    # Node resolves packages next to the program, so copy the drivers to keep node_modules out of the source tree.
+    node_directory.mkdir(exist_ok=True)
+    for file in (DRIVERS_DIRECTORY / "node").iterdir():
+        (node_directory / file.name).write_bytes(file.read_bytes())
+    subprocess.run(
+        ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"],
+        cwd=node_directory,
+        check=True,
+    )
+    subprocess.run(["go", "build", "-o", str(directory / "go-clients"), "."], cwd=DRIVERS_DIRECTORY / "go", check=True)
+    cargo_environment = {**os.environ, "CARGO_TARGET_DIR": str(directory / "rust")}
+    subprocess.run(
+        ["cargo", "build", "--quiet", "--locked"], cwd=DRIVERS_DIRECTORY / "rust", env=cargo_environment, check=True
+    )
+    return {"PYTHONPATH": str(python_directory)}
