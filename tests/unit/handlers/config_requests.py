@@ -37,9 +37,13 @@ SET = ConfigOperation.SET
 DELETE = ConfigOperation.DELETE
 APPEND = ConfigOperation.APPEND
 SUBTRACT = ConfigOperation.SUBTRACT
+UNKNOWN_OPERATION = 9
 
-
-BROKER_DEFAULTS = Resource(BROKER, "")
+NODE_NAME = "3000"
+"""The resource name of the controller under test, which has the default node id."""
+UNKNOWN_NODE_NAME = "7"
+BROKER_DEFAULTS_NAME = ""
+BROKER_DEFAULTS = Resource(BROKER, BROKER_DEFAULTS_NAME)
 """The resource that holds the default configs of all brokers."""
 CANARY = "canary-7f31"
 """A secret value, which no output may contain."""

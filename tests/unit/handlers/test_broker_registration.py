@@ -1,19 +1,15 @@
-"""Broker registration, heartbeats, sessions, unregistration and producer ids.
+"""Registering and unregistering a broker.
 
-The expected errors, flags and records were measured on real 4.4.0 and 4.2.1 controllers.
+The expected results were measured on real 4.4.0 and 4.2.1 controllers.
+By default, the controller has a dynamic quorum at metadata.version 33, and the broker has id 1 and runs Kafka 4.4.
 """
 
 import uuid
 
 import pytest
-import trio
 
 from kafkaproto.messages import (
-    AllocateProducerIdsRequest,
-    AllocateProducerIdsResponse,
-    BrokerRegistrationChangeRecord,
     BrokerRegistrationRequest,
-    ProducerIdsRecord,
     RegisterBrokerRecord,
     UnregisterBrokerRecord,
     UnregisterBrokerRequest,
@@ -22,29 +18,19 @@ from kafkaproto.messages import (
 from kafkaproto.messages.broker_registration_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
-from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import NOW_S, running_controller
+from tests.unit.controller.harness import running_controller
+from tests.unit.handlers.broker_lifecycle import register, try_register
 from tests.unit.handlers.broker_requests import (
     CATCHING_UP,
     CLUSTER_ID,
     CLUSTER_OPTIONS,
-    FENCED,
     RANGES_4_4,
-    SHUT_DOWN,
     UNFENCED,
     build_broker_registration,
-    draw_uuid,
     register_broker,
     send_heartbeat,
 )
 from tests.unit.handlers.feature_requests import update_features
-
-SESSION_S = 9
-PRODUCER_ID_BLOCK = 1000
-
-# The values of the field `fenced` in a BrokerRegistrationChangeRecord.
-FENCE = 1
-UNFENCE = -1
 
 RANGES_WITHOUT_KRAFT_VERSION = {name: levels for name, levels in RANGES_4_4.items() if name != "kraft.version"}
 # Directory ids below 100 are reserved.
@@ -56,36 +42,8 @@ LISTENER_WITHOUT_PORT = Listener(name="A", host="h", port=0)
 LISTENER_WITH_UNKNOWN_PROTOCOL = Listener(name="A", security_protocol=9)
 
 
-async def try_register(peer, broker_id=1, ranges=RANGES_4_4, **fields):
-    """Register a new incarnation of a broker, and return the error code."""
-    error_code, _ = await register_broker(peer, build_broker_registration(broker_id, ranges, **fields))
-    return error_code
-
-
-async def register(peer, broker_id=1, **fields):
-    """Register a new incarnation of a broker, which must succeed, and return its epoch."""
-    error_code, epoch = await register_broker(peer, build_broker_registration(broker_id, **fields))
-    assert error_code == ErrorCode.NONE
-    return epoch
-
-
-async def start_broker(peer, broker_id=1, **fields):
-    """Register and unfence a broker, and return its epoch."""
-    epoch = await register(peer, broker_id, **fields)
-    assert await send_heartbeat(peer, broker_id, epoch) == UNFENCED
-    return epoch
-
-
 async def unregister(peer, broker_id):
     return await peer.send(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=broker_id))
-
-
-async def allocate_producer_ids(peer, epoch):
-    return await peer.send(AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch))
-
-
-def is_fenced(peer, broker_id=1):
-    return peer.controller.state.committed.brokers[broker_id].fenced
 
 
 async def test_broker_epoch_is_the_offset_of_the_registration_record():
@@ -106,7 +64,15 @@ async def test_broker_epoch_is_the_offset_of_the_registration_record():
 
 @pytest.mark.parametrize(
     ("metadata_version", "record_version", "directory_count"),
-    [(7, 1, 0), (8, 2, 0), (16, 2, 0), (17, 3, 1), (29, 3, 1), (30, 4, 1), (33, 4, 1)],
+    [
+        pytest.param(7, 1, 0, id="lowest level"),
+        pytest.param(8, 2, 0, id="ZooKeeper migration adds version 2"),
+        pytest.param(16, 2, 0, id="last level without directories"),
+        pytest.param(17, 3, 1, id="log directories add version 3"),
+        pytest.param(29, 3, 1, id="last level without cordoning"),
+        pytest.param(30, 4, 1, id="cordoned directories add version 4"),
+        pytest.param(33, 4, 1, id="highest level"),
+    ],
 )
 async def test_registration_record_version_follows_the_metadata_version(
     metadata_version, record_version, directory_count
@@ -130,6 +96,7 @@ async def test_registration_record_version_follows_the_metadata_version(
 async def test_request_version_without_log_directories_works_only_at_an_old_level(
     version, metadata_version, expected_error
 ):
+    """From metadata.version 17 on, a broker must name its log directories."""
     request = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=build_broker_registration().features)
     async with running_controller(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
         error_code, _ = await register_broker(peer, request, version)
@@ -249,6 +216,7 @@ async def test_same_incarnation_amends_its_registration_and_keeps_its_epoch_and_
 
 
 async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
+    """Kafka 4.0 supports levels up to 25, and blocks whether fenced or not (F1 in docs/requirements.md)."""
     upgrade = ("metadata.version", 29)
     async with running_controller(CLUSTER_OPTIONS, metadata_version=21) as peer:
         epoch = await register(peer, broker_id=5, ranges=release_facts("4.0").feature_ranges())
@@ -259,102 +227,6 @@ async def test_f1_old_broker_blocks_an_upgrade_until_it_is_unregistered():
 
         await unregister(peer, broker_id=5)
         assert await update_features(peer, upgrade) == ErrorCode.NONE
-
-
-async def test_heartbeat_with_another_epoch_or_an_unknown_id_is_stale():
-    stale = CATCHING_UP._replace(error_code=ErrorCode.STALE_BROKER_EPOCH)
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer, broker_id=1)
-
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch + 1) == stale
-        assert await send_heartbeat(peer, broker_id=2, epoch=epoch) == stale
-
-
-async def test_broker_is_unfenced_once_it_has_read_its_registration_and_wants_that():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer)
-        record_count = len(peer.records)
-
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch - 1) == CATCHING_UP
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch, want_fence=True) == FENCED
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=epoch) == UNFENCED
-
-        assert [record.fenced for record in peer.records[record_count:]] == [UNFENCE]
-
-
-async def test_unfenced_broker_that_falls_behind_stays_unfenced():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await start_broker(peer)
-        record_count = len(peer.records)
-
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, offset=0) == UNFENCED._replace(is_caught_up=False)
-
-        assert len(peer.records) == record_count
-
-
-async def test_broker_can_ask_to_be_fenced_and_unfenced_again():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await start_broker(peer)
-        record_count = len(peer.records)
-
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_fence=True) == FENCED
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch) == UNFENCED
-
-        assert [record.fenced for record in peer.records[record_count:]] == [FENCE, UNFENCE]
-
-
-async def test_each_shutdown_heartbeat_writes_a_fencing_record():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await start_broker(peer)
-        record_count = len(peer.records)
-
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_shut_down=True) == SHUT_DOWN
-        assert await send_heartbeat(peer, broker_id=1, epoch=epoch, want_shut_down=True) == SHUT_DOWN
-        lagging_result = await send_heartbeat(
-            peer, broker_id=1, epoch=epoch, offset=0, want_fence=True, want_shut_down=True
-        )
-
-        assert lagging_result == SHUT_DOWN._replace(is_caught_up=False)
-        assert [record.fenced for record in peer.records[record_count:]] == [FENCE] * 3
-        assert is_fenced(peer)
-
-
-async def test_each_change_of_offline_or_cordoned_directories_writes_one_record():
-    kept = draw_uuid()
-    failed = draw_uuid()
-    reports = [
-        {"offline_log_dirs": [draw_uuid()], "cordoned_log_dirs": None},  # an unknown directory: no record
-        {"offline_log_dirs": [failed], "cordoned_log_dirs": [kept]},  # two records
-        {"cordoned_log_dirs": [kept]},  # unchanged: no record
-        {"cordoned_log_dirs": []},  # one record
-        {"cordoned_log_dirs": []},
-    ]
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await start_broker(peer, log_dirs=[kept, failed])
-        start_offset = peer.controller.log.end_offset
-
-        for fields in reports:
-            assert await send_heartbeat(peer, broker_id=1, epoch=epoch, **fields) == UNFENCED
-
-        record_versions = []
-        for batch in peer.controller.log:
-            record_versions += [record.version for record in batch.records]
-        broker = peer.controller.state.committed.brokers[1]
-    # Offline directories need version 2 of the change record, and cordoned ones version 3.
-    assert record_versions[start_offset:] == [2, 3, 3]
-    assert broker.log_dirs == (kept,)
-    assert broker.cordoned_log_dirs == ()
-
-
-async def test_cordoned_directories_are_ignored_below_metadata_version_30():
-    directory = draw_uuid()
-    async with running_controller(CLUSTER_OPTIONS, metadata_version=29) as peer:
-        epoch = await start_broker(peer, log_dirs=[directory])
-        record_count = len(peer.records)
-
-        await send_heartbeat(peer, broker_id=1, epoch=epoch, cordoned_log_dirs=[directory])
-
-        assert len(peer.records) == record_count
 
 
 async def test_unregistering_writes_a_record_and_makes_the_epoch_stale():
@@ -378,106 +250,3 @@ async def test_unregistering_twice_fails_and_names_the_broker():
 
     assert response.error_code == ErrorCode.BROKER_ID_NOT_REGISTERED
     assert "7" in response.error_message
-
-
-async def test_producer_ids_are_allocated_in_consecutive_blocks():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer)
-
-        for first_id in (0, PRODUCER_ID_BLOCK):
-            response = await allocate_producer_ids(peer, epoch)
-
-            assert response.error_code == ErrorCode.NONE
-            assert response.producer_id_start == first_id
-            assert response.producer_id_len == PRODUCER_ID_BLOCK
-            next_id = first_id + PRODUCER_ID_BLOCK
-            assert peer.records[-1] == ProducerIdsRecord(broker_id=1, broker_epoch=epoch, next_producer_id=next_id)
-
-
-async def test_stale_broker_gets_no_producer_ids():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer)
-
-        response = await allocate_producer_ids(peer, epoch - 1)
-
-    assert response.error_code == ErrorCode.STALE_BROKER_EPOCH
-
-
-async def test_allocation_fails_when_producer_ids_are_exhausted():
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        epoch = await register(peer)
-        await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - PRODUCER_ID_BLOCK)))
-
-        response = await allocate_producer_ids(peer, epoch)
-
-    assert response.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-
-
-async def test_broker_is_fenced_one_session_after_its_last_heartbeat(autojump_clock):
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        await start_broker(peer, broker_id=1)
-        epoch_2 = await start_broker(peer, broker_id=2)
-        await trio.sleep(SESSION_S - 0.1)
-        assert await send_heartbeat(peer, broker_id=2, epoch=epoch_2) == UNFENCED
-        assert not is_fenced(peer, broker_id=1)
-
-        # Only broker 1's session expires, which frees its id for a new incarnation.
-        await trio.sleep(0.2)
-        assert is_fenced(peer, broker_id=1)
-        assert not is_fenced(peer, broker_id=2)
-        record = peer.records[-1]
-        assert isinstance(record, BrokerRegistrationChangeRecord)
-        assert record.broker_id == 1
-        assert record.fenced == FENCE
-        assert await try_register(peer, broker_id=1) == ErrorCode.NONE
-        assert await try_register(peer, broker_id=2) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
-
-        # Broker 2's renewed session expires too, and its next heartbeat unfences it.
-        await trio.sleep(SESSION_S)
-        assert is_fenced(peer, broker_id=1)
-        assert is_fenced(peer, broker_id=2)
-        assert await send_heartbeat(peer, broker_id=2, epoch=epoch_2) == UNFENCED
-
-
-async def test_session_timeout_option_sets_when_a_broker_is_fenced(autojump_clock):
-    """Requirement S4."""
-    async with running_controller(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
-        await start_broker(peer)
-
-        await trio.sleep(0.24)
-        assert not is_fenced(peer)
-
-        await trio.sleep(0.02)
-        assert is_fenced(peer)
-
-
-@pytest.mark.parametrize("jump_s", [3600, -3600])
-async def test_jump_of_the_wall_clock_neither_shortens_nor_extends_a_session(jump_s, autojump_clock):
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        await start_broker(peer)
-        peer.controller.state.clock = lambda: NOW_S + jump_s
-        # Any commit makes the controller check the sessions.
-        await register(peer, broker_id=2)
-
-        await trio.sleep(SESSION_S - 0.1)
-        assert not is_fenced(peer)
-        assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
-
-        await trio.sleep(0.2)
-        assert is_fenced(peer)
-
-
-async def test_new_leader_gives_every_unfenced_broker_a_new_session(autojump_clock):
-    async with running_controller(CLUSTER_OPTIONS) as peer:
-        await start_broker(peer)
-        peer.controller.resign()
-        await trio.sleep(100)
-        # Only a leader fences brokers.
-        assert not is_fenced(peer)
-
-        await peer.controller.lead()
-        assert await try_register(peer) == ErrorCode.DUPLICATE_BROKER_REGISTRATION
-
-        await trio.sleep(2 * SESSION_S)
-        assert is_fenced(peer)
-        assert await try_register(peer) == ErrorCode.NONE
