@@ -105,12 +105,14 @@ class Clients:
                 await client.describe_cluster()
 
     async def _abandon_handshake(self) -> None:
-        """Attempt a bad handshake, and cancel it immediately or after a random time."""
+        """Send a bad handshake, and disconnect immediately or after a random time."""
         stall_s = self._rng.choice([0, self._rng.random() * MAX_STALL_S])
-        with trio.move_on_after(stall_s), suppress(OSError, trio.BrokenResourceError):
-            async with await trio.open_tcp_stream("127.0.0.1", self._port) as stream:
+        # Connecting is outside the timeout, so that every counted handshake reaches the mock.
+        async with await trio.open_tcp_stream("127.0.0.1", self._port) as stream:
+            with suppress(trio.BrokenResourceError):
                 await stream.send_all(draw_bad_handshake(HELLO, self._rng))
-                await _read_until_closed(stream)
+                with trio.move_on_after(stall_s):
+                    await _read_until_closed(stream)
 
 
 async def _read_until_closed(stream: trio.SocketStream) -> None:

@@ -1,4 +1,7 @@
-"""Tests that bad TLS handshakes do not delay valid clients (L2). ``make handshake-test`` is the long form."""
+"""Tests that bad TLS handshakes do not delay valid clients (L2 in docs/requirements.md).
+
+``make handshake-test`` is the long form.
+"""
 
 from __future__ import annotations
 
