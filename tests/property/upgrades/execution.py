@@ -1,4 +1,7 @@
-"""Executes a plan on a simulated cluster as an operator would, and asserts after each action that nothing broke."""
+"""Executes a plan on a simulated cluster as an operator would, and asserts after each action that nothing broke.
+
+docs/upgrading.md describes the JSON fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -17,16 +20,14 @@ from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.command import kafka_upgrade
 from mockcontroller.planner import check_stop
+from mockcontroller.upgrade.facts import ClusterFacts
+from tests.property.upgrades.membership import list_visible_voters, read_membership, verify_removals
 from tests.property.upgrades.observer import (
     QUORUM_OUTAGE,
-    Membership,
     Observation,
-    find_only_copies,
     iter_partitions,
     list_unsupported_levels,
-    list_visible_voters,
     observe,
-    read_membership,
 )
 from tests.property.upgrades.reports import Json, inspect
 from tests.property.upgrades.simulation import SimulatedCluster, build_controller_listener
@@ -37,6 +38,8 @@ from tests.property.upgrades.twins import choose_worst_targets, describe_healthy
 from tests.unit.controller.harness import Peer
 
 _UPGRADE_PARSER = kafka_upgrade.build_parser()
+_VALIDATE_ONLY_VERSION = 1
+"""The first version of UpdateFeatures that has ``validate_only``."""
 
 
 class PlanExecution:
@@ -71,7 +74,7 @@ class PlanExecution:
                 members = read_membership(self._cluster)
                 await actions[step["kind"]](step)
                 await self._verify_health(before)
-                self._verify_removals(members)
+                verify_removals(self._cluster, before=members)
             except AssertionError as error:
                 error.add_note(f"in step {number}: {step['command'] or step['about']}")
                 raise
@@ -81,30 +84,17 @@ class PlanExecution:
         """Whether a command is marked as unverified, and a started voter lists an id that no other voter listed."""
         cluster = self._cluster
         discovered_ids = list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys()
-        return step["kind"] == "command" and step["safe"] is None and bool(discovered_ids)
+        is_unverified = step["safe"] is None
+        return step["kind"] == "command" and is_unverified and bool(discovered_ids)
 
     async def _verify_health(self, before: Observation) -> None:
+        """Check that a step left no new outage, no unsupported level, and no unrequested dynamic quorum."""
         outages = (await observe(self._cluster)).find_new_outages(before)
         assert not outages, f"lasting outages: {outages}"
         assert not list_unsupported_levels(self._cluster), list_unsupported_levels(self._cluster)
         spec = self._cluster.spec
         is_converted = self._cluster.image.quorum.kraft_version > 0 and not spec.is_dynamic
         assert spec.dynamic_quorum or not is_converted, "the static quorum was converted unasked"
-
-    def _verify_removals(self, before: Membership) -> None:
-        cluster = self._cluster
-        after = read_membership(cluster)
-        removed = (before.voters - after.voters) | (before.brokers - after.brokers) | (before.replicas - after.replicas)
-        # In a dynamic quorum, an id in a leftover controller.quorum.voters is not a voter.
-        if cluster.spec.is_dynamic:
-            removed &= {*cluster.spec.voters, *before.brokers}
-        assert removed <= cluster.spec.gone, f"removed without --gone: {sorted(removed - cluster.spec.gone)}"
-        running = (before.counted_controllers - after.counted_controllers) & cluster.processes.keys()
-        assert not running, f"running controllers were decommissioned: {running}"
-        unregistered = before.brokers - after.brokers
-        if unregistered:
-            lost_topics = find_only_copies(cluster.image, unregistered)
-            assert not lost_topics, f"the only copies of {lost_topics} were given up"
 
     async def _run_command(self, step: Json) -> None:
         """Validate the step's updates under every possible leader, then run its command under a random one."""
@@ -133,7 +123,7 @@ class PlanExecution:
         ]
         request = messages.UpdateFeaturesRequest(feature_updates=keys, validate_only=True)
         leader = self._cluster.leader
-        response = await Peer(leader).ask(messages.UpdateFeaturesResponse, request, version=1)
+        response = await Peer(leader).send(messages.UpdateFeaturesResponse, request, version=_VALIDATE_ONLY_VERSION)
         assert not errors_of(response), f"leader {leader.node_id} rejects the update: {response}"
         self._counts["check: finalization under a leader"] += 1
 
@@ -143,7 +133,8 @@ class PlanExecution:
         for restart in step["restarts"]:
             node_id = restart["nodeId"]
             assert node_id not in cluster.spec.gone, f"node {node_id} is gone, but is to be started"
-            if restart["okToStop"] is None:
+            is_reported_down = restart["okToStop"] is None
+            if is_reported_down:
                 assert node_id not in cluster.processes, f"node {node_id} runs, but is taken for down"
                 self._counts["node: started"] += 1
                 self.started_ids.append(node_id)
@@ -156,8 +147,8 @@ class PlanExecution:
             await cluster.start(node_id, restart["release"], restart["dropVoters"])
             assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
 
-    async def _stop_node(self, step: Json, restart: Json) -> None:
-        """Run the restart's ok-to-stop gate, stop the node, and compare the outages with those announced."""
+    async def _wait_until_ok_to_stop(self, step: Json, restart: Json) -> tuple[Observation, ClusterFacts]:
+        """Simulate the restart's ``ok-to-stop --wait``. Return the availability and the facts when it ends."""
         cluster = self._cluster
         node_id = restart["nodeId"]
         accept_unavoidable = _parse_stop_gate(restart).accept_unavoidable
@@ -171,18 +162,29 @@ class PlanExecution:
             facts = await inspect(cluster)
         report = check_stop(facts, node_id, accept_unavoidable=accept_unavoidable)
         assert report.outcome == "passed" or not step["safe"], f"ok-to-stop of node {node_id} would wait forever"
+        return before, facts
+
+    async def _stop_node(self, step: Json, restart: Json) -> None:
+        """Stop a node once that is permitted, and compare the outages with those announced."""
+        cluster = self._cluster
+        node_id = restart["nodeId"]
+        before, facts = await self._wait_until_ok_to_stop(step, restart)
         if node_id not in cluster.processes:
+            # The node was killed just before the plan was made, so it only needs to be started.
             self.started_ids.append(node_id)
             return
 
+        # The plan may call an outage unavoidable only if a healthy copy of the cluster, its twin, has it too.
         twin = describe_healthy_twin(cluster, node_id, self.started_ids)
         twin = choose_worst_targets(twin, node_id, self._new_replicas)
         stop = Stop(cluster, node_id)
         await stop.perform(before)
         await stop.verify_announcement(step["outages"], "the plan", twin)
         await stop.verify_check_stop_prediction(facts)
+        self._record_stop(stop)
 
-        self.stopped_ids.append(node_id)
+    def _record_stop(self, stop: Stop) -> None:
+        self.stopped_ids.append(stop.node_id)
         self._counts["node: restarted"] += 1
         self._counts.update(f"announced outage: {kind}" for kind in {outage.kind for outage in stop.new_outages})
         if QUORUM_OUTAGE in stop.new_outages:
@@ -228,7 +230,7 @@ class PlanExecution:
         assert cluster.leader is not None, "there is no leader"
         topics = self._draw_new_assignments(reassignment)
         request = messages.AlterPartitionReassignmentsRequest(topics=topics)
-        response = await Peer(cluster.leader).ask(messages.AlterPartitionReassignmentsResponse, request)
+        response = await Peer(cluster.leader).send(messages.AlterPartitionReassignmentsResponse, request)
         assert not errors_of(response), f"the reassignment is rejected: {response}"
         await cluster.settle()
         if not leaving.isdisjoint(read_membership(cluster).replicas):
@@ -248,6 +250,7 @@ def _parse_stop_gate(restart: Json) -> argparse.Namespace:
 
 
 def _name_command(command: str) -> str:
+    """Return the tool and its subcommand, under which the step is counted."""
     tool, *arguments = shlex.split(command)
     verbs = {"upgrade", "unregister", "unregister-controller", "decommission-controller", "remove-controller"}
     return " ".join([tool, *(argument for argument in arguments if argument in verbs)])

@@ -11,7 +11,12 @@ from kafkaproto.messages import NoOpRecord, PartitionRecord
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
-from tests.property.upgrades.simulation import SimulatedCluster
+from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster
+
+DEFAULT_MIN_ISR = 1
+"""Kafka's default for min.insync.replicas."""
+_DISABLED_ONLY = (0, 0)
+"""The range of levels that a node supports for a feature that it does not know."""
 
 
 class Availability(IntEnum):
@@ -30,7 +35,6 @@ class Outage(NamedTuple):
 
 
 QUORUM_OUTAGE = Outage("quorum")
-KINDS = {Availability.OFFLINE: "offline", Availability.UNDER_MIN_ISR: "under-min-isr"}
 
 
 class Observation(NamedTuple):
@@ -41,8 +45,15 @@ class Observation(NamedTuple):
 
     @property
     def outages(self) -> set[Outage]:
-        outages = {Outage(KINDS[state], topic) for (topic, _), state in self.partitions.items() if state in KINDS}
-        return outages if self.commits else outages | {QUORUM_OUTAGE}
+        outages = set()
+        if not self.commits:
+            outages.add(QUORUM_OUTAGE)
+        for (topic, _), availability in self.partitions.items():
+            if availability is Availability.OFFLINE:
+                outages.add(Outage("offline", topic))
+            elif availability is Availability.UNDER_MIN_ISR:
+                outages.add(Outage("under-min-isr", topic))
+        return outages
 
     def find_new_outages(self, before: Observation) -> set[Outage]:
         """Return the outages that have begun or worsened since ``before``."""
@@ -67,13 +78,15 @@ async def observe(cluster: SimulatedCluster) -> Observation:
         (topic, partition.partition_id): _find_availability(cluster, topic, partition)
         for topic, partition in iter_partitions(cluster.image)
     }
-    return Observation(cluster.raft.high_watermark > end_offset, partitions)
+    return Observation(commits=cluster.raft.high_watermark > end_offset, partitions=partitions)
 
 
 def _find_availability(cluster: SimulatedCluster, topic: str, partition: PartitionRecord) -> Availability:
     # Without a controller nothing fences a stopped broker. That is the quorum's outage, so only live replicas count.
     in_sync = [replica for replica in partition.isr if replica in cluster.processes]
-    if not in_sync or (cluster.leader is not None and partition.leader not in in_sync):
+    if not in_sync:
+        return Availability.OFFLINE
+    if cluster.leader is not None and partition.leader not in in_sync:
         return Availability.OFFLINE
     leader_id = partition.leader if partition.leader in in_sync else in_sync[0]
     # Kafka caps the minimum at the number of replicas.
@@ -86,8 +99,8 @@ def _find_min_isr(image: Image, topic: str, leader_id: int) -> int:
     return (
         read_min_isr(image, ConfigResourceType.TOPIC, topic)
         or read_min_isr(image, ConfigResourceType.BROKER, str(leader_id))
-        or read_min_isr(image, ConfigResourceType.BROKER, "")
-        or 1
+        or read_min_isr(image, ConfigResourceType.BROKER, ALL_BROKERS)
+        or DEFAULT_MIN_ISR
     )
 
 
@@ -96,62 +109,15 @@ def read_min_isr(image: Image, resource_type: ConfigResourceType, name: str) -> 
     return None if value is None else int(value)
 
 
-def find_only_copies(image: Image, broker_ids: frozenset[int]) -> set[str]:
-    """The topics with a partition whose acknowledged records are all only on these brokers."""
-    return {
-        topic
-        for topic, partition in iter_partitions(image)
-        if {*partition.isr, *(partition.eligible_leader_replicas or ())} <= broker_ids
-    }
-
-
-def read_levels(image: Image) -> dict[str, int]:
-    return {**image.features, KRAFT_VERSION: image.quorum.kraft_version}
-
-
 def list_unsupported_levels(cluster: SimulatedCluster) -> list[str]:
-    """The finalized levels at which a running node would exit. The mock's nodes keep running."""
+    """List the finalized levels that would be an outage on Kafka: a real node exits, while a mock node runs on."""
+    image = cluster.image
+    levels = {**image.features, KRAFT_VERSION: image.quorum.kraft_version}
     unsupported = []
     for node_id, process in cluster.processes.items():
         ranges = process.controller.config.facts.feature_ranges()
-        for feature, level in read_levels(cluster.image).items():
-            lowest, highest = ranges.get(feature, (0, 0))
+        for feature, level in levels.items():
+            lowest, highest = ranges.get(feature, _DISABLED_ONLY)
             if not lowest <= level <= highest:
                 unsupported.append(f"node {node_id} does not support {feature}={level}")
     return unsupported
-
-
-def list_visible_voters(cluster: SimulatedCluster) -> set[int]:
-    """The ids that a running voter counts as voters, or has in its controller.quorum.voters."""
-    voter_ids = set()
-    for node_id, process in cluster.processes.items():
-        if node_id in process.controller.state.voter_ids:
-            voter_ids.update(process.controller.state.voter_ids, cluster.nodes[node_id].voter_list)
-    return voter_ids
-
-
-class Membership(NamedTuple):
-    """The ids that a plan could remove."""
-
-    voters: frozenset[int]
-    """The recorded voters, and those in any remaining controller's list."""
-    brokers: frozenset[int]
-    replicas: frozenset[int]
-    counted_controllers: frozenset[int]
-    """The controllers that are registered and not decommissioned."""
-
-
-def read_membership(cluster: SimulatedCluster) -> Membership:
-    image = cluster.image
-    voters = {voter.voter_id for voter in image.quorum.recorded_voters}
-    for node in cluster.nodes.values():
-        if node.is_controller and node.node_id not in cluster.spec.gone:
-            voters.update(node.voter_list)
-    return Membership(
-        voters=frozenset(voters),
-        brokers=frozenset(image.brokers),
-        replicas=frozenset(replica for _, partition in iter_partitions(image) for replica in partition.replicas),
-        counted_controllers=frozenset(
-            node_id for node_id, entry in image.registrations.items() if not entry.decommissioned
-        ),
-    )

@@ -3,38 +3,35 @@
 from __future__ import annotations
 
 import random
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
-from unittest import mock
 
 import trio
 import trio.testing
 
 from kafkaproto import messages
-from kafkaproto.constants import ConfigResourceType
-from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.controller.controller import Controller
-from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.node.node import endpoint_of
 from mockcontroller.node.peer_client import probe_api_versions
-from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.state.raft import Raft
-from tests.property.upgrades.specs import NEVER_RAN, ClusterSpec, Condition, NodeSpec
-from tests.unit.controller.harness import NOW_S, Peer
+from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec
+from tests.unit.controller.harness import NOW_S
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 CONTROLLER_PORT = 9093
 BROKER_PORT = 9092
+CLIENT_ADDRESS = "127.0.0.1:50000"
+ALL_BROKERS = ""
+"""The name of the config resource that holds the cluster-wide broker configs."""
 ELECTION_S = 3
 """The fetch timeout and an election."""
 SESSION_S = 12
@@ -42,6 +39,8 @@ SESSION_S = 12
 
 
 class Process(NamedTuple):
+    """A running node. Cancelling ``nursery`` kills it, and ``ended`` is set once its tasks have exited."""
+
     controller: Controller
     server: Server
     nursery: trio.Nursery
@@ -66,6 +65,7 @@ def list_listeners(node: NodeSpec) -> list[ListenerConfig]:
 
 
 def read_clock() -> float:
+    """Return the simulated wall-clock time, in seconds."""
     return NOW_S + trio.current_time()
 
 
@@ -78,7 +78,7 @@ class SimulatedCluster:
         self.nodes = {node.node_id: node for node in spec.nodes}
         self.processes: dict[int, Process] = {}
         self._nursery = nursery
-        self._random = random.Random(1)
+        self._random = random.Random(1)  # Any fixed seed makes a run repeatable.
         self._latest_image = Image()
         for node in spec.nodes:
             if node.is_controller:
@@ -92,15 +92,20 @@ class SimulatedCluster:
     @property
     def image(self) -> Image:
         """The committed metadata, also while no node has all of it."""
+        self._remember_latest_image()
+        return self._latest_image
+
+    def _remember_latest_image(self) -> None:
+        """Keep the newest committed image, so that it outlives the nodes that hold it."""
         images = [process.controller.state.committed for process in self.processes.values()]
         self._latest_image = max([*images, self._latest_image], key=lambda image: image.end_offset)
-        return self._latest_image
 
     def list_candidates(self) -> list[int]:
         """The nodes that could lead now."""
         return [node_id for node_id, process in self.processes.items() if process.controller.state.may_lead]
 
     def list_addresses(self, kind: str) -> str:
+        """Return the comma-separated addresses of all "broker" or "controller" listeners, even of stopped nodes."""
         listeners = [listener for node in self.nodes.values() for listener in list_listeners(node)]
         return ",".join(str(listener.listen) for listener in listeners if listener.kind == kind)
 
@@ -111,7 +116,7 @@ class SimulatedCluster:
             for listener in process.controller.state.listeners:
                 if listener.listen == (host, port):
                     client, served = trio.testing.memory_stream_pair()
-                    process.nursery.start_soon(process.server.serve_stream, served, "127.0.0.1:50000", listener)
+                    process.nursery.start_soon(process.server.serve_stream, served, CLIENT_ADDRESS, listener)
                     return client
         if self.spec.drops_packets:
             await trio.sleep_forever()
@@ -128,11 +133,12 @@ class SimulatedCluster:
         if node.is_broker:
             self.raft.broker_state.endpoints[node_id] = (endpoint_of(build_broker_listener(node)),)
             self.raft.broker_state.releases[node_id] = config.facts
+        plaintext_settings: dict[str, str] = {}
         controller = Controller(
             config,
             clock=read_clock,
             random=self._random,
-            dial=lambda *target: probe_api_versions({}, *target),
+            dial=partial(probe_api_versions, plaintext_settings),
             raft=self.raft,
         )
         controller.state.listeners = tuple(listeners)
@@ -143,10 +149,10 @@ class SimulatedCluster:
 
     async def stop(self, node_id: int) -> None:
         """End the node as a crash would."""
-        self._latest_image = self.image
+        self._remember_latest_image()
         process = self.processes.pop(node_id)
         state = process.controller.state
-        # Like a real leader, this one remembers the node's last fetch.
+        # A real leader remembers the last fetch of a node that has crashed.
         directory_id = self.raft.directory_id(node_id, self._random)
         followers = self.raft.replication.followers
         followers.fetched(node_id, directory_id, state.committed.end_offset, self.raft.high_watermark, state.now_ms)
@@ -167,9 +173,9 @@ class SimulatedCluster:
         await trio.sleep(ELECTION_S)
         # The mock tries one successor. With different voter lists, another voter may be the only one that can win.
         if self.leader is None:
-            await self._elect_any()
+            await self.elect_any()
         await trio.sleep(SESSION_S)
-        # A controller that started before any broker does not do this by itself.
+        # A controller that started before any broker does not update the broker registrations by itself.
         await reconcile(self.raft)
 
     @property
@@ -183,106 +189,17 @@ class SimulatedCluster:
             self.raft.stop_lagging(node_id)
         await self.settle()
 
-    async def set_up(self) -> None:
-        """Start the nodes, create the topics, and bring each node into the condition that the spec gives it."""
-        for node in self.spec.nodes:
-            if node.condition not in NEVER_RAN:
-                await self.start(node.node_id)
-        await self._create_topics()
-        await self._impair_running_nodes()
-        await self._stop_nodes()
-
-    async def _create_topics(self) -> None:
-        """Set the brokers' min.insync.replicas, then create the topics."""
-        # The empty resource name stands for all brokers.
-        broker_values = {"": self.spec.min_isr} | {str(node.node_id): node.min_isr for node in self.spec.nodes}
-        for name, value in broker_values.items():
-            if value is not None:
-                resource = {"resource_type": int(ConfigResourceType.BROKER), "resource_name": name}
-                await self.write(messages.ConfigRecord(**resource, name=MIN_INSYNC_REPLICAS, value=str(value)))
-        for topic in self.spec.topics:
-            created = CreatableTopic(name=topic.name, num_partitions=-1, replication_factor=-1)
-            for index, replicas in enumerate(topic.assignments):
-                created.assignments.append(CreatableReplicaAssignment(partition_index=index, broker_ids=list(replicas)))
-            if topic.min_isr is not None:
-                created.configs.append(CreatableTopicConfig(name=MIN_INSYNC_REPLICAS, value=str(topic.min_isr)))
-            request = messages.CreateTopicsRequest(topics=[created])
-            response = await Peer(self.leader).ask(messages.CreateTopicsResponse, request, version=7)
-            assert response.topics[0].error_code == ErrorCode.NONE, response
-
-    async def _impair_running_nodes(self) -> None:
-        await self._put_brokers_out_of_sync()
-        await self._mark_controllers()
-        await self._reformat_controllers()
-        await self._start_lag()
-
-    async def _put_brokers_out_of_sync(self) -> None:
-        for node_id in self._list_ids_in(Condition.OUT_OF_SYNC):
-            await self.stop(node_id)
-            await self.settle()
-            self.raft.broker_state.lagging.add(node_id)
-            await self.start(node_id)
-            await self.settle()
-            if not self._is_out_of_sync(node_id):
-                # Its stop cost the majority, so it was never fenced. The fault would strike later, without any sign.
-                self.raft.broker_state.lagging.discard(node_id)
-
-    async def _mark_controllers(self) -> None:
-        for node_id in self._list_ids_in(Condition.MARKED):
-            config = self.leader.config
-            marked = mark_decommissioned(self.image.registrations[node_id], config.behaviour.encoding, config.facts)
-            await self.write(marked.record())
-
-    async def _reformat_controllers(self) -> None:
-        for node_id in self._list_ids_in(Condition.REFORMATTED):
-            await self.stop(node_id)
-            self.raft.replace_directory(node_id)
-            await self.start(node_id)
-            await self.settle()
-
-    async def _start_lag(self) -> None:
-        for node_id in self._list_ids_in(Condition.LAGGING):
-            if node_id == self.raft.leader_id:
-                self.leader.hand_over()
-                await self.settle()
-            # A sole voter leads again, and so cannot lag.
-            if node_id != self.raft.leader_id:
-                self.raft.start_lagging(node_id, int(read_clock() * 1000))
-
-    def _is_out_of_sync(self, node_id: int) -> bool:
-        partitions = [partition for topic in self.image.topics.all() for partition in topic.partitions.values()]
-        return any(node_id in partition.replicas and node_id not in partition.isr for partition in partitions)
-
-    async def _stop_nodes(self) -> None:
-        # Until now the mock has simulated these voters, so that the setup had a majority.
-        self.raft.dead.update(self._list_ids_in(*NEVER_RAN))
-        if self.leader is not None and not self.leader.state.may_lead:
-            self.raft.vacate()
-        for node_id in self._list_ids_in(Condition.DOWN):
-            await self.stop(node_id)
-        await self.settle()
-        if self.leader is not None:
-            # A lagging node is behind only once there is a newer record.
-            await self.write(messages.NoOpRecord())
-        for node_id in self._list_ids_in(Condition.JUST_KILLED):
-            was_leader = node_id == self.raft.leader_id
-            await self.stop(node_id)
-            if was_leader or self.leader is None:
-                await self._elect_any()
-
-    async def _elect_any(self) -> None:
+    async def elect_any(self) -> None:
+        """Elect the first node that could lead, if there is one."""
         if candidates := self.list_candidates():
             await self.elect(candidates[0])
-
-    def _list_ids_in(self, *conditions: Condition) -> list[int]:
-        return [node.node_id for node in self.spec.nodes if node.condition in conditions]
 
     def _build_config(self, node: NodeSpec) -> NodeConfig:
         spec = self.spec
         stale = []
         # The node that starts the log writes the stale registrations.
         if self.raft.log.end_offset == 0:
-            for node_id in self._list_ids_in(Condition.STALE):
+            for node_id in spec.list_ids_in(Condition.STALE):
                 host, port = self.raft.addresses[node_id]
                 stale.append(StaleRegistration(node_id, self.nodes[node_id].release, host, port))
         return NodeConfig.of(
@@ -295,7 +212,7 @@ class SimulatedCluster:
             voters=spec.voters,
             static_voters=node.voter_list or None,
             register=stale,
-            observer=True,
+            observer=True,  # Permits a node that is not a voter.
         )
 
     async def _run(self, controller: Controller, *, task_status: trio.TaskStatus[None]) -> None:
@@ -305,17 +222,6 @@ class SimulatedCluster:
             self.processes[controller.node_id] = Process(controller, Server(controller), nursery, ended)
             task_status.started()
         ended.set()
-
-
-@asynccontextmanager
-async def simulate(spec: ClusterSpec) -> AsyncIterator[SimulatedCluster]:
-    """Run the cluster. Meanwhile every TCP connection of this process goes to it."""
-    async with trio.open_nursery() as nursery:
-        cluster = SimulatedCluster(spec, nursery)
-        with mock.patch("trio.open_tcp_stream", cluster.connect):
-            await cluster.set_up()
-            yield cluster
-        nursery.cancel_scope.cancel()
 
 
 def run_virtually(function, *arguments):

@@ -11,8 +11,9 @@ from mockcontroller.planner import check_stop
 from mockcontroller.upgrade.facts import ClusterFacts
 from tests.property.upgrades.observer import QUORUM_OUTAGE, Observation, Outage, iter_partitions, observe
 from tests.property.upgrades.reports import Json, read_outages, to_json
-from tests.property.upgrades.simulation import SimulatedCluster, simulate
+from tests.property.upgrades.simulation import SimulatedCluster
 from tests.property.upgrades.specs import ClusterSpec
+from tests.property.upgrades.startup import simulate
 from tests.property.upgrades.twins import describe_healthy_twin
 
 # What an outage makes unavailable: a topic, by name, or the quorum, whose outage has no topic.

@@ -1,45 +1,58 @@
-"""Tests the restart order of static quorums whose lists differ in any way, against a search of all orders."""
+"""Tests the plan's restart order for static quorums, against a search of all orders.
+
+Each voter has its own controller.quorum.voters. That list may name voters that are permanently gone, and the voter
+can drop them only when it restarts. So the order of the restarts decides whether there is always a majority.
+"""
 
 import random
 from dataclasses import replace
+from functools import cache
 from itertools import permutations
+from typing import NamedTuple
 
 from mockcontroller.upgrade.transitions import change_log
 from tests.unit.upgrade.clusters import build_static_cluster, plan
 
 CLUSTER_COUNT = 100
+LEADER_ID = 1
 GONE_IDS = (7, 8, 9)
+LISTING_CHANCE = 0.85
+"""The probability that a follower lists another running voter."""
+
+
+class PlannedCluster(NamedTuple):
+    """A cluster's voter lists by node id, and the stops at which its plan loses the majority or says that it does."""
+
+    voter_lists: dict[int, set[int]]
+    losses: set[int]
+    announced_losses: set[int]
+    order_matters: bool
+    loss_is_avoidable: bool
 
 
 def draw_voter_lists(rng):
-    """Draw each voter's list. A follower's may omit running voters; node 1 leads, and lists them all."""
-    running_ids = set(range(1, rng.randint(3, 5) + 1))
+    """Draw the lists of three to five running voters. Each lists itself, and the leader lists them all."""
+    running_ids = range(1, rng.randint(3, 5) + 1)
+    # The leader needs more running voters than gone ones.
+    max_gone = min(len(GONE_IDS), len(running_ids) - 1)
     voter_lists = {}
     for node_id in running_ids:
-        listed_running = {other for other in running_ids if node_id in (1, other) or rng.random() < 0.85}
-        max_gone = min(len(GONE_IDS), len(running_ids) - 1)
-        voter_lists[node_id] = listed_running.union(rng.sample(GONE_IDS, rng.randint(0, max_gone)))
+        required_ids = running_ids if node_id == LEADER_ID else [node_id]
+        listed_running = {other for other in running_ids if other in required_ids or rng.random() < LISTING_CHANCE}
+        listed_gone = rng.sample(GONE_IDS, k=rng.randint(0, max_gone))
+        voter_lists[node_id] = listed_running.union(listed_gone)
     return voter_lists
 
 
-def list_losses(voter_lists, stops):
-    """The stops during which no voter can win by its own list. Each stop is a node id and the ids that it drops."""
-    voter_lists = dict(voter_lists)
-    losses = []
-    for node_id, dropped_ids in stops:
-        running_ids = voter_lists.keys() - {node_id}
-        if not any(2 * len(voter_lists[other] & running_ids) > len(voter_lists[other]) for other in running_ids):
-            losses.append(node_id)
-        voter_lists[node_id] = voter_lists[node_id].difference(dropped_ids)
-    return losses
-
-
 def draw_facts(rng, voter_lists):
-    """Build a cluster that may need a snapshot round or have a fenced broker."""
-    facts = build_static_cluster(voter_lists, "3.9", brokers=tuple(voter_lists))
-    # Never both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
-    complication = rng.choice([None, "snapshot round", "fenced broker"])
-    if complication == "snapshot round":
+    """Build a 3.9 cluster of combined nodes, with at most one complication.
+
+    A legacy metadata.version in the log, which 4.x cannot read, takes an extra rolling restart to write snapshots.
+    It is never combined with a fenced broker, which would then restart first and leave no order to choose.
+    """
+    facts = build_static_cluster(voter_lists, release="3.9", leader_id=LEADER_ID, brokers=tuple(voter_lists))
+    complication = rng.choice([None, "legacy level", "fenced broker"])
+    if complication == "legacy level":
         return change_log(facts, has_legacy_level=True)
     if complication == "fenced broker":
         broker = facts.brokers[rng.choice(sorted(voter_lists))]
@@ -47,31 +60,55 @@ def draw_facts(rng, voter_lists):
     return facts
 
 
-def find_possible_outcomes(voter_lists):
-    """Try every restart order, and return whether the majority can be "kept", "lost" or both."""
-    outcomes = set()
-    for order in permutations(voter_lists):
-        stops = [(node_id, GONE_IDS) for node_id in order]
-        outcomes.add("lost" if list_losses(voter_lists, stops) else "kept")
-    return outcomes
+def has_majority(listed_ids, running_ids):
+    return len(listed_ids & running_ids) > len(listed_ids) // 2
+
+
+def find_losses(voter_lists, restarts):
+    """Return the nodes whose stop leaves no voter a majority. A restart is a node id and the ids that it drops."""
+    voter_lists = dict(voter_lists)
+    losses = set()
+    for node_id, dropped_ids in restarts:
+        running_ids = voter_lists.keys() - {node_id}
+        if not any(has_majority(voter_lists[candidate], running_ids) for candidate in running_ids):
+            losses.add(node_id)
+        voter_lists[node_id] = voter_lists[node_id].difference(dropped_ids)
+    return losses
+
+
+def keeps_majority(voter_lists, order):
+    return not find_losses(voter_lists, restarts=[(node_id, GONE_IDS) for node_id in order])
+
+
+def plan_random_cluster(rng):
+    voter_lists = draw_voter_lists(rng)
+    facts = draw_facts(rng, voter_lists)
+    steps = plan(facts, version="4.2", gone=facts.controllers.keys() - voter_lists.keys()).steps
+    restarts = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
+    all_orders = list(permutations(voter_lists))
+    safe_orders = [order for order in all_orders if keeps_majority(voter_lists, order)]
+    return PlannedCluster(
+        voter_lists=voter_lists,
+        losses=find_losses(voter_lists, restarts),
+        announced_losses={outage.node_id for step in steps for outage in step.outages},
+        order_matters=0 < len(safe_orders) < len(all_orders),
+        loss_is_avoidable=len(safe_orders) > 0,
+    )
+
+
+@cache
+def plan_random_clusters(seed):
+    return [plan_random_cluster(random.Random(f"{seed}/{index}")) for index in range(CLUSTER_COUNT)]
+
+
+def test_plan_announces_exactly_the_stops_that_lose_the_majority(seed):
+    for cluster in plan_random_clusters(seed):
+        assert cluster.announced_losses == cluster.losses, cluster
 
 
 def test_plan_keeps_the_majority_if_any_order_does(seed):
-    order_dependent_count = 0
-    for cluster_index in range(CLUSTER_COUNT):
-        rng = random.Random(f"{seed}/{cluster_index}")
-        voter_lists = draw_voter_lists(rng)
-        facts = draw_facts(rng, voter_lists)
+    clusters = [cluster for cluster in plan_random_clusters(seed) if cluster.loss_is_avoidable]
 
-        steps = plan(facts, gone=facts.controllers.keys() - voter_lists.keys()).steps
-        stops = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
-        losses = list_losses(voter_lists, stops)
-        announced_ids = {outage.node_id for step in steps for outage in step.outages}
-        assert set(losses) == announced_ids, f"cluster {cluster_index}: {voter_lists}"
-
-        outcomes = find_possible_outcomes(voter_lists)
-        avoidable_losses = losses if "kept" in outcomes else []
-        assert not avoidable_losses, f"cluster {cluster_index}: {voter_lists}, {stops}"
-        if outcomes == {"lost", "kept"}:
-            order_dependent_count += 1
-    assert order_dependent_count > 0, "no cluster tested the order"
+    assert any(cluster.order_matters for cluster in clusters), "no cluster tests the order"
+    for cluster in clusters:
+        assert not cluster.losses, cluster

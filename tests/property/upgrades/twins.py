@@ -1,4 +1,7 @@
-"""The healthy twin of a simulated cluster. An outage is unavoidable only if the twin has it too."""
+"""Describes the healthy twin of a simulated cluster: a copy in which every node runs and is in sync.
+
+The stop of a node causes an unavoidable outage only if it causes that outage in the twin too.
+"""
 
 from __future__ import annotations
 
@@ -7,50 +10,72 @@ from dataclasses import replace
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import RELEASES
-from tests.property.upgrades.observer import read_min_isr
-from tests.property.upgrades.simulation import SimulatedCluster
-from tests.property.upgrades.specs import ClusterSpec, Condition, TopicSpec
+from mockcontroller.metadata.image import Image
+from tests.property.upgrades.observer import DEFAULT_MIN_ISR, read_min_isr
+from tests.property.upgrades.simulation import ALL_BROKERS, SimulatedCluster
+from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec, TopicSpec
 
 
 def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids: Collection[int] = ()) -> ClusterSpec:
-    """A cluster with the present voters, replicas and configs, in which every node runs and is in sync.
+    """Describe a healthy cluster with the present voters, replicas and configs.
 
-    ``unread_ids`` run now, but were down when the planner asked for their voter lists.
+    Args:
+        cluster: The cluster to copy.
+        stopped_id: The node that is about to stop.
+        unread_ids: The nodes that run now, but were down when the planner asked for their voter lists.
     """
     image = cluster.image
-    spec = cluster.spec
-    recorded_voters = tuple(voter.voter_id for voter in image.quorum.recorded_voters)
-    voters = recorded_voters or spec.voters
+    is_dynamic = bool(image.quorum.recorded_voters)
+    if is_dynamic:
+        voters = tuple(voter.voter_id for voter in image.quorum.recorded_voters)
+        voter_lists = dict.fromkeys(cluster.nodes, ())
+    else:
+        voters = cluster.spec.voters
+        voter_lists = _infer_static_voter_lists(cluster, stopped_id, unread_ids)
+
+    nodes = [_describe_healthy_node(image, node, voter_lists[node.node_id]) for node in cluster.nodes.values()]
+    voting_nodes = [node for node in nodes if node.node_id in voters]
+    other_nodes = [node for node in nodes if node.node_id not in voters]
+    return replace(
+        cluster.spec,
+        nodes=(*voting_nodes, *other_nodes),  # The first node of a spec leads.
+        voters=voters,
+        is_dynamic=is_dynamic,
+        topics=_describe_topics(image),
+        min_isr=read_min_isr(image, ConfigResourceType.BROKER, ALL_BROKERS),
+    )
+
+
+def _infer_static_voter_lists(
+    cluster: SimulatedCluster, stopped_id: int, unread_ids: Collection[int]
+) -> dict[int, tuple[int, ...]]:
+    """Return each node's controller.quorum.voters, as far as the planner can know it.
+
+    A node that is down is a voter only as long as another voter lists it. So a list that the planner could not read
+    is replaced by the longest list among the voters that keep running.
+    """
+    voter_lists = {node_id: node.voter_list for node_id, node in cluster.nodes.items()}
     readable_ids = cluster.processes.keys() - set(unread_ids)
-    staying = [cluster.nodes[node_id] for node_id in voters if node_id in readable_ids and node_id != stopped_id]
-    longest_list = max((node.voter_list for node in staying), key=len, default=())
+    staying_ids = [node_id for node_id in cluster.spec.voters if node_id in readable_ids and node_id != stopped_id]
+    longest_list = max((voter_lists[node_id] for node_id in staying_ids), key=len, default=())
+    if longest_list:
+        for node_id in cluster.nodes.keys() - readable_ids:
+            voter_lists[node_id] = longest_list
+    return voter_lists
 
-    nodes = []
-    # Voters come first, since the first node of a spec leads.
-    for node in sorted(cluster.nodes.values(), key=lambda node: node.node_id not in voters):
-        voter_list = node.voter_list
-        if recorded_voters:
-            voter_list = ()
-        elif longest_list and node.node_id not in readable_ids:
-            # A node that is down is a voter only as long as another one lists it.
-            voter_list = longest_list
-        min_isr = read_min_isr(image, ConfigResourceType.BROKER, str(node.node_id))
-        healthy = replace(node, release=RELEASES[-1], condition=Condition.HEALTHY)
-        nodes.append(replace(healthy, voter_list=voter_list, min_isr=min_isr))
 
+def _describe_healthy_node(image: Image, node: NodeSpec, voter_list: tuple[int, ...]) -> NodeSpec:
+    min_isr = read_min_isr(image, ConfigResourceType.BROKER, str(node.node_id))
+    return replace(node, release=RELEASES[-1], condition=Condition.HEALTHY, voter_list=voter_list, min_isr=min_isr)
+
+
+def _describe_topics(image: Image) -> tuple[TopicSpec, ...]:
     topics = []
     for topic in image.topics.all():
         assignments = tuple(tuple(partition.replicas) for partition in topic.partitions.values())
-        topics.append(TopicSpec(topic.name, assignments, read_min_isr(image, ConfigResourceType.TOPIC, topic.name)))
-
-    return replace(
-        spec,
-        nodes=tuple(nodes),
-        voters=voters,
-        is_dynamic=bool(recorded_voters),
-        topics=tuple(topics),
-        min_isr=read_min_isr(image, ConfigResourceType.BROKER, ""),
-    )
+        min_isr = read_min_isr(image, ConfigResourceType.TOPIC, topic.name)
+        topics.append(TopicSpec(topic.name, assignments, min_isr))
+    return tuple(topics)
 
 
 def choose_worst_targets(
@@ -58,19 +83,22 @@ def choose_worst_targets(
 ) -> ClusterSpec:
     """Return the twin with each reassigned replica on the worst broker that the operator could have chosen.
 
-    A plan must allow for any choice. The worst broker is the one that stops, or else the one with the highest
-    min.insync.replicas. ``new_replicas`` has the broker that was actually chosen, by topic and partition index.
+    A plan must allow for any choice. ``new_replicas`` has the broker that was chosen, by topic and partition index.
     """
-    brokers = [node for node in twin.nodes if node.is_broker and node.node_id not in twin.gone]
-    brokers.sort(key=lambda node: (node.node_id == stopped_id, node.min_isr or twin.min_isr or 1), reverse=True)
-    topics = []
-    for topic in twin.topics:
-        assignments = list(topic.assignments)
-        for index, replicas in enumerate(topic.assignments):
-            chosen_id = new_replicas.get((topic.name, index))
-            if chosen_id is not None:
-                kept = [replica for replica in replicas if replica != chosen_id]
-                worst_id = next(node.node_id for node in brokers if node.node_id not in kept)
-                assignments[index] = (*kept, worst_id)
-        topics.append(replace(topic, assignments=tuple(assignments)))
+    assignments = {topic.name: list(topic.assignments) for topic in twin.topics}
+    for (topic_name, index), chosen_id in new_replicas.items():
+        kept_ids = [replica for replica in assignments[topic_name][index] if replica != chosen_id]
+        worst_id = _find_worst_target(twin, stopped_id, kept_ids)
+        assignments[topic_name][index] = (*kept_ids, worst_id)
+    topics = [replace(topic, assignments=tuple(assignments[topic.name])) for topic in twin.topics]
     return replace(twin, topics=tuple(topics))
+
+
+def _find_worst_target(twin: ClusterSpec, stopped_id: int, kept_ids: Collection[int]) -> int:
+    """Return the broker that stops if it can take the replica, or else the one with the highest min.insync.replicas."""
+    excluded_ids = twin.gone.union(kept_ids)
+    candidates = [node for node in twin.nodes if node.is_broker and node.node_id not in excluded_ids]
+    if any(node.node_id == stopped_id for node in candidates):
+        return stopped_id
+    strictest = max(candidates, key=lambda node: node.min_isr or twin.min_isr or DEFAULT_MIN_ISR)
+    return strictest.node_id

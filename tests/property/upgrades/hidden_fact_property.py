@@ -1,0 +1,72 @@
+"""The property that the planner fails safe when one fact about a cluster is unknown."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+
+from mockcontroller.planner import Assessment, Goal, check_cluster, check_stop, plan_upgrade, render_text
+from mockcontroller.upgrade.facts import ClusterFacts
+from tests.property.upgrades.hiding import HIDDEN, hide_each_fact
+from tests.property.upgrades.reports import Json, build_goal, inspect, to_json
+from tests.property.upgrades.specs import ClusterSpec
+from tests.property.upgrades.startup import simulate
+
+Check = Callable[[ClusterFacts], Assessment]
+
+_ACCEPT_UNAVOIDABLE_CHANCE = 0.3
+
+
+def _draw_checks(rng: random.Random, facts: ClusterFacts, goal: Goal, node_ids: list[int]) -> dict[str, Check]:
+    """Return the planner's checks by description. The node to stop is one whose stop is blocked, if there is any."""
+    blocked_ids = [node_id for node_id in node_ids if check_stop(facts, node_id).outcome == "blocked"]
+    stop_options = {
+        "node_id": rng.choice(blocked_ids or node_ids),
+        "accept_unavoidable": rng.random() < _ACCEPT_UNAVOIDABLE_CHANCE,
+    }
+    return {
+        "check": partial(check_cluster, goal=goal),
+        "check without a target": partial(check_cluster, goal=Goal()),
+        "plan": partial(plan_upgrade, goal=goal),
+        f"check_stop with {stop_options}": partial(check_stop, **stop_options),
+    }
+
+
+def _run_check(check: Check, facts: ClusterFacts, *, description: str) -> tuple[Json, str]:
+    """Return the check's report as JSON and as text. Any error gets the description as a note."""
+    try:
+        assessment = check(facts)
+        return to_json(assessment), render_text(assessment)
+    except Exception as error:
+        error.add_note(f"in {description}")
+        raise
+
+
+def _verify_still_blocked(report: Json, *, description: str) -> None:
+    """Check a report that was blocked before a fact was hidden."""
+    assert report["outcome"] != "passed", f"a blocked report now passes: {description}"
+    # A report that does not name the hidden fact would pass in a cluster that has no other gap.
+    is_named = any(HIDDEN.reason in entry for entry in report["notChecked"])
+    assert report["blocked"] or is_named, f"a blocker is silently lost: {description}"
+
+
+async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Counter[str]) -> None:
+    """Check that hiding a fact raises no error, and that a blocked report stays blocked or names the hidden fact."""
+    async with simulate(spec) as cluster:
+        facts = await inspect(cluster)
+        goal = build_goal(cluster)
+        node_ids = sorted(cluster.processes)
+
+    checks = _draw_checks(rng, facts, goal, node_ids)
+    blocked_checks = {name for name, check in checks.items() if check(facts).outcome == "blocked"}
+
+    for path, fewer_facts in hide_each_fact(facts):
+        counts["hidden facts"] += 1
+        for name, check in checks.items():
+            description = f"{name} without {path}"
+            report, text = _run_check(check, fewer_facts, description=description)
+            if name in blocked_checks:
+                counts[f"a blocked report without a fact: {report['outcome']}"] += 1
+                _verify_still_blocked(report, description=f"{description}:\n{text}")
