@@ -12,9 +12,14 @@ from pathlib import Path
 from .runner import list_checks, read_attempts, run_checks
 
 
+def list_names(random_count):
+    """Return the names of all checks, which are the same for every seed."""
+    return list(list_checks(seed=0, random_count=random_count))
+
+
 def parse_arguments():
     """Parse the options, and add ``names``, the checks that match the patterns."""
-    example_names = ", ".join(list_checks(seed=0, random_count=1))
+    example_names = ", ".join(list_names(random_count=1))
     parser = argparse.ArgumentParser(description=__doc__, epilog=f"names: {example_names}")
     parser.add_argument("patterns", nargs="*", default=["*"], metavar="NAME", help="names or glob patterns")
     parser.add_argument("--resume", action="store_true", help="keep the seed and the results; skip what has passed")
@@ -27,7 +32,7 @@ def parse_arguments():
         parser.error("--resume keeps the seed of the earlier run, so it cannot be combined with --seed")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
-    names = list_checks(seed=0, random_count=options.random)
+    names = list_names(random_count=options.random)
     for pattern in options.patterns:
         if not any(fnmatch(name, pattern) for name in names):
             parser.error(f"no name matches {pattern}")

@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
-from .node import COMBINED, CONTROLLER
 from .upgrade import DYNAMIC_QUORUM, upgrade
 
-THREE_VOTERS = (COMBINED, CONTROLLER, CONTROLLER)
 # The causes that ``explain-upgrade`` reports for brokers and controllers that are too old for the target.
 OLD_NODE_CAUSES = ("broker", "controller")
 
@@ -21,39 +19,45 @@ class UpgradeCase:
         build: Sets up an empty cluster. It may return a function that checks the report of the executed plan.
         target: The release to upgrade to.
         causes: The kinds of blockers that ``explain-upgrade`` must find.
-        omitted: The features that the plan must leave out.
-        convert: Whether to request a dynamic quorum too.
+        omitted_features: The features that the plan must leave out.
+        convert_quorum: Whether to request a dynamic quorum too.
         avoidable_outage: Whether the plan may have unsafe steps.
     """
 
     build: Callable[..., Callable[..., None] | None]
     target: str
     causes: Collection[str] | None
-    omitted: Collection[str]
-    convert: bool
+    omitted_features: Collection[str]
+    convert_quorum: bool
     avoidable_outage: bool
 
     def run(self, cluster):
         """Build and upgrade the cluster, and return the case's row of the table."""
-        if self.convert:
-            cluster.options.append(DYNAMIC_QUORUM)
+        if self.convert_quorum:
+            cluster.plan_options.append(DYNAMIC_QUORUM)
         check_report = self.build(cluster)
         if not cluster.topics:
             # The upgrade runs under load, so the producer needs a topic.
             cluster.topics.create("orders")
         report, observer = upgrade(
-            cluster, self.target, causes=self.causes, omitted=self.omitted, avoidable_outage=self.avoidable_outage
+            cluster,
+            self.target,
+            causes=self.causes,
+            omitted_features=self.omitted_features,
+            avoidable_outage=self.avoidable_outage,
         )
         if check_report is not None:
             check_report(report)
-        goal = f"{self.target}, dynamic" if self.convert else self.target
+        goal = f"{self.target}, dynamic" if self.convert_quorum else self.target
         return format_row(self.build.__name__, self.build.__doc__, goal, report, observer)
 
 
 class CaseTable(dict):
     """Cases by name. Each takes an empty cluster, and returns its row of the table."""
 
-    def register(self, target, causes=OLD_NODE_CAUSES, omitted=(), *, convert=False, avoidable_outage=False):
+    def register(
+        self, target, causes=OLD_NODE_CAUSES, omitted_features=(), *, convert_quorum=False, avoidable_outage=False
+    ):
         """Return a decorator that registers a function as the ``build`` of an `UpgradeCase` with these arguments.
 
         The function's name is the case's name. Its docstring becomes a table cell, so it must be a single line.
@@ -62,7 +66,12 @@ class CaseTable(dict):
 
         def decorate(build):
             case = UpgradeCase(
-                build, target, causes=causes, omitted=omitted, convert=convert, avoidable_outage=avoidable_outage
+                build,
+                target,
+                causes=causes,
+                omitted_features=omitted_features,
+                convert_quorum=convert_quorum,
+                avoidable_outage=avoidable_outage,
             )
             self[build.__name__] = case.run
             return build

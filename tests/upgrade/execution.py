@@ -1,4 +1,7 @@
-"""Executes the steps of a plan literally. It waits only where the plan says so."""
+"""Executes the steps of a plan literally. It waits only where the plan says so.
+
+docs/upgrading.md describes the JSON fields of a step.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +15,11 @@ from mockcontroller.real_kafka.distribution import parse_version
 
 from .node import VERSIONS, VOTERS
 from .outages import list_topics
-from .planner import BLOCKED, PASSED, request_report
+from .planner import BLOCKED, PASSED, can_succeed, request_report
 from .polling import TIMEOUT_S, eventually
+
+_ONLY_PARTITION = 0
+"""Each topic of these clusters has one partition."""
 
 
 class Executor:
@@ -33,7 +39,7 @@ class Executor:
         }
         self.observer.check_present(report["outages"])
         for step in report["plan"]:
-            assert step["done"], step
+            assert can_succeed(step), step
             assert step["kind"] in actions, step
             self._cluster.log(f"step: {step['about']}")
             actions[step["kind"]](step)
@@ -43,7 +49,7 @@ class Executor:
                 self.observer.check_available(f"after {step['about']!r}", excused=list_topics(report["outages"]))
 
     def restart_each_node(self, release=None, properties=()):
-        """A rolling restart outside a plan, guarded by ``ok-to-stop``."""
+        """Perform a rolling restart outside a plan, guarded by ``ok-to-stop``."""
         for node in self._cluster.nodes.values():
             options = ["--node-id", str(node.node_id), "--wait", str(TIMEOUT_S), "--accept-unavoidable"]
             report = request_report(self._cluster, "ok-to-stop", *options)
@@ -54,43 +60,46 @@ class Executor:
 
     def _run_command(self, step):
         if step["dryRun"] is not None:
-            eventually(lambda: self._cluster.run_shell(step["dryRun"]).returncode == 0, "the dry run succeeds")
-        result = self._cluster.run_shell(step["command"])
+            eventually(lambda: self._cluster.shell.run(step["dryRun"]).returncode == 0, "the dry run succeeds")
+        result = self._cluster.shell.run(step["command"])
         assert result.returncode == 0, result.stdout + result.stderr
         if step["feature"] == "metadata.version" and step["to"] > step["from"]:
             self._check_downgrade(step)
 
     def _check_downgrade(self, step):
         """Compare the step's claims about a downgrade with Kafka's dry run."""
-        downgrade = self._cluster.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
+        downgrade = self._cluster.shell.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
         is_rejected = downgrade.returncode != 0
-        is_announced = "cannot be downgraded" in step["effects"][0]
+        metadata_version_effect, *_ = step["effects"]
+        is_announced = "cannot be downgraded" in metadata_version_effect
         assert is_rejected == is_announced, downgrade.stdout
         if is_rejected:
-            assert not step["wayBack"]
+            assert not step["wayBack"], "the step is called reversible"
 
     def _restart_nodes(self, step):
+        """Start the nodes that are down together, then restart the running ones in turn."""
         assert step["restarts"], step
+        # Only a running node has an ok-to-stop command.
         down = [restart for restart in step["restarts"] if restart["okToStop"] is None]
+        running = [restart for restart in step["restarts"] if restart["okToStop"] is not None]
         self._start(down)
-        for restart in step["restarts"]:
-            if restart not in down:
-                node = self._cluster.nodes[restart["nodeId"]]
-                outages = [outage for outage in step["outages"] if outage["nodeId"] == node.node_id]
-                self._run_ok_to_stop(restart["okToStop"], outages, step)
-                self._stop(node, outages)
-                self._start([restart])
+        for restart in running:
+            node = self._cluster.nodes[restart["nodeId"]]
+            outages = [outage for outage in step["outages"] if outage["nodeId"] == node.node_id]
+            self._run_ok_to_stop(restart["okToStop"], outages, step)
+            self._stop(node, outages)
+            self._start([restart])
 
     def _run_ok_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
-            result = self._cluster.run_shell(command)
+            result = self._cluster.shell.run(command)
             assert result.returncode == PASSED, result.stdout + result.stderr
             return
         # With an avoidable outage, ok-to-stop never passes. Wait for the previous node as an operator would.
         assert step["safe"] is False, step
-        self._cluster.wait_until_caught_up()
-        self._cluster.wait_until_in_sync()
-        assert self._cluster.run_shell(f"{command} --wait 0").returncode == BLOCKED
+        self._cluster.probe.wait_until_caught_up()
+        self._cluster.probe.wait_until_in_sync()
+        assert self._cluster.shell.run(f"{command} --wait 0").returncode == BLOCKED
 
     def _stop(self, node, outages):
         self._cluster.log(f"stop node {node.node_id}")
@@ -106,13 +115,12 @@ class Executor:
                 node.wait_for_snapshot(previous_offset)
 
     def _apply_changes(self, restart):
+        """Give a stopped node the release and properties that the plan asks for, and return the node."""
         node = self._cluster.nodes[restart["nodeId"]]
         assert not node.alive, f"node {node.node_id} runs, but the plan has no okToStop for it"
         node.change(restart["release"], restart["properties"])
         if restart["dropVoters"]:
-            entries = node.settings[VOTERS].split(",")
-            kept = [entry for entry in entries if int(entry.partition("@")[0]) not in restart["dropVoters"]]
-            node.settings[VOTERS] = ",".join(kept)
+            node.settings[VOTERS] = _drop_voters(node.settings[VOTERS], restart["dropVoters"])
         if restart["minimumVersion"]:
             assert parse_version(VERSIONS[node.release]) >= parse_version(restart["minimumVersion"])
         return node
@@ -122,9 +130,11 @@ class Executor:
         repair = step["repair"]
         node = cluster.nodes[repair["nodeId"]]
         for instruction in step["instructions"]:
-            result = cluster.run_shell(f"cd {shlex.quote(str(node.folder))} && {instruction}")
+            result = cluster.shell.run(f"cd {shlex.quote(str(node.folder))} && {instruction}")
             assert result.returncode == 0, result.stdout + result.stderr
-        voters = {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read_metadata().quorum.voters}
+        voters = {
+            voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.probe.read_metadata().quorum.voters
+        }
         assert voters[node.node_id] == repair["newDirectoryId"]
 
     def _reassign(self, step):
@@ -133,23 +143,36 @@ class Executor:
         current_replicas = self.observer.replicas
         targets = {topic: _replace_replicas(current_replicas[topic], reassignment) for topic in reassignment["topics"]}
         topics = [
-            ReassignableTopic(name=topic, partitions=[ReassignablePartition(partition_index=0, replicas=replicas)])
+            ReassignableTopic(
+                name=topic, partitions=[ReassignablePartition(partition_index=_ONLY_PARTITION, replicas=replicas)]
+            )
             for topic, replicas in targets.items()
         ]
         request = AlterPartitionReassignmentsRequest(topics=topics)
-        response = cluster.send_to_leader(request, AlterPartitionReassignmentsResponse)
+        response = cluster.probe.send_to_leader(request, AlterPartitionReassignmentsResponse)
         assert not response.error_code, response
-        assert not any(topic.partitions[0].error_code for topic in response.responses), response
+        assert not any(topic.partitions[_ONLY_PARTITION].error_code for topic in response.responses), response
 
         def is_complete():
-            current = cluster.read_partitions()
+            current = cluster.probe.read_partitions()
             return all(list(current[topic].replicas) == replicas for topic, replicas in targets.items())
 
         eventually(is_complete, f"the replicas are {targets}")
         self.observer.replicas |= targets
 
 
+def _drop_voters(voter_list, dropped_ids):
+    """Return a value of controller.quorum.voters without these ids."""
+    kept = []
+    for entry in voter_list.split(","):
+        voter_id, _, _address = entry.partition("@")
+        if int(voter_id) not in dropped_ids:
+            kept.append(entry)
+    return ",".join(kept)
+
+
 def _replace_replicas(replicas, reassignment):
+    """Replace each leaving replica by a target broker, as long as unused ones remain."""
     kept = [broker_id for broker_id in replicas if broker_id not in reassignment["from"]]
     spare = [broker_id for broker_id in reassignment["to"] if broker_id not in replicas]
     return kept + spare[: len(replicas) - len(kept)]

@@ -11,6 +11,7 @@ def format_host_name(node_id):
 
 
 def format_ip(node_id):
+    """Return the node's loopback address. The offset keeps it apart from 127.0.0.1, where the ports are reserved."""
     return f"127.0.0.{10 + node_id}"
 
 

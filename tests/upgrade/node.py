@@ -12,6 +12,8 @@ from .polling import eventually
 
 _PATCH_RELEASES = "3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.2 4.1.2 4.2.1 4.3.1 4.4.0"
 VERSIONS = {version.rpartition(".")[0]: version for version in _PATCH_RELEASES.split()}
+"""The patch release that is run for each release line."""
+NEWEST_RELEASE = list(VERSIONS)[-1]
 BROKER = "broker"
 CONTROLLER = "controller"
 COMBINED = "broker,controller"
@@ -80,9 +82,11 @@ class Node(RealNode):
         return f"{self.node_id}@{self.endpoint}"
 
     def properties(self):
+        """Return what `RealNode` writes to server.properties."""
         return self.settings
 
     def format_options(self):
+        """Return the options that `RealNode` passes to ``kafka-storage format``."""
         return self.storage_options
 
     def prepare(self):

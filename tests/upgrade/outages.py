@@ -32,7 +32,7 @@ class OutageObserver:
         self._traffic = traffic
         self._topics = set(cluster.topics)
         self.min_isr = {topic: cluster.topics.read_config(topic, MIN_ISR) for topic in cluster.topics}
-        self.replicas = {topic: partition.replicas for topic, partition in cluster.read_partitions().items()}
+        self.replicas = {topic: partition.replicas for topic, partition in cluster.probe.read_partitions().items()}
         self.stops = 0
         self.stops_with_outage = 0
 
@@ -43,7 +43,7 @@ class OutageObserver:
 
     def check_present(self, outages):
         """Check that exactly the announced outages exist before the plan starts."""
-        if self._cluster.read_level("metadata.version") >= _NO_OP_LEVEL:
+        if self._cluster.probe.read_level("metadata.version") >= _NO_OP_LEVEL:
             assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
         self._check_topics("before the first step", list_topics(outages), excused=set())
 
@@ -65,6 +65,7 @@ class OutageObserver:
         self._check_topics(when, announced - hosted, excused=hosted)
 
     def _check_unavoidable(self, outages):
+        """Check that an outage is called unavoidable only if there are too few voters or replicas to prevent it."""
         unavoidable = [outage for outage in outages if outage["unavoidable"]]
         if has_quorum_outage(unavoidable):
             controllers = [node for node in self._cluster.nodes.values() if CONTROLLER in node.roles]
@@ -91,7 +92,7 @@ class OutageObserver:
         watermarks = []
 
         def has_advanced():
-            quorum = self._cluster.find_quorum()
+            quorum = self._cluster.probe.find_quorum()
             if quorum is None or quorum.high_watermark < 0:
                 return False
             watermarks.append(quorum.high_watermark)

@@ -5,7 +5,11 @@ from __future__ import annotations
 import json
 import shlex
 
-PASSED, BLOCKED, ERROR, INCOMPLETE = range(4)
+# The exit codes of the planner's commands.
+PASSED = 0
+BLOCKED = 1
+ERROR = 2
+INCOMPLETE = 3
 _EXIT_CODES = {"passed": PASSED, "blocked": BLOCKED, "incomplete": INCOMPLETE}
 _SOURCES = {"--from", "--bootstrap-server", "--bootstrap-controller"}
 
@@ -14,8 +18,10 @@ def run_planner(cluster, command, *options):
     """Run a command such as ``kafka-upgrade check``, by default at the running controllers."""
     arguments = list(options)
     if _SOURCES.isdisjoint(options):
-        arguments += ["--bootstrap-controller", cluster.controllers]
-    return cluster.run_shell(f"{command} {shlex.join([*arguments, *cluster.mappings, *cluster.credentials])}")
+        arguments += ["--bootstrap-controller", cluster.controller_addresses]
+    return cluster.shell.run(
+        f"{command} {shlex.join([*arguments, *cluster.connect_to_options, *cluster.planner_credentials])}"
+    )
 
 
 def request_report(cluster, subcommand, *options):
@@ -29,6 +35,11 @@ def request_report(cluster, subcommand, *options):
 
 def request_plan(cluster, target, *options):
     return request_report(cluster, "plan", "--release-version", target, *options)
+
+
+def can_succeed(step):
+    """Whether a plan says that this step can succeed after the earlier ones."""
+    return step["done"]
 
 
 def explain(cluster, target, *options):

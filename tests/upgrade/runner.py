@@ -13,17 +13,17 @@ import traceback
 import pytest
 
 from .cases import CASES
-from .claims import CLAIMS
+from .claims import HAZARD_CHECKS
 from .cluster import Cluster
 from .fallback import FALLBACK_CHECKS
 from .random_clusters import make_random_cases
 from .reports import REPORT_CHECKS
-from .safety_cases import SAFETY_CASES
+from .scenario_pages import PAGE_CHECKS
 
 
 def list_checks(seed, random_count):
     """Return all checks by name. Each takes an empty cluster, and may return its row of the summary table."""
-    return SAFETY_CASES | REPORT_CHECKS | make_random_cases(seed, random_count) | CASES | CLAIMS | FALLBACK_CHECKS
+    return REPORT_CHECKS | make_random_cases(seed, random_count) | CASES | HAZARD_CHECKS | PAGE_CHECKS | FALLBACK_CHECKS
 
 
 def read_attempts(directory):

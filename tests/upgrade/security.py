@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 import trustme
 
 from kafkaproto.client import ClientConfig
@@ -13,11 +15,23 @@ from .node import BROKER, CONTROLLER
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 _SCRAM = "SCRAM-SHA-256"
+_MAP_EVERY_CERTIFICATE_TO_NODE = "RULE:^.+$/node/"
+
+
+class ClientFiles(NamedTuple):
+    """The paths of the client properties files for a secured cluster."""
+
+    operator: str
+    """For brokers, as the user "operator", who has no permissions until ACLs grant them."""
+    node: str
+    """For brokers, as the super user "node"."""
+    certificate: str
+    """For controllers, as the super user "node"."""
 
 
 def allow(cluster, user, *arguments):
     """Add ACLs with Kafka's own tool."""
-    connection = ["--bootstrap-server", cluster.brokers, *cluster.broker_credentials]
+    connection = ["--bootstrap-server", cluster.broker_addresses, *cluster.broker_credentials]
     broker = cluster.list_running(BROKER)[0]
     result = broker.tools.acls(*connection, "--add", "--allow-principal", f"User:{user}", *arguments)
     assert result.returncode == 0, result.stdout + result.stderr
@@ -27,47 +41,68 @@ def allow_on_cluster(cluster, user, *operations):
     allow(cluster, user, "--cluster", *(f"--operation={name}" for name in operations))
 
 
-def boot_with_separate_credentials(cluster, release, roles, level):
-    """Start brokers with SCRAM and controllers with mutual TLS. Everyone but ``operator`` is a super user.
+def boot_with_separate_credentials(cluster, release, roles, metadata_version):
+    """Start brokers with SCRAM and controllers with mutual TLS, and return the `ClientFiles`.
 
-    Returns the client properties files of ``operator``, ``node`` and ``certificate``.
+    Each SCRAM user's password is the user's name.
     """
     certificates = Certificates(cluster.directory, trustme.CA())
-    cluster.settings |= {
+    cluster.settings |= _write_server_settings(certificates)
+    for node in cluster.define(release, roles, metadata_version=metadata_version):
+        _add_node_credentials(node, certificates)
+    files = _configure_clients(cluster, certificates)
+    cluster.start_all()
+    return files
+
+
+def _write_server_settings(certificates):
+    """Write the trust store, and return the server properties that all nodes share."""
+    return {
         **AUTHORIZER,
         **certificates.write_trust_store(),
         "super.users": "User:node",
         "listener.security.protocol.map": "CONTROLLER:SSL,CLIENT:SASL_PLAINTEXT",
         "ssl.client.auth": "required",
-        "ssl.principal.mapping.rules": "RULE:^.+$/node/",
+        "ssl.principal.mapping.rules": _MAP_EVERY_CERTIFICATE_TO_NODE,
         "sasl.enabled.mechanisms": _SCRAM,
         "sasl.mechanism.inter.broker.protocol": _SCRAM,
         "listener.name.client.scram-sha-256.sasl.jaas.config": format_jaas_config(
             "scram.Scram", 'username="node" password="node"'
         ),
     }
-    for node in cluster.define(release, roles, level=level):
-        node.settings |= certificates.write_key_store(node.host, format_host_name(node.node_id))
-        if CONTROLLER in node.roles:
-            for user in ("node", "operator"):
-                node.storage_options += ["--add-scram", f"{_SCRAM}=[name={user},password={user}]"]
-    clients = {
-        "operator": {"security.protocol": "SASL_PLAINTEXT", **build_password_settings(_SCRAM, "operator", "operator")},
-        "node": {"security.protocol": "SASL_PLAINTEXT", **build_password_settings(_SCRAM, "node", "node")},
-        "certificate": {
-            "security.protocol": "SSL",
-            **certificates.write_trust_store(),
-            **certificates.write_key_store("client.test"),
-        },
+
+
+def _add_node_credentials(node, certificates):
+    """Give the node a key store, and have a controller's storage formatted with the SCRAM users."""
+    node.settings |= certificates.write_key_store(node.host, format_host_name(node.node_id))
+    if CONTROLLER in node.roles:
+        for user in ("node", "operator"):
+            node.storage_options += ["--add-scram", f"{_SCRAM}=[name={user},password={user}]"]
+
+
+def _write_scram_properties(cluster, user):
+    properties = {"security.protocol": "SASL_PLAINTEXT", **build_password_settings(_SCRAM, user=user, password=user)}
+    return cluster.write_client_properties(user, properties)
+
+
+def _configure_clients(cluster, certificates):
+    """Authenticate the test's own clients as the super user, and write and return the `ClientFiles`."""
+    mutual_tls = {
+        "security.protocol": "SSL",
+        **certificates.write_trust_store(),
+        **certificates.write_key_store("client.test"),
     }
-    files = {name: cluster.write_client_properties(name, properties) for name, properties in clients.items()}
-    cluster.controller_config = ClientConfig.from_properties(clients["certificate"])
-    cluster.broker_credentials = ["--command-config", files["node"]]
+    files = ClientFiles(
+        operator=_write_scram_properties(cluster, user="operator"),
+        node=_write_scram_properties(cluster, user="node"),
+        certificate=cluster.write_client_properties("certificate", mutual_tls),
+    )
+    cluster.controller_config = ClientConfig.from_properties(mutual_tls)
+    cluster.broker_credentials = ["--command-config", files.node]
     cluster.topics.security = {
         "security.protocol": "SASL_PLAINTEXT",
         "sasl.mechanism": _SCRAM,
         "sasl.username": "node",
         "sasl.password": "node",
     }
-    cluster.start_all()
     return files

@@ -55,7 +55,7 @@ class Topics:
         return {"bootstrap.servers": ",".join(brokers), "log_level": 0, **_QUICK_RECOVERY, **self.security}
 
     def make_admin(self):
-        return AdminClient(self.make_client_config() | {"bootstrap.servers": self._cluster.brokers})
+        return AdminClient(self.make_client_config() | {"bootstrap.servers": self._cluster.broker_addresses})
 
     def create(self, name, config=(), replicas=None):
         """Create a topic on these brokers, or on all, and produce some records."""

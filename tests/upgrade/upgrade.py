@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from contextlib import contextmanager
 
-from kafkaproto.protocol.releases import is_since
+from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
+from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
 
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
@@ -14,31 +15,48 @@ from .planner import check_with_binaries, explain, request_plan
 from .polling import eventually
 from .traffic import Traffic
 
-KRAFT = "kraft.version"
-ELR = "eligible.leader.replicas.version"
 DYNAMIC_QUORUM = "--dynamic-quorum"
+STARTUP_CAUSES = frozenset({"config", "level-floor"})
+"""The causes of blockers that prevent a node's start: an invalid config, or a metadata.version that is too old."""
+_DISABLED = 0
+_STATIC_KRAFT_VERSION = 0
+_DYNAMIC_KRAFT_VERSION = 1
 
 
-def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False):
+def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outage=False):
     """Plan and execute an upgrade. Returns the report of ``kafka-upgrade plan``, and the observer with its counts.
 
-    ``causes`` are the kinds of blockers that ``explain-upgrade`` must find, and ``omitted`` the features that the plan
-    must leave out. Unless ``avoidable_outage`` is set, no step may be unsafe.
+    Args:
+        cluster: The running cluster.
+        target: The release to upgrade to.
+        causes: The kinds of blockers that ``explain-upgrade`` must find, or ``None`` to accept any.
+        omitted_features: The features that the plan must leave disabled.
+        avoidable_outage: Whether the plan may have unsafe steps.
     """
     _check_prediction(cluster, target, causes)
-    report = request_plan(cluster, target, *cluster.options)
+    report = request_plan(cluster, target, *cluster.plan_options)
     if not avoidable_outage:
         assert [step for step in report["plan"] if step["safe"] is False] == []
     _check_binaries_agree(cluster, target, report)
-    levels = {update["feature"]: update["level"] for update in report["updates"]} | dict.fromkeys(omitted, 0)
-    if DYNAMIC_QUORUM not in cluster.options:
-        is_dynamic = BOOTSTRAP_SERVERS in cluster.settings
-        levels[KRAFT] = 1 if is_dynamic else 0
+    levels = _find_expected_levels(cluster, report, omitted_features)
     with under_load(cluster) as executor:
         executor.execute_plan(report)
-        eventually(lambda: {name: cluster.read_level(name) for name in levels} == levels, f"the levels are {levels}")
+        eventually(
+            lambda: {name: cluster.probe.read_level(name) for name in levels} == levels, f"the levels are {levels}"
+        )
     _check_nothing_remains(cluster, target)
     return report, executor.observer
+
+
+def _find_expected_levels(cluster, report, omitted_features):
+    """Return the level that each feature must have after the upgrade."""
+    levels = {update["feature"]: update["level"] for update in report["updates"]}
+    levels |= dict.fromkeys(omitted_features, _DISABLED)
+    if DYNAMIC_QUORUM not in cluster.plan_options:
+        # A plan must not change the kind of quorum unless it is asked to.
+        is_dynamic = BOOTSTRAP_SERVERS in cluster.settings
+        levels[KRAFT_VERSION] = _DYNAMIC_KRAFT_VERSION if is_dynamic else _STATIC_KRAFT_VERSION
+    return levels
 
 
 @contextmanager
@@ -52,22 +70,31 @@ def under_load(cluster):
         # Some harm shows only at the next start or failover.
         executor.restart_each_node()
         observer.check_available("after the last restart")
-        cluster.wait_until_caught_up()
-        cluster.wait_until_in_sync()
+        cluster.probe.wait_until_caught_up()
+        cluster.probe.wait_until_in_sync()
     assert cluster.topics.find_lost_records() == {}
-    for topic, before in observer.min_isr.items():
-        assert cluster.topics.read_config(topic, MIN_ISR).items() >= before.items()
+    _check_min_isr_is_unchanged(cluster, observer.min_isr)
+
+
+def _check_min_isr_is_unchanged(cluster, earlier_values):
+    """Check each topic on each broker that ran before. Enabling eligible leader replicas can change the value."""
+    for topic, earlier_by_broker in earlier_values.items():
+        current_by_broker = cluster.topics.read_config(topic, MIN_ISR)
+        for broker_id, earlier in earlier_by_broker.items():
+            assert current_by_broker[broker_id] == earlier, f"{topic} on broker {broker_id}"
 
 
 def _check_prediction(cluster, target, causes):
     """Compare ``explain-upgrade`` with Kafka's dry run."""
-    if any(is_since(node.release, "4.1") for node in cluster.list_running(CONTROLLER)):
-        cluster.wait_for_voters()
-    report = explain(cluster, target, *cluster.options)
+    if any(is_since(node.release, KRAFT_VERSION_UPGRADE) for node in cluster.list_running(CONTROLLER)):
+        # Such a leader rejects kraft.version=1 until every voter has reported the range that it supports.
+        cluster.probe.wait_for_voters()
+    report = explain(cluster, target, *cluster.plan_options)
     if causes is not None:
         assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
-    dry_run = cluster.run_features(f"upgrade --release-version {target} --dry-run")
-    assert bool(dry_run.returncode) == report["blocked"], dry_run.stdout + dry_run.stderr
+    dry_run = cluster.shell.run_features(f"upgrade --release-version {target} --dry-run")
+    is_rejected = dry_run.returncode != 0
+    assert is_rejected == report["blocked"], dry_run.stdout + dry_run.stderr
     # Kafka names a blocking node as in "Controller 3 only supports versions 1-19".
     blocking_ids = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", dry_run.stdout)
     assert set(map(int, blocking_ids)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
@@ -84,10 +111,10 @@ def _check_reported_releases(cluster, report):
 
 
 def _check_binaries_agree(cluster, target, plan_report):
-    """``--kafka-home`` raises no alarm, and leaves nothing unchecked, where the planner's own rules do not."""
-    status, report = check_with_binaries(cluster, target, *cluster.options)
+    """Check that the target's own binaries (``--kafka-home``) accept a cluster whose plan predicts no failed start."""
+    status, report = check_with_binaries(cluster, target, *cluster.plan_options)
     cluster.log(f"--kafka-home: {status}")
-    if {"config", "level-floor"}.isdisjoint(obstacle["cause"] for obstacle in plan_report["obstacles"]):
+    if STARTUP_CAUSES.isdisjoint(obstacle["cause"] for obstacle in plan_report["obstacles"]):
         assert status != "failed", report["blockers"]
         assert report["complete"] == plan_report["complete"], report["notChecked"]
 
@@ -97,7 +124,7 @@ def _check_nothing_remains(cluster, target):
     assert report["blocked"] is False, report
     assert report["plan"] == [], report
     assert report["outages"] == [], report
-    if target == "4.4":
-        # Only 4.4 can unregister controllers, so stale registrations remain on older targets.
+    if is_since(target, UNREGISTERS_CONTROLLERS):
+        # Older releases cannot remove stale registrations.
         assert {node["nodeId"] for node in report["nodes"]} == cluster.nodes.keys()
         assert "decommissioned" not in {node["state"] for node in report["nodes"]}

@@ -1,0 +1,105 @@
+"""Upgrades of clusters with authentication and ACLs.
+
+A case builds a cluster, which `CaseTable` then upgrades to ``target`` by the plan, under load. ``causes`` are the
+kinds of blockers that the planner must report, by default outdated brokers and controllers.
+
+A case's docstring is its row in the summary table, and begins with the Kafka release.
+"""
+
+from __future__ import annotations
+
+import json
+
+import trustme
+
+from kafkaproto.client import ClientConfig
+from tests.certificates import Certificates
+from tests.interop.secured import build_password_settings, format_jaas_config
+
+from .case_table import CaseTable
+from .network import format_host_name
+from .node import BROKER, COMBINED, CONTROLLER, STALE_ID
+from .planner import explain, request_plan, request_report
+from .security import AUTHORIZER, allow_on_cluster, boot_with_separate_credentials
+
+SECURITY_CASES = CaseTable()
+case = SECURITY_CASES.register
+
+_NODE_PASSWORD = "n"
+_OPERATOR_PASSWORD = "o"
+
+
+@case(target="4.4")
+def secured(cluster):
+    """3.9, a stale 3.7 registration, TLS with SASL and an authorizer; no super user runs the plan"""
+    cluster.boot("3.9", {1: COMBINED}, metadata_version="3.7")
+    cluster.add_stale_registration(STALE_ID, release="3.7")
+    node = cluster.nodes[1]
+    # Until SASL is enabled, the node and the tool that creates the ACLs are anonymous.
+    cluster.restart(node_id=1, changes=AUTHORIZER | {"super.users": "User:ANONYMOUS"})
+    allow_on_cluster(cluster, "operator", "Alter", "AlterConfigs", "ClusterAction", "DescribeConfigs")
+    certificates = Certificates(cluster.directory, trustme.CA())
+    trust = certificates.write_trust_store()
+    key_store = certificates.write_key_store(node.host, format_host_name(node.node_id))
+    _restart_with_sasl_ssl(cluster, node, tls_settings=trust | key_store)
+    _set_client_credentials(cluster, trust)
+
+
+def _restart_with_sasl_ssl(cluster, node, *, tls_settings):
+    own_credentials = f'username="node" password="{_NODE_PASSWORD}"'
+    accepted_users = f'user_node="{_NODE_PASSWORD}" user_operator="{_OPERATOR_PASSWORD}"'
+    jaas_config = format_jaas_config("plain.Plain", options=f"{own_credentials} {accepted_users}")
+    security = {
+        "listener.security.protocol.map": "CONTROLLER:SASL_SSL,CLIENT:SASL_SSL",
+        "super.users": "User:node",
+        "sasl.enabled.mechanisms": "PLAIN",
+        "sasl.mechanism.controller.protocol": "PLAIN",
+        "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        "listener.name.client.plain.sasl.jaas.config": jaas_config,
+        "listener.name.controller.plain.sasl.jaas.config": jaas_config,
+    }
+    cluster.restart(node.node_id, changes=security | tls_settings)
+
+
+def _set_client_credentials(cluster, trust):
+    """Authenticate the planner as the operator, and the test's own traffic as the node."""
+    sasl_settings = build_password_settings("PLAIN", user="operator", password=_OPERATOR_PASSWORD)
+    operator = {"security.protocol": "SASL_SSL", **trust, **sasl_settings}
+    cluster.controller_config = ClientConfig.from_properties(operator)
+    cluster.planner_credentials = ["--command-config", cluster.write_client_properties("operator", operator)]
+    cluster.broker_credentials = cluster.planner_credentials
+    cluster.topics.security = {
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": "PLAIN",
+        "sasl.username": "node",
+        "sasl.password": _NODE_PASSWORD,
+        "ssl.ca.location": trust["ssl.truststore.location"],
+    }
+
+
+@case(target="4.4")
+def separate_credentials(cluster):
+    """3.9, a stale 3.7 registration, SCRAM at brokers and mutual TLS at controllers; first a broker alone"""
+    files = boot_with_separate_credentials(cluster, "3.9", {1: CONTROLLER, 2: BROKER}, metadata_version="3.7")
+    cluster.add_stale_registration(STALE_ID, release="3.7")
+    allow_on_cluster(cluster, "operator", "Describe", "DescribeConfigs", "Alter")
+    _check_reports_without_controller_access(cluster, files.operator)
+
+    cluster.planner_credentials = [
+        "--broker-command-config",
+        files.node,
+        "--controller-command-config",
+        files.certificate,
+    ]
+    cluster.plan_options += ["--bootstrap-server", cluster.broker_addresses]
+    assert request_report(cluster, "check", *cluster.plan_options)["complete"]
+
+
+def _check_reports_without_controller_access(cluster, broker_config_file):
+    """Check that the reports are incomplete, but still name the stale controller that blocks the upgrade."""
+    broker_alone = ["--bootstrap-server", cluster.broker_addresses, "--command-config", broker_config_file]
+    for report in (request_plan(cluster, "3.9", *broker_alone), explain(cluster, "3.9", *broker_alone)):
+        assert report["blocked"] is True
+        assert report["complete"] is False
+        assert f"controller {STALE_ID}" in json.dumps(report).lower()
+    assert request_report(cluster, "check", *broker_alone)["outcome"] == "incomplete"
