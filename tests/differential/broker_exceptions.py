@@ -21,10 +21,10 @@ from kafkaproto.messages import (
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialDeletion, ScramCredentialUpsertion
 from kafkaproto.messages.base import Message
 from tests.differential.config_steps import GROUP, TOPIC
-from tests.differential.exceptions import UNREACHABLE_VOTER, AvoidedRequest, Effect
+from tests.differential.controller_exceptions import INCOMPLETE_VOTER_ENDPOINT
+from tests.differential.exceptions import AvoidedRequest, Effect
 from tests.differential.steps import NODE_ID, View, fixed_step
-
-_SHA_512 = 2
+from tests.differential.user_steps import SCRAM_SHA_512
 
 
 def _names_a_resource_twice(message: Message, _view: View) -> bool:
@@ -58,12 +58,12 @@ def _unregisters_the_broker(message: Message, _view: View) -> bool:
 
 def _build_credential(name: str) -> ScramCredentialUpsertion:
     return ScramCredentialUpsertion(
-        name=name, mechanism=_SHA_512, iterations=4096, salt=b"salt", salted_password=bytes(64)
+        name=name, mechanism=SCRAM_SHA_512, iterations=4096, salt=b"salt", salted_password=bytes(64)
     )
 
 
 AVOIDED: Sequence[AvoidedRequest] = (
-    UNREACHABLE_VOTER,
+    INCOMPLETE_VOTER_ENDPOINT,
     AvoidedRequest(
         name="a resource twice in AlterConfigs",
         reason="a real broker fails while building the response, and sends none",
@@ -107,7 +107,7 @@ AVOIDED: Sequence[AvoidedRequest] = (
         example=fixed_step(
             version=0,
             message=AlterUserScramCredentialsRequest(
-                deletions=[ScramCredentialDeletion(name="bob", mechanism=_SHA_512)],
+                deletions=[ScramCredentialDeletion(name="bob", mechanism=SCRAM_SHA_512)],
                 upsertions=[_build_credential("alice")],
             ),
         ),

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from tests.differential.answers import Response
-from tests.differential.side import NO_EPOCH, Side
-from tests.differential.steps import Step, fixed_step
+from tests.differential.side import Side
+from tests.differential.steps import NO_EPOCH, Step, fixed_step
 
-METADATA_TOPICS = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])]
+METADATA_TOPICS = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])]
 
 
 class BrokerSide(Side):

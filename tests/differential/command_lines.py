@@ -1,13 +1,25 @@
-"""Generates valid and invalid command lines for the five tools.
+"""Generates command lines for kafka-features, kafka-cluster, kafka-metadata-quorum, kafka-storage and kafka-configs.
 
-``{controller}``, ``{broker}`` and ``{dir}`` stand for the addresses and the directory of each side.
+Value lists mix valid and invalid values, and repeat the more likely ones. Abbreviations such as ``--dry`` are
+deliberate, since Kafka's tools accept prefixes. A line is drawn as a list of options, each with its value, so that a
+mutation can apply to a whole option. In the templates, ``|`` separates those options.
+
+`tool_side.py` sets up the cluster and the files that the lines refer to. It replaces ``{controller}``, ``{broker}`` and
+``{dir}`` with each side's addresses and directory.
 """
 
 import shlex
 from itertools import chain, cycle, islice
+from typing import NamedTuple
 
-DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
+LIVE_NODE_ID = 1
+"""The cluster's only node, which is both a broker and a controller."""
+UNKNOWN_NODE_ID = 5
 STALE_IDS = range(9000, 9010)
+"""The controllers that are registered but not running."""
+DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
+"""An arbitrary UUID, which also serves as a cluster id."""
+
 RELEASES = ("3.9", "4.0", "4.0-IV1", "4.1.2", "4.2", "4.3", "4.4", "4.4", "4.4-IV2", "9.9", "x")
 FEATURES = ("group.version", "transaction.version", "share.version", "streams.version", "kraft.version", "nosuch")
 QUOTAS = (
@@ -18,23 +30,63 @@ SCRAM = (
     "SCRAM-SHA-256=[password=a=b]", "SCRAM-SHA-512=[iterations=8192,password=x]", "SCRAM-SHA-512=[password=]",
     "SCRAM-SHA-256=[iterations=1,password=x]", "SCRAM-SHA-256=x",
 )  # fmt: skip
-# For each entity type: its names, where "" is the default entity, and its config entries.
-ENTITIES = {
-    "topic": (("t", "t", "-t", "nosuch", "a b"),
-              ("retention.ms=1000", "retention.bytes = 5", "cleanup.policy=[compact,delete]", "segment.ms=x", "a=1")),
-    "broker": (("1", "1", "", "x"), ("log.retention.ms=9000000", "message.max.bytes=[ 99999 ]", "node.id=2", "a b=1")),
-    "group": (("g", "g  h"), ("consumer.session.timeout.ms=50000", "consumer.heartbeat.interval.ms=6000", "a=1")),
-    "client-metrics": (("m", "n"), ("interval.ms=5000", "metrics=[a  b,c]", "match=[client_id=x]", "metrics=")),
-    "user": (("alice", "alice", "CN=a,O=ü", ""), QUOTAS + SCRAM),
-    "client": (("app", "app", ""), QUOTAS),
-    "ip": (("127.0.0.9", ""), ("connection_creation_rate=1000", "connection_creation_rate=0.5", QUOTAS[0])),
-}  # fmt: skip
 CREDENTIALS = (
     "name=a,password=b,salt=YQ==", 'name="a b",password="c=d",salt="YWI",iterations=8192', "name=a", "password=b",
     "name=a,salt=YQ==,saltedpassword=YWJj", "name=a,saltedpassword=YWJj", "name=a,password=b,iterations=99999",
     "name=a,password=b,x=y", "name=a,password=b,salt=*", "name=a,password=b,salt=YQ==,", "name=a,password=,salt=YQ==",
     "name=a,password=b,salt=YQ==,saltedpassword=YWJj", "name=a, password=b", "name=a,name=b,password=b,salt=YQ==",
 )  # fmt: skip
+"""The fields of kafka-storage's --add-scram."""
+MUTATIONS = ["drop", "repeat", "repeat", "add unknown", "join with =", "join with ="] + ["none"] * 10
+
+
+class EntityPool(NamedTuple):
+    """The candidates for one entity type of kafka-configs."""
+
+    names: tuple[str | None, ...]
+    """As in the protocol, a null name selects the default entity."""
+    configs: tuple[str, ...]
+
+
+ENTITIES = {
+    "topic": EntityPool(
+        names=("t", "t", "-t", "nosuch", "a b"),
+        configs=("retention.ms=1000", "retention.bytes = 5", "cleanup.policy=[compact,delete]", "segment.ms=x", "a=1"),
+    ),
+    "broker": EntityPool(
+        names=(str(LIVE_NODE_ID), str(LIVE_NODE_ID), None, "x"),
+        configs=("log.retention.ms=9000000", "message.max.bytes=[ 99999 ]", "node.id=2", "a b=1"),
+    ),
+    "group": EntityPool(
+        names=("g", "g  h"), configs=("consumer.session.timeout.ms=50000", "consumer.heartbeat.interval.ms=6000", "a=1")
+    ),
+    "client-metrics": EntityPool(
+        names=("m", "n"), configs=("interval.ms=5000", "metrics=[a  b,c]", "match=[client_id=x]", "metrics=")
+    ),
+    "user": EntityPool(names=("alice", "alice", "CN=a,O=ü", None), configs=QUOTAS + SCRAM),
+    "client": EntityPool(names=("app", "app", None), configs=QUOTAS),
+    "ip": EntityPool(
+        names=("127.0.0.9", None),
+        configs=("connection_creation_rate=1000", "connection_creation_rate=0.5", "producer_byte_rate=1024"),
+    ),
+}
+
+
+def draw_command_lines(rng, count):
+    """Yield command lines, each as a list of the tool's name and its arguments."""
+    rotation = (
+        ("kafka-features", _draw_features),
+        ("kafka-cluster", _draw_cluster),
+        ("kafka-metadata-quorum", _draw_metadata_quorum),
+        ("kafka-storage", _draw_storage),
+        ("kafka-configs", _draw_configs),
+        ("kafka-configs", _draw_configs),
+        ("kafka-configs", _draw_configs),
+    )
+    for tool, draw_options in islice(cycle(rotation), count):
+        options = draw_options(rng)
+        _mutate(rng, options)
+        yield [tool, *chain.from_iterable(options)]
 
 
 def _draw_bootstrap(rng, routes=("controller", "broker")):
@@ -45,20 +97,28 @@ def _draw_bootstrap(rng, routes=("controller", "broker")):
 
 
 def _split_options(text):
-    """Split at ``|`` into options with their values, so that a mutation can apply to a whole option."""
     return [shlex.split(part) for part in text.split("|")]
 
 
 def _draw_feature_option(rng):
-    return f"--feature {rng.choice(FEATURES)}={rng.choice('001112x')}"
+    feature = rng.choice(FEATURES)
+    level = rng.choice((0, 0, 1, 1, 1, 2, "x"))
+    return f"--feature {feature}={level}"
 
 
 def _draw_cluster(rng):
-    commands = ["cluster-id", "list-endpoints", "list-endpoints|--include-fenced-brokers", "cluster", "unreg|--id 5"]
-    broker_id = rng.choice((5, "x", 2**31))
-    commands += [f"unregister|--id {broker_id}", "api-versions"]
+    broker_id = rng.choice((UNKNOWN_NODE_ID, "x", 2**31))
+    commands = [
+        "cluster-id",
+        "list-endpoints",
+        "list-endpoints|--include-fenced-brokers",
+        "cluster",
+        f"unreg|--id {UNKNOWN_NODE_ID}",
+        f"unregister|--id {broker_id}",
+        "api-versions",
+    ]
     for flag in ("--id", "-i", "--i"):
-        controller_id = rng.choice((*STALE_IDS, 1, 5))
+        controller_id = rng.choice((*STALE_IDS, LIVE_NODE_ID, UNKNOWN_NODE_ID))
         commands.append(f"unregister-controller|{flag} {controller_id}")
     command = rng.choice(commands)
     routes = ["broker"] if command == "api-versions" else ["controller", "broker"]
@@ -79,7 +139,7 @@ def _draw_features(rng):
     command = rng.choice(
         (
             "describe",
-            f"describe|--node-id {rng.choice((1, -1, 'x'))}",
+            f"describe|--node-id {rng.choice((LIVE_NODE_ID, -1, 'x'))}",
             f"upgrade|{change}{flag}",
             f"upgrade|{release}",
             f"downgrade|{change}{flag}",
@@ -93,18 +153,21 @@ def _draw_features(rng):
 
 
 def _draw_metadata_quorum(rng):
-    voter = f"-i {rng.choice((1, 5, 9000, -1))}|-d {rng.choice((DIRECTORY_ID, DIRECTORY_ID, 'x'))}"
-    config_option = f"--command-config {{dir}}/{rng.choice(('voter', 'voter', 'lacks-listener', 'nosuch'))}"
+    voter_id = rng.choice((LIVE_NODE_ID, UNKNOWN_NODE_ID, STALE_IDS[0], -1))
+    directory_id = rng.choice((DIRECTORY_ID, DIRECTORY_ID, "x"))
+    removal = f"remove-controller|-i {voter_id}|-d {directory_id}"
+    config_file = rng.choice(("voter", "voter", "lacks-listener", "nosuch"))
+    config_option = f"--command-config {{dir}}/{config_file}"
     command = rng.choice(
         (
             "describe|--status",
             "describe|--replication",
             "desc|--repl|--human-readable",
             "describe|--status|--human",
-            *(
-                f"remove-controller|{voter}{flag}"
-                for flag in ("", "|--dry-run", "|--unregister", "|--unregister|--dry")
-            ),
+            removal,
+            f"{removal}|--dry-run",
+            f"{removal}|--unregister",
+            f"{removal}|--unregister|--dry",
             f"{config_option}|add-controller",
             f"{config_option}|add|--dry-run",
         )
@@ -113,13 +176,15 @@ def _draw_metadata_quorum(rng):
 
 
 def _draw_entity_options(rng, entity_type, *, use_shorthand, needs_name):
-    names, _ = ENTITIES[entity_type]
-    name = rng.choice(names)
+    name = rng.choice(ENTITIES[entity_type].names)
+    is_default = name is None
     if use_shorthand:
-        return [[f"--{entity_type}", name] if name else [f"--{entity_type}-defaults"]]
-    options = [["--entity-type", f"{entity_type.removesuffix('s')}s"]]
+        option = [f"--{entity_type}-defaults"] if is_default else [f"--{entity_type}", name]
+        return [option]
+    plural = entity_type.removesuffix("s") + "s"
+    options = [["--entity-type", plural]]
     if needs_name or rng.random() < 0.5:
-        options.append(["--entity-name", name] if name else ["--entity-default"])
+        options.append(["--entity-default"] if is_default else ["--entity-name", name])
     return options
 
 
@@ -128,59 +193,65 @@ def _draw_configs(rng):
     entity_types = rng.choice([*single_types, ["user"], ["user", "client"], ["client", "user"]])
     alter = rng.random() < 0.65
     use_shorthand = rng.random() < 0.5
-    at_controller = alter and rng.random() < 0.15
-    options = [
-        _draw_bootstrap(rng, ["controller" if at_controller else "broker"]),
-        ["--alter" if alter else "--describe"],
-    ]
+    route = "controller" if alter and rng.random() < 0.15 else "broker"
+    action = "--alter" if alter else "--describe"
+    options = [_draw_bootstrap(rng, routes=[route]), [action]]
     for entity_type in entity_types:
         options += _draw_entity_options(rng, entity_type, use_shorthand=use_shorthand, needs_name=alter)
-    _, possible_entries = ENTITIES[entity_types[0]]
-    entries = rng.sample(possible_entries, rng.choice((1, 1, 2)))
-    if alter and rng.random() < 0.7:
-        options.append(["--add-config", ",".join(entries) + rng.choice(("", "", ","))])
-    elif alter:
-        options += [["--delete-config", entry.partition("=")[0]] for entry in entries]
+    pool = ENTITIES[entity_types[0]]
+    configs = rng.sample(pool.configs, k=rng.choice((1, 1, 2)))
+    if alter:
+        options += _draw_config_changes(rng, configs)
     return options
 
 
+def _draw_config_changes(rng, configs):
+    """Draw the options that add these ``name=value`` entries, or that delete their names."""
+    if rng.random() < 0.7:
+        trailing_comma = rng.choice(("", "", ","))
+        return [["--add-config", ",".join(configs) + trailing_comma]]
+    names = [config.partition("=")[0] for config in configs]
+    return [["--delete-config", name] for name in names]
+
+
 def _draw_storage(rng):
-    config_option = f"--config {{dir}}/{rng.choice(('node', 'node', 'any-address', 'failed-disk'))}"
-    scram = f"--add-scram 'SCRAM-SHA-{rng.choice((256, 512, 512, 1))}=[{rng.choice(CREDENTIALS)}]'"
-    extra = rng.choice((scram, scram, f"{scram}|-r 3.4", f"-r {rng.choice(RELEASES)}", _draw_feature_option(rng), "-g"))
-    quorum = rng.choice(("-s", "--stand", "-N", f"-I 1@127.0.0.1:1:{DIRECTORY_ID}", "@{dir}/arguments"))
-    formats = [f"format|{config_option}|--cluster-id {DIRECTORY_ID}|{quorum}|{extra}"] * 8
-    return _split_options(rng.choice((*formats, "info|-c {dir}/node", "version-mapping|-r 4.1", "@{dir}/nosuch")))
+    commands = [_draw_format_command(rng)] * 8 + ["info|-c {dir}/node", "version-mapping|-r 4.1", "@{dir}/nosuch"]
+    return _split_options(rng.choice(commands))
+
+
+def _draw_format_command(rng):
+    config_file = rng.choice(("node", "node", "any-address", "failed-disk"))
+    mechanism = rng.choice(("SCRAM-SHA-256", "SCRAM-SHA-512", "SCRAM-SHA-512", "SCRAM-SHA-1"))
+    scram = f"--add-scram '{mechanism}=[{rng.choice(CREDENTIALS)}]'"
+    extra_options = (
+        scram,
+        scram,
+        f"{scram}|-r 3.4",  # a --release-version without SCRAM support
+        f"-r {rng.choice(RELEASES)}",
+        _draw_feature_option(rng),
+        "-g",  # --ignore-formatted
+    )
+    quorum_options = (
+        "-s",  # --standalone
+        "--stand",
+        "-N",  # --no-initial-controllers
+        f"-I {LIVE_NODE_ID}@127.0.0.1:1:{DIRECTORY_ID}",  # --initial-controllers
+        "@{dir}/arguments",  # options from a file
+    )
+    extra = rng.choice(extra_options)
+    quorum = rng.choice(quorum_options)
+    return f"format|--config {{dir}}/{config_file}|--cluster-id {DIRECTORY_ID}|{quorum}|{extra}"
 
 
 def _mutate(rng, options):
     """Sometimes drop, repeat or add an option, or write one as ``--name=value``."""
     index = rng.randrange(len(options))
-    match rng.randrange(16):
-        case 0:
+    match rng.choice(MUTATIONS):
+        case "drop":
             del options[index]
-        case 1 | 2:
+        case "repeat":
             options.insert(index, options[index])
-        case 3:
+        case "add unknown":
             options.append(["--nosuch"])
-        case 4 | 5 if options[index][0].startswith("--"):
+        case "join with =" if options[index][0].startswith("--"):
             options[index] = ["=".join(options[index])]
-
-
-_ROTATION = (
-    ("kafka-features", _draw_features),
-    ("kafka-cluster", _draw_cluster),
-    ("kafka-metadata-quorum", _draw_metadata_quorum),
-    ("kafka-storage", _draw_storage),
-    ("kafka-configs", _draw_configs),
-    ("kafka-configs", _draw_configs),
-    ("kafka-configs", _draw_configs),
-)
-
-
-def generate(rng, count):
-    """Yield command lines, each as a list of the tool's name and its arguments."""
-    for tool, draw_options in islice(cycle(_ROTATION), count):
-        options = draw_options(rng)
-        _mutate(rng, options)
-        yield [tool, *chain.from_iterable(options)]

@@ -1,4 +1,4 @@
-"""Generates random requests that create and delete topics, and describe and alter configs.
+"""Generates random requests that describe and alter configs.
 
 Names and values come from small pools, so that requests affect each other. The pools omit configs that change how the
 real node runs (listeners, connection limits, classes), and values that it accepts but cannot apply, because it then
@@ -8,45 +8,43 @@ keeps all its previous values.
 from __future__ import annotations
 
 import random
-import uuid
-from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Mapping, Sequence
 
-from kafkaproto.constants import ConfigOperation
+from kafkaproto.constants import METADATA_TOPIC, ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
-    CreateTopicsRequest,
-    DeleteTopicsRequest,
     DescribeConfigsRequest,
     IncrementalAlterConfigsRequest,
     alter_configs_request,
-    create_topics_request,
-    delete_topics_request,
     describe_configs_request,
     incremental_alter_configs_request,
 )
-from kafkaproto.messages.base import ZERO_UUID, Message
+from kafkaproto.messages.base import Message
+from tests.differential.steps import NODE_ID, Step, fixed_step
 
-if TYPE_CHECKING:
-    from tests.differential.steps import View
-
-# Config resource types.
-TOPIC = 2
-BROKER = 4
-LOGGER = 8
-METRICS = 16
-GROUP = 32
-
-_FIRST_VERSION_WITH_TOPIC_IDS = 6
-UNKNOWN_TOPIC_ID = uuid.UUID(int=99 << 70 | 7)
+TOPIC = ConfigResourceType.TOPIC
+BROKER = ConfigResourceType.BROKER
+LOGGER = ConfigResourceType.BROKER_LOGGER
+METRICS = ConfigResourceType.CLIENT_METRICS
+GROUP = ConfigResourceType.GROUP
 
 TOPICS = ("t0", "t1", "t2", "t3", "a.b", "a_b", "__x")
-UNUSUAL_TOPICS = ("", "a b", "..", "é", "x" * 249, "x" * 250, "__cluster_metadata", "nope")
-_BROKERS = ("", "", "3000", "3000", "0", "1", "2", "7", "9990", "-1", "+3000", "03000", "abc", " 3000", "2147483648")
+_MAX_TOPIC_LENGTH = 249
+_UNUSUAL_TOPICS = ("", "a b", "..", "é", "x" * _MAX_TOPIC_LENGTH, "x" * (_MAX_TOPIC_LENGTH + 1), METADATA_TOPIC, "nope")
+_CLUSTER_DEFAULT = ""
+_OWN_ID = str(NODE_ID)
+"""The resource name of the node that receives the requests."""
+_BROKERS = (
+    *(_CLUSTER_DEFAULT, _CLUSTER_DEFAULT, _OWN_ID, _OWN_ID),
+    *("0", "1", "2", "7", "9990", "-1"),  # other nodes
+    *(f"+{_OWN_ID}", f"0{_OWN_ID}"),  # unusual spellings
+    *("abc", f" {_OWN_ID}", str(2**31)),  # not an int32
+)
 _GROUPS = ("g0", "g1", "g0", "g1", "", "a b", "é")
 _INVALID_TYPES = (0, 1, 3, 5, 64, 127, -1)
 
 Pool = Mapping[str, Sequence[str]]
+"""Valid and invalid values for each config name."""
 _TOPIC_VALUES: Pool = {
     "cleanup.policy": ("compact", "compact,delete", "delete,", "compact,compact", "", " delete , compact ", "x", ","),
     "compression.type": ("gzip", "GZIP", "producer", "x"),
@@ -80,7 +78,7 @@ _BROKER_VALUES: Pool = {
     "log.flush.scheduler.interval.ms": ("97",),
     "log.retention.hours": ("9", "abc", " 7 "),
     "log.retention.minutes": ("60", "-1"),
-    "log.retention.ms": ("3000", "-1", " 2000 "),
+    "log.retention.ms": (_OWN_ID, "-1", " 2000 "),
     "log.roll.hours": ("7", "0"),
     "log.roll.jitter.ms": ("5",),
     "log.roll.ms": ("9000", "abc"),
@@ -151,7 +149,7 @@ def get_value_pool(resource_type: int) -> Pool:
 
 
 def draw_topic_name(rng: random.Random) -> str:
-    return rng.choice(TOPICS if rng.random() < 0.85 else UNUSUAL_TOPICS)
+    return rng.choice(TOPICS if rng.random() < 0.85 else _UNUSUAL_TOPICS)
 
 
 def _draw_resources(rng: random.Random) -> list[tuple[int, str]]:
@@ -177,11 +175,11 @@ def _draw_resource_name(rng: random.Random, resource_type: int) -> str:
     if resource_type == BROKER:
         return rng.choice(_BROKERS)
     if resource_type == LOGGER:
-        return rng.choice(("3000",) * 5 + _BROKERS)
+        return rng.choice((_OWN_ID,) * 5 + _BROKERS)
     return rng.choice(_GROUPS)
 
 
-def _draw_configs(rng: random.Random, resource_type: int) -> list[tuple[str, str | None]]:
+def draw_configs(rng: random.Random, resource_type: int) -> list[tuple[str, str | None]]:
     """Draw config names and values, sometimes with another type's configs, a null or a duplicate."""
     pool = _POOLS.get(resource_type, _TOPIC_VALUES)
     if rng.random() < 0.04:
@@ -192,17 +190,19 @@ def _draw_configs(rng: random.Random, resource_type: int) -> list[tuple[str, str
     return [(name, None if rng.random() < 0.05 else rng.choice(pool[name])) for name in names]
 
 
-def describe_configs(rng: random.Random, version: int) -> Message:
+def draw_describe_configs(rng: random.Random, version: int) -> Message:
     resources = []
     for resource_type, name in _draw_resources(rng):
         pool = list(_POOLS.get(resource_type, _TOPIC_VALUES))
         keys: list[str] | None = rng.sample(pool, rng.choice([0, 1, 2, 3])) if rng.random() < 0.6 else None
-        # The two sides have different loggers.
+        if resource_type == LOGGER:
+            # The two sides have different loggers, so request only the root logger and an unknown one.
+            keys = ["root", "x"]
         resources.append(
             describe_configs_request.DescribeConfigsResource(
                 resource_type=resource_type,
                 resource_name=name,
-                configuration_keys=["root", "x"] if resource_type == LOGGER else keys,
+                configuration_keys=keys,
             )
         )
     request = DescribeConfigsRequest(resources=resources, include_synonyms=rng.random() < 0.7)
@@ -211,10 +211,10 @@ def describe_configs(rng: random.Random, version: int) -> Message:
     return request
 
 
-def alter_configs(rng: random.Random, _version: int) -> Message:
+def draw_alter_configs(rng: random.Random, _version: int) -> Message:
     resources = []
     for resource_type, name in _draw_resources(rng):
-        entries = _draw_required_configs(rng, resource_type, name) + _draw_configs(rng, resource_type)
+        entries = _draw_required_configs(rng, resource_type, name) + draw_configs(rng, resource_type)
         configs = [alter_configs_request.AlterableConfig(name=key, value=value) for key, value in entries]
         resources.append(
             alter_configs_request.AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs)
@@ -224,20 +224,20 @@ def alter_configs(rng: random.Random, _version: int) -> Message:
 
 def _draw_required_configs(rng: random.Random, resource_type: int, name: str) -> list[tuple[str, str | None]]:
     """Usually keep the cluster's min.insync.replicas, which cannot be removed with eligible leader replicas."""
-    is_cluster_default = resource_type == BROKER and name == ""
+    is_cluster_default = resource_type == BROKER and name == _CLUSTER_DEFAULT
     if is_cluster_default and rng.random() < 0.8:
         return [("min.insync.replicas", "1")]
     return []
 
 
-def incremental_alter_configs(rng: random.Random, _version: int) -> Message:
+def draw_incremental_alter_configs(rng: random.Random, _version: int) -> Message:
     resources = []
     for resource_type, name in _draw_resources(rng):
         configs = [
             incremental_alter_configs_request.AlterableConfig(
                 name=key, value=value, config_operation=_draw_operation(rng, value)
             )
-            for key, value in _draw_configs(rng, resource_type)
+            for key, value in draw_configs(rng, resource_type)
         ]
         resources.append(
             incremental_alter_configs_request.AlterConfigsResource(
@@ -255,75 +255,12 @@ def _draw_operation(rng: random.Random, value: str | None) -> int:
     return rng.choice(operations)
 
 
-def create_topics(rng: random.Random, version: int) -> Message:
-    topics = [_draw_topic(rng, version) for _ in range(rng.choice([0, 1, 1, 1, 2, 3]))]
-    if topics and rng.random() < 0.05:
-        topics.append(topics[0])
-    return CreateTopicsRequest(topics=topics, timeout_ms=30_000, validate_only=rng.random() < 0.2)
-
-
-def _draw_topic(rng: random.Random, version: int) -> create_topics_request.CreatableTopic:
-    # From version 4, -1 selects the node's default.
-    partition_counts = [1, 1, 1, 2, 3, 0, -1, -2, 10_001] if version >= 4 else [1, 1, 1, 2, 3, 0, -2]
-    has_assignments = rng.random() < 0.25
-    topic = create_topics_request.CreatableTopic(
-        name=draw_topic_name(rng),
-        num_partitions=-1 if has_assignments and rng.random() < 0.9 else rng.choice(partition_counts),
-        replication_factor=-1 if has_assignments and rng.random() < 0.9 else rng.choice([1, 1, 1, 2, 0, -1, 3, -2, 4]),
-    )
-    if has_assignments:
-        indexes = rng.choice([[0], [0], [0, 1], [1, 0], [1], [0, 0], [0, 2], [-1]])
-        replica_count = rng.choice([1, 1, 1, 2, 0, 3])
-        topic.assignments = [
-            create_topics_request.CreatableReplicaAssignment(
-                partition_index=index,
-                broker_ids=_draw_replicas(rng, replica_count),
-            )
-            for index in indexes
-        ]
-    if rng.random() < 0.4:
-        topic.configs = [
-            create_topics_request.CreatableTopicConfig(name=name, value=value)
-            for name, value in _draw_configs(rng, TOPIC)
-        ]
-    return topic
-
-
-def _draw_replicas(rng: random.Random, count: int) -> list[int]:
-    """Draw broker ids, sometimes one too few."""
-    if rng.random() < 0.05:
-        count -= 1
-    return [rng.choice([0, 1, 2, 7, -1]) for _ in range(count)]
-
-
-def delete_topics(rng: random.Random, version: int) -> Message | Callable[[View], Message]:
-    names = [draw_topic_name(rng) for _ in range(rng.choice([0, 1, 1, 1, 2, 3]))]
-    if version < _FIRST_VERSION_WITH_TOPIC_IDS:
-        return DeleteTopicsRequest(topic_names=names, timeout_ms=30_000)
-    forms = [rng.choice(["name", "name", "id", "id", "both", "none", "unknown"]) for _ in names]
-
-    def build_request(view: View) -> Message:
-        topics = []
-        for name, form in zip(names, forms, strict=True):
-            topic = delete_topics_request.DeleteTopicState(name=None, topic_id=ZERO_UUID)
-            if form in ("name", "both"):
-                topic.name = name
-            if form in ("id", "both"):
-                topic.topic_id = view.topic_ids.get(name, ZERO_UUID)
-            if form == "unknown":
-                topic.topic_id = UNKNOWN_TOPIC_ID
-            topics.append(topic)
-        return DeleteTopicsRequest(topics=topics, timeout_ms=30_000)
-
-    return build_request
-
-
-def silence_root_logger(_view: View) -> Message:
-    """Build the request that gives both sides the same root log level."""
+def build_root_logger_change() -> Step:
+    """Build the step that gives both sides the same root log level."""
     change = incremental_alter_configs_request.AlterableConfig(
         name="root", value="FATAL", config_operation=ConfigOperation.SET
     )
     resource = incremental_alter_configs_request.AlterConfigsResource(
-        resource_type=LOGGER, resource_name="3000", configs=[change]
+        resource_type=LOGGER, resource_name=_OWN_ID, configs=[change]
     )
-    return IncrementalAlterConfigsRequest(resources=[resource])
+    return fixed_step(version=1, message=IncrementalAlterConfigsRequest(resources=[resource]))

@@ -8,28 +8,26 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import kafkaproto
-from kafkaproto.messages import (
-    ControllerRegistrationRequest,
-    UpdateFeaturesRequest,
-)
+from kafkaproto.messages import ControllerRegistrationRequest, UpdateFeaturesRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, running
 from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
 from mockcontroller.handlers.update_features import build_feature_context
-from tests.differential.answers import Response, extract_mentions
-from tests.differential.exceptions import ALLOWED_DIFFERENCES, AVOIDED, AllowedDifference, AvoidedRequest, Difference
+from tests.differential.answers import Response, extract_mentions, get_error_code
+from tests.differential.controller_exceptions import ALLOWED_DIFFERENCES, AVOIDED
+from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference
 from tests.differential.side import Side
-from tests.differential.steps import NODE_ID, Step
+from tests.differential.steps import NODE_ID, Step, fixed_step
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until
 
 PUBLISH_TIMEOUT_S = 5.0
 """How long a read is retried, since a real node publishes a write shortly after it responds."""
-PAUSE_S = 0.005
+RETRY_INTERVAL_S = 0.005
 SESSION_TIMEOUT_S = 24 * 3600
 """Longer than any run, because the two sides would not expire a broker session between the same two requests."""
 
@@ -50,6 +48,13 @@ class Scenario:
 
 class DifferenceError(AssertionError):
     """The sides responded differently. The message has the request, both responses and all earlier steps."""
+
+
+class Responses(NamedTuple):
+    """The responses of both sides to one step."""
+
+    real: Response
+    mock: Response
 
 
 @dataclass(slots=True)
@@ -76,7 +81,9 @@ class Pair:
     ``real_node`` and ``mock_node`` are the servers. ``real`` and ``mock`` are the sides connected to them.
     """
 
-    reads = frozenset({ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CONFIGS, ApiKey.DESCRIBE_QUORUM, ApiKey.DESCRIBE_CLUSTER})
+    read_apis = frozenset(
+        {ApiKey.API_VERSIONS, ApiKey.DESCRIBE_CONFIGS, ApiKey.DESCRIBE_QUORUM, ApiKey.DESCRIBE_CLUSTER}
+    )
     avoided: Sequence[AvoidedRequest] = AVOIDED
     allowed_differences: Sequence[AllowedDifference] = ALLOWED_DIFFERENCES
 
@@ -111,34 +118,37 @@ class Pair:
             if avoided.matches(message, self.real.view):
                 self.tally.excluded[avoided.name] += 1
                 return None
-        # A real node whose registration is replaced registers again. The next step must not race with that.
-        replaces_registration = _replaces_own_registration(message)
-        registration_count = self._wait_for_self_registrations() if replaces_registration else 0
+        if _replaces_own_registration(message):
+            return self._compare_replaced_registration(step, message)
+        return self._send_and_compare(step, message)
 
+    def _compare_replaced_registration(self, step: Step, message: Message) -> Response:
+        """Compare the step, and wait until the real node has registered again, so that no step races with that."""
+        count_before = self._wait_for_self_registrations()
+        response = self._send_and_compare(step, message)
+        if get_error_code(response) == ErrorCode.NONE:
+            wait_until(lambda: self._wait_for_self_registrations() > count_before, "the real node registers again")
+        return response
+
+    def _send_and_compare(self, step: Step, message: Message) -> Response:
         responses = self._send_to_both(step)
-        real_response, _ = responses
-        self.history.append(_format_step(len(self.history), step, message, real_response))
-        if self._agree(step, message, responses):
+        self.history.append(_format_step(len(self.history), step, message, responses.real))
+        if self._are_equivalent(step, responses) and _has_complete_error_message(message, responses):
             self.tally.compared[f"{message.NAME.removesuffix('Request')} v{step.version}"] += 1
         else:
             allowed_difference = self._require_allowed_difference(message, responses)
             self.tally.excluded[allowed_difference.name] += 1
-        for side, response in zip(self.sides, responses, strict=True):
-            side.update_view(step, response)
+        self.real.update_view(step, responses.real)
+        self.mock.update_view(step, responses.mock)
+        return responses.real
 
-        if replaces_registration and _get_error_code(real_response) == ErrorCode.NONE:
-            wait_until(
-                lambda: self._wait_for_self_registrations() > registration_count, "the real node registers again"
-            )
-        return real_response
-
-    def _send_to_both(self, step: Step) -> list[Response]:
+    def _send_to_both(self, step: Step) -> Responses:
         """Return the real and the mock response. A read is repeated while they differ, up to PUBLISH_TIMEOUT_S."""
-        responses = [side.send(step) for side in self.sides]
+        responses = Responses(real=self.real.send(step), mock=self.mock.send(step))
         deadline = time.monotonic() + PUBLISH_TIMEOUT_S
-        while self._differ(step, responses) and self.is_read(step) and time.monotonic() < deadline:
-            time.sleep(PAUSE_S)
-            responses = [side.send(step) for side in self.sides]
+        while not self._are_equivalent(step, responses) and self.is_read(step) and time.monotonic() < deadline:
+            time.sleep(RETRY_INTERVAL_S)
+            responses = Responses(real=self.real.send(step), mock=self.mock.send(step))
         return responses
 
     def _wait_for_self_registrations(self) -> int:
@@ -162,8 +172,8 @@ class Pair:
         """Return whether the real controller now leads in a later epoch, and accepts writes again."""
         if self.real.read_leadership().epoch <= self._epoch:
             return False
-        response = self.real.send(Step(version=2, message=lambda _view: UpdateFeaturesRequest(validate_only=True)))
-        return bool(_get_error_code(response) != ErrorCode.NOT_CONTROLLER)
+        response = self.real.send(fixed_step(version=2, message=UpdateFeaturesRequest(validate_only=True)))
+        return get_error_code(response) != ErrorCode.NOT_CONTROLLER
 
     def assert_leader_unchanged(self) -> None:
         """Check that the real leader has not resigned, which would invalidate the comparison."""
@@ -171,34 +181,22 @@ class Pair:
 
     def is_read(self, step: Step) -> bool:
         """Return whether the step changes nothing, and can therefore be repeated."""
-        return step.message(self.real.view).schema().api_key in self.reads
+        return step.message(self.real.view).schema().api_key in self.read_apis
 
-    def _differ(self, step: Step, responses: Sequence[Response]) -> bool:
-        real_response, mock_response = responses
-        return bool(self.real.normalize(step, real_response) != self.mock.normalize(step, mock_response))
+    def _are_equivalent(self, step: Step, responses: Responses) -> bool:
+        return self.real.normalize(step, responses.real) == self.mock.normalize(step, responses.mock)
 
-    def _agree(self, step: Step, message: Message, responses: Sequence[Response]) -> bool:
-        """Return whether the normalized responses are equal, and an UpdateFeatures error has all of Kafka's facts."""
-        if self._differ(step, responses):
-            return False
-        if not isinstance(message, UpdateFeaturesRequest):
-            return True
-        # The mock's error message must mention every feature and number that Kafka's does (F2).
-        real_response, mock_response = responses
-        return extract_mentions(real_response) <= extract_mentions(mock_response)
-
-    def _require_allowed_difference(self, message: Message, responses: Sequence[Response]) -> AllowedDifference:
+    def _require_allowed_difference(self, message: Message, responses: Responses) -> AllowedDifference:
         """Return the allowed difference that explains the responses, or raise DifferenceError."""
-        real_response, mock_response = responses
         difference = Difference(
-            message, real=real_response, mock=mock_response, obstacles=self._find_obstacles(message)
+            message, real=responses.real, mock=responses.mock, rejections=self._find_rejections(message)
         )
         for allowed_difference in self.allowed_differences:
             if allowed_difference.matches(difference):
                 return allowed_difference
         raise DifferenceError(self._format_difference(responses))
 
-    def _find_obstacles(self, message: Message) -> Sequence[Rejection]:
+    def _find_rejections(self, message: Message) -> Sequence[Rejection]:
         """Return all of the mock's reasons to reject an UpdateFeatures request."""
         if not isinstance(message, UpdateFeaturesRequest):
             return ()
@@ -209,7 +207,7 @@ class Pair:
         state = self.mock_node._node.controller.state
         return self.mock_node._portal(lambda: list(find_rejections(build_feature_context(state), updates)))
 
-    def _format_difference(self, responses: Sequence[Response]) -> str:
+    def _format_difference(self, responses: Responses) -> str:
         return "\n".join(
             [
                 f"{self.scenario}, request {len(self.history) - 1}",
@@ -229,14 +227,20 @@ def _replaces_own_registration(message: Message) -> bool:
     return isinstance(message, ControllerRegistrationRequest) and message.controller_id == NODE_ID
 
 
-def _get_error_code(response: Response) -> int | None:
-    return None if isinstance(response, str) else response.get("errorCode")
+def _has_complete_error_message(message: Message, responses: Responses) -> bool:
+    """Return whether the mock's UpdateFeatures error mentions every feature and number that Kafka's does.
+
+    This is F2 in docs/requirements.md. The error messages of other APIs are not compared.
+    """
+    if not isinstance(message, UpdateFeaturesRequest):
+        return True
+    return extract_mentions(responses.real) <= extract_mentions(responses.mock)
 
 
 def _format_step(number: int, step: Step, message: Message, response: Response) -> str:
     sent = "" if step.sent_as is None else f", sent as v{step.sent_as}"
     request = kafkaproto.to_json(message, step.version)
-    return f"{number:5} {message.NAME} v{step.version}{sent}: {request} -> {_get_error_code(response)}"
+    return f"{number:5} {message.NAME} v{step.version}{sent}: {request} -> {get_error_code(response)}"
 
 
 @contextmanager
@@ -244,6 +248,7 @@ def running_pair(
     scenario: Scenario, directory: Path, tally: Tally, *, session_ms: int = SESSION_TIMEOUT_S * 1000
 ) -> Iterator[Pair]:
     """Start a real controller and a mock in the scenario's state."""
+    minor_release, _, _patch = scenario.release.rpartition(".")
     with (
         RealController(
             scenario.release,
@@ -254,7 +259,7 @@ def running_pair(
             properties={"broker.session.timeout.ms": str(session_ms)},
         ) as real_node,
         running(
-            release=scenario.release.rpartition(".")[0],
+            release=minor_release,
             behaviour="vanilla",
             node_id=NODE_ID,
             cluster_id=CLUSTER_ID,

@@ -1,32 +1,42 @@
 """The known differences between the codec and Kafka's serializers, with their reasons.
 
 Every run checks that each example still differs, so that no entry becomes obsolete.
+
+The predicates read these commands of `tests/interop/Serializers.java`, and the start of their results:
+
+    read CLASS VERSION HEX
+    write CLASS VERSION JSON  ->  HEX
+    request HEX               ->  HEADER_VERSION HEADER_HEX ...
+    record HEX                ->  CLASS VERSION ...
 """
 
 from __future__ import annotations
 
-import functools
 import json
 import operator
 import re
 from collections.abc import Callable, Sequence
-from typing import Any
 
 import kafkaproto
 from kafkaproto import JsonFormError
+from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import RequestHeader
 from tests.differential.asking import REJECTED, Case, KnownDifference, normalize_result
 from tests.differential.serializers import (
-    SCHEMA_NAMES,
     build_read_case,
     build_record_case,
     build_request_case,
     build_write_case,
+    map_java_classes,
 )
 from tests.golden.corpora import walk_structs
 
+JsonContainer = dict[str, JsonValue] | list[JsonValue]
+JsonKey = str | int
+
 
 def _is_null_client_id(case: Case, kafka_result: str) -> bool:
+    """Match a request whose results agree once our null client id is replaced with an empty one."""
     if case.operation != "request" or case.is_rejected:
         return False
     version, header, *rest = case.our_result.split(" ")
@@ -42,20 +52,20 @@ def _is_unreadable_float(case: Case, kafka_result: str) -> bool:
     if case.operation != "write" or case.is_rejected:
         return False
     _, java_class, version, _ = case.command
-    message = kafkaproto.decode(SCHEMA_NAMES[java_class], int(version), bytes.fromhex(case.our_result))
+    message = kafkaproto.decode(map_java_classes()[java_class], int(version), bytes.fromhex(case.our_result))
     values = (getattr(struct, name) for _, struct in walk_structs(message) for name in struct.FIELDS)
     has_float = any(isinstance(value, float) for value in values)
     return has_float and kafka_result.startswith(f"{REJECTED} java.lang.NumberFormatException")
 
 
-def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Callable[[Case, str], bool]:
+def _match_after_repair(repair: Callable[[JsonContainer, JsonKey], None], reason: str) -> Callable[[Case, str], bool]:
     """Match results that agree once ``repair(container, key)`` has fixed each value that we reject for ``reason``."""
 
     def matches(case: Case, kafka_result: str) -> bool:
         if case.operation != "write" or reason not in case.our_result:
             return False
         _, java_class, version_text, json_text = case.command
-        name = SCHEMA_NAMES[java_class]
+        name = map_java_classes()[java_class]
         version = int(version_text)
         value = json.loads(json_text)
         while (error := _find_json_error(name, version, value)) is not None and reason in error.reason:
@@ -67,11 +77,14 @@ def _match_after_repair(repair: Callable[[Any, Any], None], reason: str) -> Call
     return matches
 
 
-def _locate(value: Any, path: str) -> tuple[Any, int | str]:
+def _locate(value: JsonContainer, path: str) -> tuple[JsonContainer, JsonKey]:
     """Return the container and the key of the JSON entry at a path such as ``topics[0].name``."""
     parts = re.findall(r"[^.\[\]]+", path)
-    *parents, key = (int(part) if part.isdigit() else part for part in parts)
-    return functools.reduce(operator.getitem, parents, value), key
+    *parent_keys, key = (int(part) if part.isdigit() else part for part in parts)
+    container = value
+    for parent_key in parent_keys:
+        container = container[parent_key]
+    return container, key
 
 
 def _find_json_error(name: str, version: int, value: object) -> JsonFormError | None:
@@ -82,9 +95,12 @@ def _find_json_error(name: str, version: int, value: object) -> JsonFormError | 
     return None
 
 
-def _subtract_128(container: Any, key: Any) -> None:
-    # Any other number must stay invalid, so it becomes null.
-    container[key] = container[key] - 128 if container[key] in range(128, 256) else None
+def _convert_int8_as_kafka(container: JsonContainer, key: JsonKey) -> None:
+    if container[key] in range(128, 256):
+        container[key] -= 128
+    else:
+        # Kafka rejects this number too. Null is still invalid, but for another reason, which ends the repairs.
+        container[key] = None
 
 
 def _is_unknown_version(case: Case, kafka_result: str) -> bool:
@@ -95,9 +111,9 @@ def _is_unknown_version(case: Case, kafka_result: str) -> bool:
         name, version, *_ = kafka_result.split(" ")
     else:
         _, name, version, *_ = case.command
-    if name not in SCHEMA_NAMES:
+    if name not in map_java_classes():
         return False
-    schema = kafkaproto.SchemaSet.bundled().schema(SCHEMA_NAMES[name])
+    schema = kafkaproto.SchemaSet.bundled().schema(map_java_classes()[name])
     return int(version) not in schema.valid_versions
 
 
@@ -145,7 +161,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a JSON key that the version lacks",
         reason="Kafka ignores it, while we reject it so that a misspelt field is not lost",
-        matches=_match_after_repair(operator.delitem, "has no such field"),
+        matches=_match_after_repair(operator.delitem, reason="has no such field"),
         examples=[
             build_write_case(
                 subject="", name="UnregisterControllerRequest", version=0, value={"controllerId": 5, "controllerld": 6}
@@ -155,7 +171,7 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
     KnownDifference(
         name="a JSON number above an int8",
         reason="Kafka subtracts 128 from values up to 255, while we reject them as out of range",
-        matches=_match_after_repair(_subtract_128, "outside int8"),
+        matches=_match_after_repair(_convert_int8_as_kafka, reason="outside int8"),
         examples=[
             build_write_case(
                 subject="",
@@ -170,8 +186,9 @@ KNOWN_DIFFERENCES: Sequence[KnownDifference] = (
         reason="Kafka checks the version only for nested structs, while we reject it because it has no layout",
         matches=_is_unknown_version,
         examples=[
+            # Controller id 5 and no tags, at the unknown version 1.
             build_read_case(
-                subject="", name="UnregisterControllerRequest", version=1, data=bytes.fromhex("0000000500")
+                subject="", name="UnregisterControllerRequest", version=1, data=bytes.fromhex("00000005 00")
             ),
             # Frame version 1, record type 29, the unknown version 1, id 5, no tags.
             build_record_case(subject="", data=bytes.fromhex("01 1d 01 00000005 00")),

@@ -7,7 +7,10 @@ import struct
 import uuid
 from typing import NamedTuple
 
+import pytest
+
 import kafkaproto
+from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import (
     BrokerRegistrationRequest,
@@ -25,14 +28,14 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.uuids import uuid_from_text
-from tests.differential.answers import CLOSED, Response, normalize
-from tests.differential.steps import NO_DIRECTORY, NODE_ID, Step, View
+from tests.differential.answers import CLOSED, Response, is_closed, normalize
+from tests.differential.steps import NO_DIRECTORY, NO_EPOCH, NODE_ID, Step, View
 from tests.interop.kafka_frames import exchange, receive_exactly
 from tests.interop.real_kafka import CLUSTER_ID
 
 RESPONSE_TIMEOUT_S = 30.0
+HANG_TIMEOUT_S = 5.0
 CORRELATION_ID = 7
-NO_EPOCH = -1
 _REQUEST_VERSION_BYTES = slice(6, 8)
 _API_VERSIONS_ERROR_BYTES = slice(8, 10)
 
@@ -57,13 +60,12 @@ class Side:
         self._ports = port, *other_ports
         self.view = View(CLUSTER_ID)
         self.features_epoch = NO_EPOCH
-        self.response_timeout_s = RESPONSE_TIMEOUT_S
         self._connection: socket.socket | None = None
         self.last_frame = b""
         self.view.directory_id = self.read_leadership().directory_id
 
     def read_leadership(self) -> Leadership:
-        topic = TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])
+        topic = TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])
         frame = kafkaproto.encode_request(
             DescribeQuorumRequest(topics=[topic]), version=2, correlation_id=0, client_id="test"
         )
@@ -85,7 +87,7 @@ class Side:
             frame[_REQUEST_VERSION_BYTES] = struct.pack(">h", step.sent_as)
         self.last_frame = bytes(frame)
         if self._connection is None:
-            self._connection = socket.create_connection((self.host, self.port), timeout=self.response_timeout_s)
+            self._connection = socket.create_connection((self.host, self.port), timeout=RESPONSE_TIMEOUT_S)
         try:
             self._connection.sendall(frame)
             size_prefix = receive_exactly(self._connection, LENGTH_BYTES)
@@ -126,7 +128,7 @@ class Side:
 
     def update_view(self, step: Step, response: Response) -> None:
         """Update this side's view from a response."""
-        if isinstance(response, str):
+        if is_closed(response):
             return
         message = step.message(self.view)
         if isinstance(message, BrokerRegistrationRequest) and response["errorCode"] == ErrorCode.NONE:
@@ -145,6 +147,14 @@ class Side:
             # If the update made a static quorum dynamic, the voter now has a directory id.
             self.view.directory_id = self.read_leadership().directory_id
         self.features_epoch = response.get("finalizedFeaturesEpoch", self.features_epoch)
+
+    def assert_no_response(self, step: Step) -> None:
+        """Send a step on a connection of its own, and check that the node does not respond in HANG_TIMEOUT_S."""
+        self.close()
+        self._connection = socket.create_connection((self.host, self.port), timeout=HANG_TIMEOUT_S)
+        with pytest.raises(TimeoutError):
+            self.send(step)
+        self.close()
 
     def close(self) -> None:
         if self._connection is not None:

@@ -1,4 +1,7 @@
-"""Compares reading and writing of record batches with Kafka 4.4.0's classes, for every compression (K3, K5)."""
+"""Compares reading and writing of record batches with Kafka 4.4.0's classes, for every compression.
+
+This covers K3 and K5 in docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -10,8 +13,9 @@ import pytest
 from kafkaproto.records import Compression, Record, decode_batch, encode_batch
 from kafkaproto.records.compression_support import describe_unsupported_compression
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.asking import REJECTED_BY_BOTH, SAME, compare
-from tests.differential.batches import CODECS, KNOWN_DIFFERENCES, draw_cases, draw_records, format_records
+from tests.differential.asking import REJECTED, REJECTED_BY_BOTH, SAME, compare
+from tests.differential.batch_differences import KNOWN_DIFFERENCES
+from tests.differential.batches import BASE_OFFSET, CODECS, draw_cases, draw_records, format_records
 from tests.interop.java_programs import run_java
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
@@ -22,23 +26,15 @@ pytestmark = pytest.mark.interop
 PROGRAM = "Batches.java"
 DRAWS_PER_ROUND = 15
 MIN_OUTCOMES = {"batch damaged anywhere": 12, "batches in a row": 12, "damaged header": 1, "damaged records": 4}
-"""For each kind of damage, how many cases per round both sides must accept, and how many both must reject."""
+"""For each kind of damage, how many cases per round both sides must accept, and how many both must reject.
+
+These lower bounds detect a generator whose damage is always harmless or always fatal.
+"""
 
 # The values that Batches.java writes.
 HEADER_FIELDS = {"leader_epoch": 9, "producer_id": 7, "producer_epoch": 3, "base_sequence": 11}
 DELETE_HORIZON_MS = 5
 LOG_APPEND_TIME_MS = 77
-
-
-def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> None:
-    draw_indexes = range(DRAWS_PER_ROUND * ROUNDS)
-    cases = (case for index in draw_indexes for case in draw_cases(random.Random(f"{SEED} batches {index}")))
-    tally = compare(kafka_tools("4.4.0"), PROGRAM, cases, KNOWN_DIFFERENCES)
-    assert tally["batch", SAME] == len(CODECS) * len(draw_indexes)
-    assert tally["header key of any bytes", SAME] == len(draw_indexes)
-    for subject, minimum in MIN_OUTCOMES.items():
-        assert tally[subject, SAME] >= minimum * ROUNDS, subject
-        assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
 
 
 @dataclass(frozen=True)
@@ -52,29 +48,25 @@ class Attributes:
 
 
 ATTRIBUTES = (
-    Attributes("-"),
-    Attributes("t", transactional=True),
-    Attributes("th", transactional=True, delete_horizon_ms=DELETE_HORIZON_MS),
-    Attributes("a", has_log_append_time=True),
+    Attributes(flags="-"),
+    Attributes(flags="t", transactional=True),
+    Attributes(flags="th", transactional=True, delete_horizon_ms=DELETE_HORIZON_MS),
+    Attributes(flags="a", has_log_append_time=True),
 )
 
 
-@dataclass
+@dataclass(frozen=True)
 class Sample:
-    """The content of a batch, and Kafka's encoding of it in ``data``."""
+    """A batch that Kafka encoded as ``data``, and the content that a reader must find in it."""
 
     codec: Compression
     attributes: Attributes
     records: list[Record]
-    data: bytes = b""
+    data: bytes
 
-    def format_command(self):
-        return f"write {self.codec.name.lower()} {self.attributes.flags} {format_records(self.records)}"
 
-    def apply_log_append_time(self):
-        if self.attributes.has_log_append_time:
-            for record in self.records:
-                record.timestamp = LOG_APPEND_TIME_MS
+def _format_write_command(codec, attributes, records):
+    return f"write {codec.name.lower()} {attributes.flags} {format_records(records)}"
 
 
 @pytest.fixture(scope="module")
@@ -82,18 +74,36 @@ def kafka_samples(kafka_tools):
     """Random batches that Kafka wrote, with every compression and each entry of ATTRIBUTES."""
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} written by Kafka")
-    samples = [
-        Sample(codec, attributes, draw_records(rng))
+    contents = [
+        (codec, attributes, draw_records(rng))
         for codec in CODECS
         for attributes in ATTRIBUTES
         for _ in range(4 * ROUNDS)
     ]
-    results = run_java(kafka_tools("4.4.0"), PROGRAM, [sample.format_command() for sample in samples])
-    for sample, result in zip(samples, results, strict=True):
-        assert not result.startswith("error"), result
-        sample.data = bytes.fromhex(result)
-        sample.apply_log_append_time()
+    results = run_java(kafka_tools("4.4.0"), PROGRAM, [_format_write_command(*content) for content in contents])
+    samples = []
+    for (codec, attributes, records), result in zip(contents, results, strict=True):
+        assert not result.startswith(REJECTED), result
+        if attributes.has_log_append_time:
+            # The batch's time overrides the timestamps of its records.
+            for record in records:
+                record.timestamp = LOG_APPEND_TIME_MS
+        samples.append(Sample(codec, attributes, records, data=bytes.fromhex(result)))
     return samples
+
+
+def test_batches_are_read_as_kafka_reads_them(kafka_tools: GetKafkaTools) -> None:
+    draw_indexes = range(DRAWS_PER_ROUND * ROUNDS)
+    cases = (case for index in draw_indexes for case in draw_cases(random.Random(f"{SEED} batches {index}")))
+
+    # This fails on any difference that is not known.
+    tally = compare(kafka_tools("4.4.0"), PROGRAM, cases, KNOWN_DIFFERENCES)
+
+    assert tally["batch", SAME] == len(CODECS) * len(draw_indexes)
+    assert tally["header key of any bytes", SAME] == len(draw_indexes)
+    for subject, minimum in MIN_OUTCOMES.items():
+        assert tally[subject, SAME] >= minimum * ROUNDS, subject
+        assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
 
 
 def test_each_compression_that_kafka_writes_is_read(kafka_samples):
@@ -114,7 +124,7 @@ def test_uncompressed_batch_with_create_times_is_encoded_as_by_kafka(kafka_sampl
     for sample in with_create_times:
         encoded = encode_batch(
             sample.records,
-            base_offset=100,
+            base_offset=BASE_OFFSET,
             transactional=sample.attributes.transactional,
             delete_horizon_ms=sample.attributes.delete_horizon_ms,
             **HEADER_FIELDS,
@@ -122,11 +132,11 @@ def test_uncompressed_batch_with_create_times_is_encoded_as_by_kafka(kafka_sampl
         assert encoded == sample.data
 
 
-def test_compression_is_called_unsupported_exactly_if_kafka_cannot_read_it(kafka_tools: GetKafkaTools) -> None:
+def test_compression_is_reported_as_unsupported_exactly_if_kafka_cannot_read_it(kafka_tools: GetKafkaTools) -> None:
     rng = random.Random(f"{SEED} framing")
     batches = [data for data, _ in compression_samples.BATCHES.values()]
     batches += [compression_samples.draw_framing(rng) for _ in range(500 * ROUNDS)]
     results = run_java(kafka_tools("4.4.0"), PROGRAM, (f"read {data.hex()}" for data in batches))
-    unreadable = {data for data, result in zip(batches, results, strict=True) if result.startswith("error")}
+    unreadable = {data for data, result in zip(batches, results, strict=True) if result.startswith(REJECTED)}
     unsupported = {data for data in batches if describe_unsupported_compression(decode_batch(data, legacy=True))}
     assert unsupported == unreadable, f"KAFKAPROTO_SEED={SEED}"

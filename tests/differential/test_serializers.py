@@ -1,7 +1,10 @@
-"""K1, K3, K5: the codec and Kafka 4.4.0's own serializers agree on random and damaged messages, frames and JSON.
+"""The codec and Kafka 4.4.0's own serializers agree on random and damaged messages, frames and JSON.
 
 Apart from the known differences, both must have the same verdict, value, trailing bytes, encoded bytes and JSON form.
 A normal run tries one message per schema version. `make differential` (ROUNDS=20, KAFKAPROTO_SEED=n) tries more.
+
+`compare` fails on any other difference. It returns the number of cases by subject and outcome, with which the tests
+check that the comparison was not vacuous. This covers K1, K3 and K5 in docs/requirements.md.
 """
 
 from __future__ import annotations
@@ -12,14 +15,22 @@ from collections.abc import Iterator
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.asking import REJECTED_BY_BOTH, SAME, Case, compare
+from tests.differential.asking import REJECTED_BY_BOTH, SAME, Case, Tally, compare
 from tests.differential.serializer_differences import KNOWN_DIFFERENCES, NULL_CLIENT_ID
-from tests.differential.serializers import build_class_list_case, draw_cases, draw_release_cases, generate_limit_cases
-from tests.property.random_messages import PAIRS, ROUNDS
+from tests.differential.serializer_inputs import draw_cases, draw_release_cases, generate_limit_cases
+from tests.differential.serializers import build_class_list_case
+from tests.property.random_messages import PAIRS as SCHEMA_VERSIONS
+from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
 pytestmark = pytest.mark.interop
 
+SCHEMA_VERSION_COUNT = 744
+"""The number of valid versions, summed over the message definitions of Kafka 4.4.0."""
+LIMIT_COUNT = 5
+"""`generate_limit_cases` covers an array, a compact array, a tag count, and a string in binary and in JSON."""
+MIN_API_VERSIONS = 150
+"""A lower bound on the number of stable versions, summed over the APIs of a release."""
 INTACT_SUBJECTS = {"message", "JSON", "request", "response", "metadata record", "coordinator's record"}
 MIN_OUTCOMES = {
     "damaged message": 200,
@@ -36,17 +47,17 @@ MIN_OUTCOMES = {
 """For each kind of damage, how many cases per round both sides must accept, and how many both must reject."""
 
 
+def test_cases_cover_every_schema_version() -> None:
+    assert len(SCHEMA_VERSIONS) == SCHEMA_VERSION_COUNT
+
+
 def test_codec_matches_kafka_on_random_and_damaged_messages(kafka_tools: GetKafkaTools) -> None:
-    assert len(PAIRS) == 744
     tally = compare(kafka_tools("4.4.0"), "Serializers.java", _generate_cases(), KNOWN_DIFFERENCES)
-    assert tally["message classes", SAME] == 1
-    assert tally["a bound", SAME] == 5
-    assert tally["beyond a bound", REJECTED_BY_BOTH] == 5
-    for subject in INTACT_SUBJECTS:
-        assert not tally[subject, REJECTED_BY_BOTH], subject
-    for subject, minimum in MIN_OUTCOMES.items():
-        assert tally[subject, SAME] >= minimum * ROUNDS, subject
-        assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
+
+    assert tally["message classes", SAME] == 1, "the one case that lists all classes must match"
+    _assert_limits_are_exact(tally)
+    _assert_intact_input_is_accepted(tally)
+    _assert_damage_has_both_outcomes(tally)
 
 
 @pytest.mark.skipif(ROUNDS == 1, reason="make differential compares the older releases")
@@ -55,18 +66,34 @@ def test_codec_matches_each_older_release_on_requests_and_responses(kafka_tools:
     """One set of definitions serves all releases, because a stable API version never changes."""
     cases = (
         case
-        for number in range(ROUNDS)
-        for case in draw_release_cases(release, random.Random(f"{SEED} {release} {number}"))
+        for round_index in range(ROUNDS)
+        for case in draw_release_cases(release, random.Random(f"{SEED} {release} {round_index}"))
     )
     tally = compare(kafka_tools(release), "Serializers.java", cases, [NULL_CLIENT_ID])
     assert not any(outcome == REJECTED_BY_BOTH for _, outcome in tally)
-    assert tally["request", SAME] > 150 * ROUNDS
-    assert tally["response", SAME] > 150 * ROUNDS
+    assert tally["request", SAME] > MIN_API_VERSIONS * ROUNDS
+    assert tally["response", SAME] > MIN_API_VERSIONS * ROUNDS
+
+
+def _assert_limits_are_exact(tally: Tally) -> None:
+    assert tally["at a limit", SAME] == LIMIT_COUNT
+    assert tally["beyond a limit", REJECTED_BY_BOTH] == LIMIT_COUNT
+
+
+def _assert_intact_input_is_accepted(tally: Tally) -> None:
+    for subject in INTACT_SUBJECTS:
+        assert not tally[subject, REJECTED_BY_BOTH], subject
+
+
+def _assert_damage_has_both_outcomes(tally: Tally) -> None:
+    for subject, minimum in MIN_OUTCOMES.items():
+        assert tally[subject, SAME] >= minimum * ROUNDS, subject
+        assert tally[subject, REJECTED_BY_BOTH] >= minimum * ROUNDS, subject
 
 
 def _generate_cases() -> Iterator[Case]:
     yield build_class_list_case()
     yield from generate_limit_cases()
-    for number in range(ROUNDS):
-        for name, version in PAIRS:
-            yield from draw_cases(random.Random(f"{SEED} serializers {name} {version} {number}"), name, version)
+    for round_index in range(ROUNDS):
+        for name, version in SCHEMA_VERSIONS:
+            yield from draw_cases(random.Random(f"{SEED} serializers {name} {version} {round_index}"), name, version)

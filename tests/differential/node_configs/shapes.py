@@ -1,4 +1,7 @@
-"""Whole node configs that every release from 3.7 or 3.9 on accepts, in the shapes that common deployments have."""
+"""Valid node configs, as Strimzi, Bitnami and the Apache and Confluent images write them.
+
+Every release from 3.9 on accepts all of them, while 3.7 and 3.8 accept only some.
+"""
 
 BROKER = "broker"
 CONTROLLER = "controller"

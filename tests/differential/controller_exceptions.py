@@ -1,0 +1,212 @@
+"""The exceptions to the comparison of controllers. Every run exercises each entry, so none can become obsolete.
+
+`AVOIDED` requests are skipped, because they would leave the two sides in different states. `make differential` sends
+each example on its own and checks its effect. `ALLOWED_DIFFERENCES` are sent, and may differ only as described.
+
+Some requests are never generated:
+
+- UpdateRaftVoter, because the only voter is the leader, which crashes on it. The interop tests cover this API.
+- AddRaftVoter with a reachable endpoint, because the new voter would have to replicate the log.
+- Timeouts that are short enough to race.
+"""
+
+from collections.abc import Sequence
+
+from kafkaproto.constants import SecurityProtocol
+from kafkaproto.messages import (
+    AddRaftVoterRequest,
+    BrokerHeartbeatRequest,
+    BrokerRegistrationRequest,
+    ControllerRegistrationRequest,
+    CreateTopicsRequest,
+    UpdateFeaturesRequest,
+    add_raft_voter_request,
+)
+from kafkaproto.messages.base import Message
+from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
+from mockcontroller.decisions.features.validation import Cause
+from tests.differential.answers import extract_mentions
+from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference, Effect
+from tests.differential.steps import (
+    FAR_AHEAD,
+    NO_DIRECTORY,
+    RANGES,
+    Step,
+    View,
+    build_controller_registration,
+    build_directory_id,
+    build_feature_update,
+    build_topic_creation,
+    build_topic_deletion,
+    build_uuid,
+    fixed_step,
+    register_broker,
+    send_heartbeat,
+)
+
+# The range of metadata.version that Kafka 4.4 supports.
+_MIN_LEVEL, _MAX_LEVEL = RANGES["4.4"][METADATA_VERSION]
+_OLD_CONTROLLER_LEVELS = {4: 25, 5: 26, 6: 27}
+"""The highest metadata.version by controller id. All differ, and all are below _MAX_LEVEL."""
+
+# Arbitrary ids that the random requests do not register.
+_BROKER_ID = 5
+_NEW_NODE_ID = 93
+
+
+def _has_unrecordable_endpoint(message: Message, _view: View) -> bool:
+    if not isinstance(message, BrokerRegistrationRequest | ControllerRegistrationRequest):
+        return False
+    protocols = set(SecurityProtocol)
+    return any(
+        not listener.host or not listener.port or listener.security_protocol not in protocols
+        for listener in message.listeners
+    )
+
+
+def _has_nameless_listener(message: Message, _view: View) -> bool:
+    return isinstance(message, BrokerRegistrationRequest) and any(not listener.name for listener in message.listeners)
+
+
+def _has_incomplete_voter_endpoint(message: Message, _view: View) -> bool:
+    if not isinstance(message, AddRaftVoterRequest):
+        return False
+    return any(not listener.name or not listener.host for listener in message.listeners)
+
+
+def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
+    if not isinstance(message, UpdateFeaturesRequest) or message.validate_only:
+        return False
+    # A voter has a directory id only once kraft.version is raised.
+    if view.directory_id != NO_DIRECTORY:
+        return False
+    features = [update.feature for update in message.feature_updates]
+    return len(features) > 1 and KRAFT_VERSION in features
+
+
+def _has_negative_broker_id(message: Message, _view: View) -> bool:
+    return isinstance(message, BrokerRegistrationRequest) and message.broker_id < 0
+
+
+def _loses_directory_after_deletion(message: Message, view: View) -> bool:
+    return isinstance(message, BrokerHeartbeatRequest) and bool(message.offline_log_dirs) and view.has_deleted_topics
+
+
+def _names_another_node(difference: Difference) -> bool:
+    """Match rejections that name different nodes, provided that the mock also found the real controller's node."""
+    if not difference.rejections or difference.rejections[0].cause not in (Cause.BROKER, Cause.CONTROLLER):
+        return False
+    first = difference.rejections[0]
+    if difference.error_codes != {ErrorCode.INVALID_UPDATE_VERSION}:
+        return False
+    similar = [other for other in difference.rejections if other.update == first.update and other.cause == first.cause]
+    real_mentions = extract_mentions(difference.real)
+    return any(real_mentions <= extract_mentions({"errorMessage": rejection.text}) for rejection in similar)
+
+
+def _build_offline_directory_heartbeat(view: View) -> Message:
+    return BrokerHeartbeatRequest(
+        broker_id=_BROKER_ID,
+        broker_epoch=view.get_broker_epoch(_BROKER_ID),
+        current_metadata_offset=FAR_AHEAD,
+        offline_log_dirs=[build_directory_id(_BROKER_ID)],
+    )
+
+
+def _build_unassigned_topic_creation() -> Step:
+    topic = CreatableTopic(name="placed", num_partitions=1, replication_factor=1)
+    return fixed_step(version=7, message=CreateTopicsRequest(topics=[topic]))
+
+
+def _build_nameless_voter_addition() -> Step:
+    listener = add_raft_voter_request.Listener(name="", host="127.0.0.1", port=1)
+    request = AddRaftVoterRequest(
+        cluster_id=None,
+        voter_id=_NEW_NODE_ID,
+        voter_directory_id=build_uuid(_NEW_NODE_ID),
+        timeout_ms=100,
+        listeners=[listener],
+    )
+    return fixed_step(version=1, message=request)
+
+
+def _build_blocked_upgrade() -> list[Step]:
+    """Build an upgrade that several old controllers block, and then upgrade them so that they block no later step."""
+    steps = []
+    for controller_id, max_level in _OLD_CONTROLLER_LEVELS.items():
+        ranges = {**RANGES["4.4"], METADATA_VERSION: (_MIN_LEVEL, max_level)}
+        steps.append(build_controller_registration(controller_id, ranges=ranges))
+    steps.append(build_feature_update({METADATA_VERSION: _MAX_LEVEL}))
+    steps += [build_controller_registration(controller_id) for controller_id in _OLD_CONTROLLER_LEVELS]
+    return steps
+
+
+INCOMPLETE_VOTER_ENDPOINT = AvoidedRequest(
+    name="a voter's endpoint without a name or a host",
+    reason="a real leader's raft thread fails, and the process exits without a response",
+    effect=Effect.CRASHES,
+    matches=_has_incomplete_voter_endpoint,
+    example=_build_nameless_voter_addition(),
+)
+
+AVOIDED: Sequence[AvoidedRequest] = (
+    AvoidedRequest(
+        name="kraft.version raised among other features",
+        reason="a real controller raises it even if a later update is rejected, while the mock applies all or none",
+        effect=Effect.RAISES_KRAFT_VERSION,
+        matches=_raises_kraft_version_among_others,
+        example=build_feature_update({KRAFT_VERSION: 1, METADATA_VERSION: _MIN_LEVEL - 1}),
+    ),
+    AvoidedRequest(
+        name="an endpoint that no record can hold",
+        reason="both return UNKNOWN_SERVER_ERROR, but a real controller fails while writing the record, and resigns",
+        effect=Effect.RESIGNS,
+        matches=_has_unrecordable_endpoint,
+        example=build_controller_registration(_NEW_NODE_ID, port=0),
+    ),
+    INCOMPLETE_VOTER_ENDPOINT,
+    AvoidedRequest(
+        name="a broker with a negative id",
+        reason="both register it, but a real controller loops forever when it places replicas on that broker alone",
+        effect=Effect.HANGS,
+        matches=_has_negative_broker_id,
+        example=register_broker(broker_id=-1),
+        then=(send_heartbeat(broker_id=-1), _build_unassigned_topic_creation()),
+    ),
+    AvoidedRequest(
+        name="a directory offline after a topic was deleted",
+        reason="if the broker was fenced during the deletion, a real controller still finds the partitions "
+        "in the directory, returns UNKNOWN_SERVER_ERROR, and resigns",
+        effect=Effect.RESIGNS,
+        matches=_loses_directory_after_deletion,
+        example=Step(version=1, message=_build_offline_directory_heartbeat),
+        before=(
+            register_broker(_BROKER_ID),
+            send_heartbeat(_BROKER_ID),
+            build_topic_creation("t", _BROKER_ID),
+            send_heartbeat(_BROKER_ID, fence=True),
+            build_topic_deletion("t"),
+            send_heartbeat(_BROKER_ID),
+        ),
+        real_error=ErrorCode.UNKNOWN_SERVER_ERROR,
+    ),
+    # This entry must stay last, because the real node cannot restart after its example.
+    AvoidedRequest(
+        name="a broker's listener without a name",
+        reason="the mock accepts it, while a real controller writes it and then crashes on every replay",
+        effect=Effect.CRASHES,
+        matches=_has_nameless_listener,
+        example=register_broker(_NEW_NODE_ID, listener=""),
+    ),
+)
+
+ALLOWED_DIFFERENCES: Sequence[AllowedDifference] = (
+    AllowedDifference(
+        name="which of several nodes is named",
+        reason="a real controller names the first node in hash order, and the mock the node with the lowest id",
+        matches=_names_another_node,
+        example=_build_blocked_upgrade(),
+    ),
+)
