@@ -1,4 +1,7 @@
-"""Drives the Java clients of a Kafka release. ``Clients.java`` defines the commands."""
+"""Exercises a real broker with the Java clients of a Kafka release, and collects the warnings that a node logs.
+
+``Clients.java`` defines the clients' commands.
+"""
 
 from __future__ import annotations
 
@@ -54,13 +57,17 @@ class BrokerClients:
 
 def use_broker(clients: BrokerClients, broker_id: int, *, share: bool) -> None:
     """Exercise a topic, a producer, a transaction, a consumer and, with ``share``, a share group."""
-    clients.run("create", "t", broker_id)
-    clients.run("produce", "t", "plain")
-    clients.run("transact", "t", "committed")
-    assert clients.run("consume", "t", 2) == ["plain", "committed"]
+    topic = "t"
+    clients.run("create", topic, broker_id)
+    clients.run("produce", topic, "plain")
+    # This command first aborts a transaction with the value "aborted".
+    clients.run("transact", topic, "committed")
+    committed_values = ["plain", "committed"]
+    assert clients.run("consume", topic, len(committed_values)) == committed_values
     if share:
         # By default, share groups also read aborted records.
-        assert clients.run("share", "t", 3) == ["plain", "aborted", "committed"]
+        all_values = ["plain", "aborted", "committed"]
+        assert clients.run("share", topic, len(all_values)) == all_values
 
 
 def collect_log_warnings(node: RealNode) -> set[str]:

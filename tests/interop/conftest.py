@@ -1,4 +1,7 @@
-"""Provides fixtures that start real Kafka nodes, and marks every test in this directory as `interop`."""
+"""Provides fixtures that start real Kafka nodes, and marks every test in this directory as `interop`.
+
+Before it starts a node, each fixture calls `kafka_tools`, which skips or fails the test if real Kafka cannot run.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +38,6 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """``any_release`` is each release of KAFKAPROTO_RELEASES, or the newest one."""
     if "any_release" in metafunc.fixturenames:
         metafunc.parametrize("any_release", os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split())
-
-
-# Each fixture calls `kafka_tools` first, which skips or fails the test if real Kafka cannot run.
 
 
 @pytest.fixture(scope="session")

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import kafkaproto
+from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import ControllerRegistrationRequest, UpdateFeaturesRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
@@ -22,23 +23,25 @@ from .kafka_frames import receive_exactly
 from .real_kafka import RealController, wait_until
 
 Ranges = Mapping[str, tuple[int, int]]
+"""The lowest and highest supported level of each feature."""
 
 STALE = 9990
-UPGRADE = 1
+"""The id that tests give to a controller that is registered, but no longer runs."""
 MAX_LEVEL = 32767
+"""A feature level is an int16."""
+_MARKER_RANGE = {DECOMMISSION_MARKER: (1, 1)}
+"""The pseudo-feature that marks a registration as decommissioned."""
 
-
-def _mark_and_widen(ranges: Ranges) -> Ranges:
-    """Add the decommission marker, and raise each maximum so that it blocks no upgrade."""
-    widened = {name: (low, MAX_LEVEL) for name, (low, _) in ranges.items()}
-    return {**widened, DECOMMISSION_MARKER: (1, 1)}
-
-
+# The ranges that a controller of each release registers.
 RANGES_4_0: Ranges = release_facts("4.0").feature_ranges()
 RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
-MARKED_4_0: Ranges = {**RANGES_4_0, DECOMMISSION_MARKER: (1, 1)}
-PERMISSIVE_4_0 = _mark_and_widen(RANGES_4_0)
-PERMISSIVE_4_4 = _mark_and_widen(RANGES_4_4)
+# A decommissioned registration that keeps its ranges.
+MARKED_4_0: Ranges = {**RANGES_4_0, **_MARKER_RANGE}
+# Decommissioned registrations that allow any upgrade of the features that their release knows.
+PERMISSIVE_4_0: Ranges = {name: (low, MAX_LEVEL) for name, (low, _) in RANGES_4_0.items()} | _MARKER_RANGE
+PERMISSIVE_4_4: Ranges = {name: (low, MAX_LEVEL) for name, (low, _) in RANGES_4_4.items()} | _MARKER_RANGE
+
+_BASE_UUID = uuid.UUID("80000000-0000-4000-0000-000000000000")
 
 
 class Client:
@@ -92,12 +95,12 @@ def register(node: MockController | RealController, controller_id: int, ranges: 
 
 def build_uuid(number: int) -> uuid.UUID:
     """Build a reproducible UUID outside the range that Kafka reserves."""
-    return uuid.UUID(int=(4 << 76) | (1 << 127) | number)
+    return uuid.UUID(int=_BASE_UUID.int | number)
 
 
 def try_upgrade(mock: MockController, feature: str, level: int, *, dry_run: bool = False) -> str:
     """Request an upgrade. Returns the error message, which is empty on success."""
-    update = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=UPGRADE)
+    update = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=UpgradeType.UPGRADE.value)
     with open_client(mock.host, mock.port) as client:
         response = client.request(UpdateFeaturesRequest(feature_updates=[update], validate_only=dry_run), version=2)
     assert response["errorCode"] in {ErrorCode.NONE, ErrorCode.INVALID_UPDATE_VERSION}

@@ -101,7 +101,9 @@ class ClusterView:
 
 def serves_api_versions(host: str, port: int) -> bool:
     """Return whether the node responds to ApiVersions v3 without an error."""
-    body = _encode_compact_string("harness") + _encode_compact_string("1") + _NO_TAGS
+    software_name = _encode_compact_string("harness")
+    software_version = _encode_compact_string("1")
+    body = software_name + software_version + _NO_TAGS
     response = exchange(host, port, _encode_request(_API_VERSIONS, version=3, body=body))
     error_code = response[4:6]  # after the correlation id
     return error_code == b"\0\0"

@@ -81,6 +81,11 @@ FEATURES_OF_4_0: Mapping[str, tuple[int, int]] = {
 }
 """What a 4.0 controller registers: name → (lowest, highest) level."""
 
+_READY = ""
+"""The result of `RealNode.readiness` for a ready node. Any other result is the reason why the node is not ready."""
+_VOTER_STOP_TIMEOUT_S = 1.0
+"""The last voters to stop would otherwise wait 5 s to hand leadership over to a majority that no longer exists."""
+
 
 def add_stale_registration(
     controller: RealController,
@@ -130,16 +135,18 @@ class ProbedNode(RealNode):
             return "ApiVersions returns an error"
         view = describe_cluster(self.host, self.port, self.endpoint_type)
         if view.error == CLUSTER_AUTHORIZATION_FAILED:
-            return ""  # Without permission, nothing more can be checked.
+            return _READY  # Without permission, nothing more can be checked.
         if view.error:
             return f"DescribeCluster returns error {view.error}"
         if view.active_id < 0:
             return "no controller is active"
-        return "" if self.node_id in view.nodes else "it doesn't list itself"
+        if self.node_id not in view.nodes:
+            return "it doesn't list itself"
+        return _READY
 
 
 def _format_listeners(first: str, extra: Mapping[str, str]) -> str:
-    """The value of `listeners`. Only the first port has to be known before; the node takes free ones for the others."""
+    """Format the value of `listeners`. Only the first has a fixed port; the node binds the others to free ports."""
     return ",".join([first, *(f"{name}://127.0.0.1:0" for name in extra)])
 
 
@@ -190,9 +197,9 @@ class RealController(ProbedNode):
 
     def quorum_property(self) -> tuple[str, str]:
         """The line of server.properties by which a node finds this controller's quorum."""
-        voters = self._voters or (Voter(self.node_id, self.port, directory_id=""),)
         if self._join is not None:
             return self._join.quorum_property()
+        voters = self._voters or (Voter(self.node_id, self.port, directory_id=""),)
         if self.quorum == "static":
             return "controller.quorum.voters", ",".join(f"{voter.node_id}@{voter.address}" for voter in voters)
         return "controller.quorum.bootstrap.servers", ",".join(voter.address for voter in voters)
@@ -239,13 +246,15 @@ class RealController(ProbedNode):
         # A node at a later metadata.version also returns this error until it has loaded its metadata.
         if describe_cluster(self.host, self.port).error != UNSUPPORTED_VERSION:
             return "DescribeCluster is unexpectedly supported"
-        alone = self._voters is None and self._join is None
-        return "it doesn't lead" if alone and not leads_quorum(self.host, self.port) else ""
+        is_only_voter = self._voters is None and self._join is None
+        if is_only_voter and not leads_quorum(self.host, self.port):
+            return "it doesn't lead"
+        return _READY
 
     def wait_until_ready(self) -> None:
         super().wait_until_ready()
         if self._join is not None:
-            # Each node publishes what is committed in its own time.
+            # The leader may publish the registration later than this node does.
             leader = self._join
             wait_until(lambda: leader.lists(self.node_id), f"{leader} lists {self.node_id}")
 
@@ -270,7 +279,7 @@ def start_voters(controllers: Sequence[RealController], stack: contextlib.ExitSt
     for controller in controllers:
         controller.format()
         controller.launch()
-        stack.callback(controller.stop, timeout=1.0)
+        stack.callback(controller.stop, timeout=_VOTER_STOP_TIMEOUT_S)
     for controller in controllers:
         controller.wait_until_ready()
     node_ids = [controller.node_id for controller in controllers]
@@ -350,7 +359,9 @@ class RealCombined(RealController):
         view = describe_cluster(self.host, self.broker_port, BROKER_ENDPOINT)
         if reason := super().readiness():
             return reason
-        return "" if self.node_id in view.nodes else "the broker is fenced"
+        if self.node_id not in view.nodes:
+            return "the broker is fenced"
+        return _READY
 
 
 class RealQuorum:
@@ -413,7 +424,7 @@ class RealQuorum:
         for controller in self.controllers:
             controller.wait_until_ready()
         wait_until(self._all_listed, "each controller lists all of them")
-        self.active()
+        self.active()  # Waits until the nodes agree on the leader.
 
     def _all_listed(self) -> bool:
         return all(node.lists(*self.node_ids) for node in self.controllers)
@@ -421,9 +432,8 @@ class RealQuorum:
     def _stop(self) -> None:
         for controller in self.controllers:
             controller.terminate()
-        # The last ones would wait 5 s for a majority to hand over to, which isn't there any more.
         for controller in self.controllers:
-            controller.stop(timeout=1.0)
+            controller.stop(timeout=_VOTER_STOP_TIMEOUT_S)
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -440,16 +450,23 @@ class RealQuorum:
         """Return the active controller once all running nodes agree. Raises NodeFailedError after READY_TIMEOUT_S."""
         deadline = time.monotonic() + READY_TIMEOUT_S
         while time.monotonic() < deadline:
-            running = [controller for controller in self.controllers if controller.alive]
-            # Nodes disagree during an election.
-            with contextlib.suppress(OSError, EOFError):
-                leaders = [node for node in running if leads_quorum(node.host, node.port)]
-                views = [describe_cluster(node.host, node.port) for node in running]
-                reported_ids = {view.active_id for view in views if not view.error}
-                if len(leaders) == 1 and reported_ids <= {leaders[0].node_id}:
-                    return leaders[0]
+            if leader := self._find_agreed_leader():
+                return leader
             time.sleep(POLL_S)
         raise NodeFailedError("\n".join(["no controller is active", *(str(node) for node in self.controllers)]))
+
+    def _find_agreed_leader(self) -> RealController | None:
+        """Return the leader, or None if a running node does not respond or disagrees, as during an election."""
+        running = [controller for controller in self.controllers if controller.alive]
+        try:
+            leaders = [node for node in running if leads_quorum(node.host, node.port)]
+            views = [describe_cluster(node.host, node.port) for node in running]
+        except (OSError, EOFError):
+            return None
+        reported_ids = {view.active_id for view in views if not view.error}
+        if len(leaders) == 1 and reported_ids <= {leaders[0].node_id}:
+            return leaders[0]
+        return None
 
     def followers(self) -> list[RealController]:
         """The running controllers that aren't active."""

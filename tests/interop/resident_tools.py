@@ -1,4 +1,4 @@
-"""Kafka 4.4.0's tools in one resident JVM, which saves a second per command."""
+"""Runs Kafka's tools in one long-lived JVM, which saves a second per command."""
 
 import subprocess
 from base64 import b64decode, b64encode
@@ -8,30 +8,50 @@ from pathlib import Path
 from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 
+PROGRAM = Path(__file__).with_name("Tools.java")
+
+
+class _ToolRunner:
+    """Sends commands to ``Tools.java``, which starts on first use, and again after a tool has exited the JVM.
+
+    Each command and each result is one line of tab-separated fields, with texts in base64.
+    """
+
+    def __init__(self, tools, cleanup):
+        self._version = tools.version
+        self._command = tools.command(str(PROGRAM), log_level="off")
+        self._cleanup = cleanup
+        self._jvm = None
+
+    def run(self, tool, *arguments):
+        if self._jvm is None or self._jvm.returncode is not None:
+            self._start_jvm()
+        class_name = tool if "." in tool else main_class(tool, self._version)
+        fields = [b64encode(str(field).encode()) for field in (class_name, *arguments)]
+        self._jvm.stdin.write(b"\t".join(fields) + b"\n")
+        self._jvm.stdin.flush()
+        return self._read_result()
+
+    def _start_jvm(self):
+        self._jvm = subprocess.Popen(
+            self._command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=java_environment()
+        )
+        self._cleanup.enter_context(self._jvm)
+        self._cleanup.callback(self._jvm.kill)
+
+    def _read_result(self):
+        exit_code, stdout, stderr = self._jvm.stdout.readline().split(b"\t")
+        if not exit_code:
+            # The tool exited the JVM instead of returning.
+            exit_code = self._jvm.wait()
+        return int(exit_code), b64decode(stdout).decode(), b64decode(stderr).decode()
+
 
 @contextmanager
 def resident_tools(tools):
     """Yield ``run(tool, *arguments)``, which returns the exit code, stdout and stderr.
 
-    ``tool`` is a tool's name or a qualified Java class name. Each command and result is one line of tab-separated
-    fields, with texts in base64. The JVM starts on first use, and again after a tool has exited it.
+    ``tools`` is the ``KafkaTools`` of a release. ``tool`` is a tool's name or a qualified Java class name.
     """
-    command = tools.command(str(Path(__file__).with_name("Tools.java")), log_level="off")
-    java = None
-
-    def run(tool, *arguments):
-        nonlocal java
-        if java is None or java.returncode is not None:
-            java = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=java_environment())
-            stack.enter_context(java)
-            stack.callback(java.kill)
-        class_name = tool if "." in tool else main_class(tool, tools.version)
-        fields = (class_name, *map(str, arguments))
-        java.stdin.write(b"\t".join(b64encode(field.encode()) for field in fields) + b"\n")
-        java.stdin.flush()
-        code, out, err = java.stdout.readline().split(b"\t")
-        # The code is empty if the tool exited the JVM.
-        return int(code or java.wait()), b64decode(out).decode(), b64decode(err).decode()
-
-    with ExitStack() as stack:
-        yield run
+    with ExitStack() as cleanup:
+        yield _ToolRunner(tools, cleanup).run

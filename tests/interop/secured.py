@@ -1,4 +1,4 @@
-"""Server and client settings for the TLS and SASL listeners of real nodes."""
+"""Configures TLS and SASL listeners on real nodes, and provides the credentials and ports that their clients need."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 
 from kafkaproto.client import AdminClient
+from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,
@@ -23,11 +24,11 @@ from .real_kafka import RealController
 
 LISTENERS: Mapping[str, str] = {
     "TLS": "SSL",
-    "MUTUAL": "SSL",
-    "EXPIRED": "SSL",
-    "ELSEWHERE": "SSL",
+    "MUTUAL": "SSL",  # Requires a client certificate.
+    "EXPIRED": "SSL",  # Presents an expired certificate.
+    "ELSEWHERE": "SSL",  # Presents the certificate of another host.
     "LOGIN": "SASL_SSL",
-    "OPEN_LOGIN": "SASL_PLAINTEXT",
+    "OPEN_LOGIN": "SASL_PLAINTEXT",  # Authenticates like LOGIN, without encryption.
 }
 """The security protocol of each listener. TLS, MUTUAL and LOGIN have a valid certificate for 127.0.0.1."""
 
@@ -35,50 +36,60 @@ ALICE_PASSWORD = "alice-d3c1"
 CAROL_PASSWORD = "pässwört½-77aa"
 """Alice authenticates with PLAIN, and Carol with SCRAM."""
 
-_MODULES = {
+_LOGIN_MODULES = {
     "plain": "plain.Plain",
     "scram-sha-256": "scram.Scram",
     "scram-sha-512": "scram.Scram",
     "oauthbearer": "oauthbearer.OAuthBearer",
 }
+"""The JAAS login module of each SASL mechanism, abbreviated as for `format_jaas_config`."""
+# The mechanism codes of AlterUserScramCredentials.
 _SCRAM_SHA_256 = 1
 _SCRAM_SHA_512 = 2
 
 
 def build_server_properties(certificates: Certificates) -> Mapping[str, str]:
     """Build the ``server.properties`` entries for `LISTENERS`."""
-    expired = certificates.write_key_store("127.0.0.1", not_after=datetime.now(UTC) - timedelta(days=1))
-    properties = {
+    yesterday = datetime.now(UTC) - timedelta(days=1)
+    return {
         **certificates.write_trust_store(),
         **certificates.write_key_store("127.0.0.1"),
-        **{f"listener.name.expired.{name}": value for name, value in expired.items()},
-        **{
-            f"listener.name.elsewhere.{name}": value
-            for name, value in certificates.write_key_store("elsewhere.example").items()
-        },
-        "listener.name.mutual.ssl.client.auth": "required",
+        **_scope_to_listener("EXPIRED", certificates.write_key_store("127.0.0.1", not_after=yesterday)),
+        **_scope_to_listener("ELSEWHERE", certificates.write_key_store("elsewhere.example")),
+        **_scope_to_listener("MUTUAL", {"ssl.client.auth": "required"}),
+        **_scope_to_listener("LOGIN", _build_sasl_properties()),
+        **_scope_to_listener("OPEN_LOGIN", _build_sasl_properties()),
         # Short enough that any longer test has to re-authenticate.
         "connections.max.reauth.ms": "3000",
         "num.network.threads": "1",
     }
+
+
+def _scope_to_listener(listener: str, properties: Mapping[str, str]) -> dict[str, str]:
+    return {f"listener.name.{listener.lower()}.{name}": value for name, value in properties.items()}
+
+
+def _build_sasl_properties() -> dict[str, str]:
+    """Build the properties of a listener that offers every mechanism."""
     options = {"plain": f'user_alice="{ALICE_PASSWORD}"', "oauthbearer": 'unsecuredLoginStringClaim_sub="node"'}
-    for listener in ("login", "open_login"):
-        properties[f"listener.name.{listener}.sasl.enabled.mechanisms"] = ",".join(_MODULES).upper()
-        for mechanism, module in _MODULES.items():
-            properties[f"listener.name.{listener}.{mechanism}.sasl.jaas.config"] = format_jaas_config(
-                module, options.get(mechanism, "")
-            )
+    properties = {"sasl.enabled.mechanisms": ",".join(_LOGIN_MODULES).upper()}
+    for mechanism, module in _LOGIN_MODULES.items():
+        properties[f"{mechanism}.sasl.jaas.config"] = format_jaas_config(module, options.get(mechanism, ""))
     return properties
 
 
 def format_jaas_config(module: str, options: str) -> str:
+    """Format ``sasl.jaas.config``. ``module`` is abbreviated: ``plain.Plain`` stands for Kafka's PlainLoginModule."""
     return f"org.apache.kafka.common.security.{module}LoginModule required {options};"
 
 
 def build_password_settings(mechanism: str, user: str, password: str) -> dict[str, str]:
     """Build the settings of a client that authenticates with a password."""
     options = f'username="{user}" password="{password}"'
-    return {"sasl.mechanism": mechanism, "sasl.jaas.config": format_jaas_config(_MODULES[mechanism.lower()], options)}
+    return {
+        "sasl.mechanism": mechanism,
+        "sasl.jaas.config": format_jaas_config(_LOGIN_MODULES[mechanism.lower()], options),
+    }
 
 
 async def add_carol(admin: AdminClient) -> None:
@@ -103,13 +114,16 @@ def read_ports(controller: RealController) -> tuple[Mapping[str, int], Mapping[s
 
 
 def read_controller_ports(controller: RealController) -> Mapping[str, int]:
-    """The port of each listener of a controller, which needs no broker."""
+    """Return the listener ports of the first controller that registered. The cluster needs no broker."""
     return _read_registered_ports(controller)[RegisterControllerRecord]
 
 
 def _read_registered_ports(controller: RealController) -> Mapping[type, Mapping[str, int]]:
+    """Return the ports in the first registration of each record type. Nodes choose these ports when they start."""
     ports: dict[type, Mapping[str, int]] = {}
-    for batch in read_log(next(controller.folder.rglob("__cluster_metadata-0")), tail=[]):
+    partition = next(controller.folder.rglob(METADATA_PARTITION))
+    # With `tail`, a last batch that the controller is still writing is skipped.
+    for batch in read_log(partition, tail=[]):
         for record in (entry.message for entry in read_entries(batch)):
             if isinstance(record, RegisterControllerRecord | RegisterBrokerRecord):
                 ports.setdefault(type(record), {endpoint.name: endpoint.port for endpoint in record.end_points})

@@ -1,26 +1,24 @@
-"""Compares the mock's authorizer with Kafka's, directly and through `kafka-acls` (S4, U5, D11)."""
+"""Tests how the mock stores and enforces ACLs, with Kafka's own tools (S4, U5 and D11 in docs/requirements.md)."""
 
 from __future__ import annotations
 
-import random
-import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.metadata.acls import Acls
 from mockcontroller.real_kafka.tools import Completed
-from mockcontroller.security import Requester, StandardAuthorizer
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.interop.java_programs import run_java
 from tests.interop.real_kafka import RealController
 from tests.interop.standard_authorizer import STANDARD_AUTHORIZER
-from tests.property.random_acls import random_acl, random_question
+
+STALE_ID = 9990
+"""A registered controller that does not run."""
 
 ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
     ("--list",),
+    # Add ACLs of each resource type and pattern type.
     ("--add", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders"),
     ("--add", "--deny-principal", "User:bob", "--deny-host", "10.0.0.1", "--operation", "All", "--topic", "ord",
      "--resource-pattern-type", "prefixed"),
@@ -29,11 +27,14 @@ ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
     ("--add", "--allow-principal", "User:c", "--consumer", "--topic", "orders", "--group", "g*"),
     ("--add", "--allow-principal", "User:p", "--producer", "--topic", "*", "--transactional-id", "tx"),
     ("--add", "--allow-principal", "User:u", "--operation", "DescribeTokens", "--user-principal", "User:v"),
+    # List them with each kind of filter.
     ("--list",),
     ("--list", "--topic", "orders", "--resource-pattern-type", "match"),
     ("--list", "--topic", "orders", "--resource-pattern-type", "any"),
     ("--list", "--principal", "User:alice"),
+    # A principal without a type is invalid.
     ("--add", "--allow-principal", "alice", "--operation", "Read", "--topic", "orders"),
+    # Remove them by exact entry, by matching pattern, and by resource.
     ("--remove", "--allow-principal", "User:alice", "--operation", "Read", "--topic", "orders", "--force"),
     ("--remove", "--topic", "orders", "--resource-pattern-type", "match", "--force"),
     ("--list",),
@@ -43,57 +44,8 @@ ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
 """Arguments of `kafka-acls`, one call after the other on one cluster."""
 
 
-def _format_line(*fields: str | int) -> str:
-    return "\t".join(field if isinstance(field, str) else str(int(field)) for field in fields)
-
-
-def _format_acl(acl) -> str:
-    """Format the command that adds an ACL in ``Authorizer.java``."""
-    resource_type, name, pattern_type = acl.pattern
-    entry = (acl.principal, acl.host, acl.operation, acl.permission)
-    return _format_line("acl", resource_type, pattern_type, name, *entry)
-
-
-def _format_query(query) -> str:
-    """Format the command for which ``Authorizer.java`` prints a decision."""
-    resource = query.resource
-    return _format_line("ask", query.principal, query.host, query.operation, resource.resource_type, resource.name)
-
-
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
-def test_authorizer_decisions_match_kafka(version: str, kafka_tools: GetKafkaTools) -> None:
-    """Uses random ACLs and queries. Host ranges apply from 4.4."""
-    seed = 20260
-    print(f"seed {seed}")
-    rng = random.Random(seed)
-    lines = []
-    our_decisions = []
-    queries = []
-    for _ in range(300):
-        # Kafka's authorizer rejects duplicates.
-        acls = sorted({random_acl(rng) for _ in range(rng.choice([0, 1, 3, 10, 60]))})
-        allow_everyone = rng.random() < 0.3
-        super_users = frozenset({"User:b", "Group:a"})
-        supports_host_ranges = version == "4.4.0"
-        authorizer = StandardAuthorizer(super_users, allow_everyone, supports_host_ranges)
-        image = Acls({uuid.UUID(int=rng.getrandbits(128)): acl for acl in acls})
-        lines.append(_format_line("new", "User:b;Group:a", "yes" if allow_everyone else "no"))
-        lines += map(_format_acl, acls)
-        for _ in range(40):
-            query = random_question(rng)
-            decision = authorizer(image, Requester(query.principal, query.host), query.operation, query.resource)
-            our_decisions.append(decision.allowed)
-            queries.append((query, acls))
-            lines.append(_format_query(query))
-    kafka_decisions = [decision == "ALLOWED" for decision in run_java(kafka_tools(version), "Authorizer.java", lines)]
-    for query_and_acls, actual, expected in zip(queries, our_decisions, kafka_decisions, strict=True):
-        assert actual == expected, query_and_acls
-    # Both outcomes must be common for the comparison to be meaningful.
-    assert 0.1 < sum(kafka_decisions) / len(kafka_decisions) < 0.9
-
-
 def _normalize(result: Completed) -> tuple[int, list[str], list[str]]:
-    """Exit code and lines, in any order: Kafka's is that of a hash map, and it indents the first ACL differently."""
+    """Return the exit code and the sorted lines. Kafka lists ACLs in hash order, and indents the first differently."""
     return result.returncode, sorted(map(str.strip, result.stdout.splitlines())), sorted(result.stderr.splitlines())
 
 
@@ -111,7 +63,8 @@ def check_acls_output_matches(tools, arguments, *, real, mock):
             break
         real_result = run_acls(real.bootstrap)
     assert _normalize(mock_result) == _normalize(real_result), arguments
-    assert mock_result.stdout or "--add" not in arguments, "--add printed nothing"
+    if "--add" in arguments:
+        assert mock_result.stdout, "--add printed nothing"
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
@@ -136,46 +89,56 @@ def test_kafka_acls_reports_security_disabled_without_authorizer(
     assert "SecurityDisabledException" in result.stdout
 
 
-@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
-def test_tools_without_permission_fail_and_write_nothing(
-    version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    """U5, D11: DescribeCluster is already denied, so UnregisterController is never sent."""
-    mock = make_mock_controller(authorizer="standard", super_users="User:admin", register=["9990=4.0"])
-    before = mock.records
-    tools = kafka_tools(version)
-    connection = ["--bootstrap-controller", mock.bootstrap]
-
-    results = [
-        tools.cluster("unregister", *connection, "--id", "1"),
-        tools.cluster("cluster-id", *connection),
-        tools.acls(*connection, "--list"),
-    ]
-    if version == "4.4.0":
-        results.append(tools.cluster("unregister-controller", *connection, "--id", "9990"))
-
-    for result in results:
-        assert result.returncode == 1
-        assert "ClusterAuthorizationException" in result.stderr
-    assert mock.records == before
-    assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in mock.received}
-
-
-def test_acls_apply_to_the_client_that_added_them(
-    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    tools = kafka_tools("4.4.0")
-    mock = make_mock_controller(authorizer="standard", allow_everyone_if_no_acl_found=True, register=["9990=4.0"])
-    connection = ["--bootstrap-controller", mock.bootstrap]
-    unregister = ["unregister-controller", *connection, "--id", "9990"]
-    acl = [*connection, "--cluster", "--operation", "Alter"]
-
-    assert tools.acls("--add", "--allow-principal", "User:ANONYMOUS", *acl).returncode == 0
-    assert tools.acls("--add", "--deny-principal", "User:ANONYMOUS", "--deny-host", "10.9.9.9", *acl).returncode == 0
-    assert tools.cluster(*unregister).returncode == 0
-    assert 9990 not in mock.registrations
-
-    assert tools.acls("--add", "--deny-principal", "User:*", "--deny-host", "127.0.0.0/8", *acl).returncode == 0
-    result = tools.cluster(*unregister)
+def assert_not_authorized(result: Completed) -> None:
     assert result.returncode == 1
     assert "ClusterAuthorizationException" in result.stderr
+
+
+def unregister_stale_controller(tools, mock) -> Completed:
+    return tools.cluster("unregister-controller", "--bootstrap-controller", mock.bootstrap, "--id", str(STALE_ID))
+
+
+def add_alter_cluster_acl(tools, mock, *entry: str) -> None:
+    result = tools.acls("--add", *entry, "--bootstrap-controller", mock.bootstrap, "--cluster", "--operation", "Alter")
+    assert result.returncode == 0
+
+
+@pytest.fixture
+def admin_only_mock(make_mock_controller):
+    """A mock that denies everything to the tools, which connect as User:ANONYMOUS."""
+    return make_mock_controller(authorizer="standard", super_users="User:admin", register=[f"{STALE_ID}=4.0"])
+
+
+@pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
+def test_tools_without_permission_fail_and_write_nothing(version, admin_only_mock, kafka_tools):
+    before = admin_only_mock.records
+    tools = kafka_tools(version)
+    connection = ["--bootstrap-controller", admin_only_mock.bootstrap]
+
+    assert_not_authorized(tools.cluster("unregister", *connection, "--id", "1"))
+    assert_not_authorized(tools.cluster("cluster-id", *connection))
+    assert_not_authorized(tools.acls(*connection, "--list"))
+    assert admin_only_mock.records == before
+
+
+def test_unregister_controller_is_never_sent_without_permission(admin_only_mock, kafka_tools):
+    """The tool first sends DescribeCluster, which is already denied."""
+    before = admin_only_mock.records
+    assert_not_authorized(unregister_stale_controller(kafka_tools("4.4.0"), admin_only_mock))
+    assert admin_only_mock.records == before
+    assert ApiKey.UNREGISTER_CONTROLLER not in {request.api_key for request in admin_only_mock.received}
+
+
+def test_client_is_allowed_until_a_deny_acl_matches_its_host(make_mock_controller, kafka_tools):
+    """The tools connect from 127.0.0.1, as User:ANONYMOUS."""
+    tools = kafka_tools("4.4.0")
+    mock = make_mock_controller(
+        authorizer="standard", allow_everyone_if_no_acl_found=True, register=[f"{STALE_ID}=4.0"]
+    )
+    add_alter_cluster_acl(tools, mock, "--allow-principal", "User:ANONYMOUS")
+    add_alter_cluster_acl(tools, mock, "--deny-principal", "User:ANONYMOUS", "--deny-host", "10.9.9.9")
+    assert unregister_stale_controller(tools, mock).returncode == 0
+    assert STALE_ID not in mock.registrations
+
+    add_alter_cluster_acl(tools, mock, "--deny-principal", "User:*", "--deny-host", "127.0.0.0/8")
+    assert_not_authorized(unregister_stale_controller(tools, mock))

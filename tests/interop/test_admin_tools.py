@@ -1,4 +1,7 @@
-"""Admin tools print the same at three mock brokers as at an empty real cluster."""
+"""Admin tools print the same output for three mock brokers as for three real ones.
+
+Both clusters start empty, and their brokers have the ids 3000, 3001 and 3002.
+"""
 
 import json
 import os
@@ -6,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+from functools import partial
 
 import pytest
 
@@ -23,13 +27,18 @@ JAVA_TOOL_CLASSES = {
     "kafka-groups": "org.apache.kafka.tools.GroupsCommand",
 }
 EXTERNAL_COMMANDS = {"kcat": ["kcat"], "kafka-python": [sys.executable, "-m", "kafka.admin"]}
+HIGH_WATERMARK = -1
+"""The offset with which DeleteRecords deletes all records."""
+# The partitions in each JSON file that SESSION passes to a tool.
 PARTITION_FILES = {
-    "delete.json": [{"topic": "t", "partition": 0, "offset": -1}],
-    "beyond.json": [{"topic": "t", "partition": 1, "offset": 5}],
+    "delete.json": [{"topic": "t", "partition": 0, "offset": HIGH_WATERMARK}],
+    "beyond.json": [{"topic": "t", "partition": 1, "offset": 5}],  # Beyond the end of the empty partition.
     "move.json": [{"topic": "t", "partition": 0, "replicas": [3001, 3002]}],
 }
 
-# After "=>" is text that the output must contain. After "~>" it may take a while to appear.
+# The commands run in order on each cluster.
+#   COMMAND => TEXT   The output must contain the text.
+#   COMMAND ~> TEXT   The command is repeated until its output contains the text.
 SESSION = """\
 kafka-topics --create --topic t --replica-assignment 3000:3001,3001:3002 => Created
 kafka-get-offsets --topic t ~> t:1:0
@@ -74,10 +83,14 @@ kafka-get-offsets --topic t => t:0:0
 kafka-topics --delete --topic t =>
 """
 
-_VARYING_TEXT = re.compile(
-    r"""TopicId: \S+|['"]/[^'"]*|(total|usable)_bytes': \d+|^\s+at .*|(?<=GroupIdNotFoundException).*""", re.MULTILINE
-)
-"""Topic ids, directories, volume sizes, stack traces and a broker's error message."""
+VARYING_PATTERNS = {
+    "topic id": r"TopicId: \S+",
+    "quoted directory": r"""['"]/[^'"]*""",
+    "volume size": r"(total|usable)_bytes': \d+",
+    "stack frame": r"^\s+at .*",
+    "broker's error message": r"(?<=GroupIdNotFoundException).*",
+}
+VARYING_TEXT = re.compile("|".join(VARYING_PATTERNS.values()), re.MULTILINE)
 
 
 def run_tool(run_java, tool, server, arguments):
@@ -90,35 +103,62 @@ def run_tool(run_java, tool, server, arguments):
     return code, stdout + stderr
 
 
-def run_line(run_java, server, line, directory):
-    """Run and check a line of SESSION. Returns the exit code and the output, sorted since tools use hash order."""
-    command, arrow, expected = map(str.strip, re.split("([=~]>)", line))
-    tool, *arguments = (
-        str(directory / argument) if argument in PARTITION_FILES else argument for argument in command.split()
-    )
-    code = output = None
+def repeat_until_printed(run, text, *, description):
+    """Call ``run`` until its output contains the text, and return its last exit code and output."""
+    results = []
 
     def run_and_match():
-        nonlocal code, output
-        code, output = run_tool(run_java, tool, server, arguments)
-        return expected in output
+        code, output = run()
+        results.append((code, output))
+        return text in output
 
+    wait_until(run_and_match, description)
+    return results[-1]
+
+
+def normalize(output):
+    """Return the lines and JSON objects without varying text. They are sorted, since tools print in hash order."""
+    fragments = re.split(r"[\n{}]", VARYING_TEXT.sub("", output))
+    return sorted(fragment for fragment in fragments if fragment)
+
+
+def run_and_check_line(run_java, server, line, file_paths):
+    """Run a line of SESSION, check its text, and return the exit code and the normalized output."""
+    command, arrow, expected = map(str.strip, re.split("(=>|~>)", line))
+    tool, *arguments = command.split()
+    arguments = [file_paths.get(argument, argument) for argument in arguments]
+    run = partial(run_tool, run_java, tool, server, arguments)
     if arrow == "~>":
-        wait_until(run_and_match, line)
+        code, output = repeat_until_printed(run, expected, description=line)
     else:
-        assert run_and_match(), f"{line}\n{output}"
-    fragments = re.split(r"[\n{}]", _VARYING_TEXT.sub("", output))
-    return code, sorted(filter(None, fragments))
+        code, output = run()
+    assert expected in output, f"{line}\n{output}"
+    return code, normalize(output)
 
 
-def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path):
+@pytest.fixture
+def file_paths(tmp_path):
+    """Write PARTITION_FILES, and return their paths by name."""
+    for name, partitions in PARTITION_FILES.items():
+        (tmp_path / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
+    return {name: str(tmp_path / name) for name in PARTITION_FILES}
+
+
+def require_kcat():
+    """Without kcat, fail in CI and skip elsewhere."""
     if shutil.which("kcat") is None:
         assert "CI" not in os.environ, "kcat is needed"
         pytest.skip("kcat is not installed")
-    for name, partitions in PARTITION_FILES.items():
-        (tmp_path / name).write_text(json.dumps({"version": 1, "partitions": partitions}))
-    with resident_tools(kafka_tools("4.4.0")) as run_java, real_brokers(tmp_path) as real, mock_brokers() as mock:
+
+
+def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path, file_paths):
+    require_kcat()
+    with (
+        resident_tools(kafka_tools("4.4.0")) as run_java,
+        real_brokers(tmp_path) as (real_bootstrap, *_),
+        mock_brokers() as (mock_bootstrap, *_),
+    ):
         for line in SESSION.splitlines():
-            mock_result = run_line(run_java, mock[0], line, tmp_path)
-            real_result = run_line(run_java, real[0], line, tmp_path)
+            mock_result = run_and_check_line(run_java, mock_bootstrap, line, file_paths)
+            real_result = run_and_check_line(run_java, real_bootstrap, line, file_paths)
             assert mock_result == real_result, line

@@ -1,6 +1,12 @@
-"""``kafkaproto check-fork`` passes real Kafka 4.4, and fails a release without API key 94."""
+"""Runs ``kafkaproto check-fork`` against real Kafka.
+
+The command has 12 checks of a server's UnregisterController (API key 94). The first is that the API is advertised,
+which all others depend on. One check needs an authorizer.
+"""
 
 from contextlib import ExitStack
+
+import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.in_process import run
@@ -14,27 +20,32 @@ def check_fork(controller):
     return run(main, "check-fork", f"--bootstrap-controller={address}", f"--disposable-cluster-id={cluster_id}")
 
 
-def test_stock_kafka_4_4_passes_every_check_that_needs_no_authorizer(kafka_tools, tmp_path):
-    kafka_tools("4.4.0")
+@pytest.fixture
+def active_4_4_controller(kafka_tools, tmp_path):
+    """The leader of two voters, since some checks need a follower."""
+    version = kafka_tools("4.4.0").version
+    # The upgrade checks need a feature that can still be raised.
+    features = {"share.version": 0}
     voters = [Voter(node_id, free_port(), random_uuid()) for node_id in (3000, 3001)]
     controllers = [
-        RealController(
-            "4.4.0", voter.node_id, voters=voters, features={"share.version": 0}, folder=tmp_path / str(voter.node_id)
-        )
+        RealController(version, voter.node_id, voters=voters, features=features, folder=tmp_path / str(voter.node_id))
         for voter in voters
     ]
     with ExitStack() as stack:
-        code, stdout, stderr = check_fork(start_voters(controllers, stack))
+        yield start_voters(controllers, stack)
+
+
+def test_stock_kafka_4_4_passes_every_check_that_needs_no_authorizer(active_4_4_controller):
+    code, stdout, stderr = check_fork(active_4_4_controller)
     assert code == 0
     assert stderr == ""
     assert "upgrade is unblocked: share.version=1 is finalized" in stdout
+    # Kafka 4.4 lets a voter be unregistered.
     assert "was accepted, as in Kafka 4.4" in stdout
     assert stdout.endswith("11 passed, 0 failed, 1 not checked\n")
 
 
-def test_a_release_without_key_94_fails_the_first_check(kafka_tools, tmp_path):
-    kafka_tools("4.2.1")
-    with RealController("4.2.1", folder=tmp_path) as controller:
-        code, stdout, _ = check_fork(controller)
+def test_a_release_without_unregister_controller_fails_the_first_check(make_real_controller):
+    code, stdout, _ = check_fork(make_real_controller("4.2.1"))
     assert code == 1
     assert stdout.endswith("0 passed, 1 failed, 11 not checked\n")

@@ -1,4 +1,7 @@
-"""A real JVM uses the class archive, and runs as before if the archive is damaged or stale."""
+"""Tests the class data sharing archive, from which a JVM maps Kafka's classes instead of loading them from the jars.
+
+The archive only saves time, so Kafka must still run if it is damaged or stale. It is then "due" to be written again.
+"""
 
 import os
 import shutil
@@ -19,11 +22,15 @@ from mockcontroller.real_kafka.tools import KafkaTools
 
 from .real_kafka import RealController
 
+OLDEST = "3.7.2"
 NEWEST = "4.4.0"
-FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
+LOADED_FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
+"""The JVM's log line for a Kafka class that came from the archive."""
+INTACT_PREFIX_BYTES = 2**20
+"""Enough to keep the archive's header valid, so that a JVM would accept a damaged file."""
 
 
-def copy_release(tools, cache):
+def copy_release_and_write_archive(tools, cache):
     """Copy a release to another cache, write its archive, and return the copy's tools."""
     shutil.copytree(tools.distribution.folder / "lib", cache / tools.distribution.folder.name / "lib")
     copied = KafkaTools(tools.version, cache=cache)
@@ -41,7 +48,7 @@ def _only_explicit_writes(monkeypatch):
 @pytest.fixture(scope="module")
 def shared_tools(kafka_tools, tmp_path_factory):
     cache = tmp_path_factory.mktemp("cache")
-    yield copy_release(kafka_tools(NEWEST), cache)
+    yield copy_release_and_write_archive(kafka_tools(NEWEST), cache)
     shutil.rmtree(cache)
 
 
@@ -68,16 +75,16 @@ def assert_prints_only_a_uuid(result):
     assert len(result.stdout) == len("zbYBjy6jQsecZuWVTQWD4g\n"), result
 
 
-@pytest.mark.parametrize("version", ["3.7.2", *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
+@pytest.mark.parametrize("version", [OLDEST, *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
 def test_a_tool_loads_its_classes_from_the_archive(kafka_tools, tmp_path, version):
-    tools = copy_release(kafka_tools(version), tmp_path / "cache")
+    tools = copy_release_and_write_archive(kafka_tools(version), tmp_path / "cache")
     config = tmp_path / "empty.properties"
     log = tmp_path / "classes.log"
     config.touch()
     env = java_environment()
     command = tools.command(main_class("kafka-storage", version), "info", "--config", str(config), env=env)
     subprocess.run(log_class_loading(command, log), env=env, capture_output=True, check=False)
-    assert FROM_ARCHIVE in log.read_text()
+    assert LOADED_FROM_ARCHIVE in log.read_text()
     assert_prints_only_a_uuid(tools.storage("random-uuid"))
     shutil.rmtree(tmp_path / "cache")
 
@@ -95,7 +102,7 @@ def test_a_node_loads_its_classes_from_the_archive(tools, tmp_path, monkeypatch)
     monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Xshare:off")
     with RealController(NEWEST, folder=tmp_path / "controller"):
         pass
-    assert FROM_ARCHIVE in log.read_text()
+    assert LOADED_FROM_ARCHIVE in log.read_text()
 
 
 def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
@@ -113,31 +120,38 @@ def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
 def test_tool_runs_with_damaged_archive(tools, damage):
     path = tools.class_archive.find()
     content = path.read_bytes()
-    # The header stays valid, so a JVM would accept the file.
-    start = content[: 2**20]
-    damaged = {"empty": b"", "truncated": start, "overwritten": start.ljust(len(content), b"\xff")}
+    prefix = content[:INTACT_PREFIX_BYTES]
+    damaged = {"empty": b"", "truncated": prefix, "overwritten": prefix.ljust(len(content), b"\xff")}
     path.unlink()
     path.write_bytes(damaged[damage])
     assert_prints_only_a_uuid(tools.storage("random-uuid"))
     assert tools.class_archive.is_due()
 
 
-def test_tool_runs_when_jvm_rejects_the_archive(tools):
-    """A jar changes, or the archive is removed, after the command line was built."""
+@pytest.fixture
+def run_prepared_command(tools):
+    """Build a ``random-uuid`` command that uses the archive, and return a function that runs it."""
     env = java_environment()
     command = tools.command(main_class("kafka-storage", NEWEST), "random-uuid", env=env)
-    path = tools.class_archive.find()
+    assert f"-XX:SharedArchiveFile={tools.class_archive.find()}" in command
+    return lambda: subprocess.run(command, env=env, capture_output=True, text=True, check=False)
+
+
+def test_tool_runs_if_a_jar_changes_after_its_command_was_built(tools, run_prepared_command):
     jar = tools.distribution.jars[0]
-    assert f"-XX:SharedArchiveFile={path}" in command
-    status = jar.stat()
-    os.utime(jar, (1, 1))
+    original = jar.stat()
+    other_timestamp = 1
+    os.utime(jar, times=(other_timestamp, other_timestamp))
     try:
         assert tools.class_archive.is_due()
-        assert_prints_only_a_uuid(subprocess.run(command, env=env, capture_output=True, text=True, check=False))
+        assert_prints_only_a_uuid(run_prepared_command())
     finally:
-        os.utime(jar, ns=(status.st_atime_ns, status.st_mtime_ns))
-    path.unlink()
-    assert_prints_only_a_uuid(subprocess.run(command, env=env, capture_output=True, text=True, check=False))
+        os.utime(jar, ns=(original.st_atime_ns, original.st_mtime_ns))
+
+
+def test_tool_runs_if_the_archive_is_removed_after_its_command_was_built(tools, run_prepared_command):
+    tools.class_archive.find().unlink()
+    assert_prints_only_a_uuid(run_prepared_command())
 
 
 def test_tool_runs_with_conflicting_java_tool_options(tools, tmp_path):

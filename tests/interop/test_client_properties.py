@@ -1,4 +1,8 @@
-"""One client.properties file, used by Kafka's Java client and by ours against a real controller."""
+"""Kafka's Java client and ours use the same client.properties file against a real controller's TLS listeners.
+
+tests/stores/generate.sh writes the stores. The controller trusts Alice's key, but not Bob's or Carol's.
+The ``three-keys`` stores contain all three.
+"""
 
 import subprocess
 
@@ -27,26 +31,30 @@ SERVER_PROPERTIES = {
 TLS_1_2 = {"ssl.enabled.protocols": "TLSv1.2"}
 CIPHER_SUITES = "TLS_EMPTY_RENEGOTIATION_INFO_SCSV,TLS_ECDH_RSA_WITH_AES_128_GCM_SHA256,TLS_AES_128_GCM_SHA256"
 
+SUCCESS = 0
+FAILURE = 1
+
 # The listener, the client's settings, and the exit code of both clients.
 SAME_EXIT_CODE = [
-    # The client must choose the key that the server trusts.
-    ("REQUIRED", use_key_store("three-keys.p12"), 0),
-    ("REQUIRED", use_key_store("three-keys.jks"), 0),
-    ("REQUIRED", use_key_store("three-keys-legacy.p12") | TLS_1_2, 0),
-    # An untrusted key fails only where a certificate is required. An expired one fails even where it is optional.
-    ("REQUIRED", use_key_store("bob.p12"), 1),
-    ("REQUESTED", use_key_store("bob.p12"), 0),
-    ("REQUESTED", use_key_store("bob.p12") | TLS_1_2, 0),
-    ("REQUESTED", use_key_store("expired.p12"), 1),
-    # A trust store that also has a key, and explicit cipher suites.
-    ("MODERN", use_trust_store("key-and-trust.p12"), 0),
-    ("MODERN", {"ssl.cipher.suites": CIPHER_SUITES, "ssl.protocol": "TLSv1.2"}, 0),
+    pytest.param("REQUIRED", use_key_store("three-keys.p12"), SUCCESS, id="trusted key is chosen from PKCS12"),
+    pytest.param("REQUIRED", use_key_store("three-keys.jks"), SUCCESS, id="trusted key is chosen from JKS"),
+    pytest.param(
+        "REQUIRED", use_key_store("three-keys-legacy.p12") | TLS_1_2, SUCCESS, id="trusted key is chosen in TLS 1.2"
+    ),
+    pytest.param("REQUIRED", use_key_store("bob.p12"), FAILURE, id="required key is untrusted"),
+    pytest.param("REQUESTED", use_key_store("bob.p12"), SUCCESS, id="optional key is untrusted"),
+    pytest.param("REQUESTED", use_key_store("bob.p12") | TLS_1_2, SUCCESS, id="optional key is untrusted in TLS 1.2"),
+    pytest.param("REQUESTED", use_key_store("expired.p12"), FAILURE, id="optional key has expired"),
+    pytest.param("MODERN", use_trust_store("key-and-trust.p12"), SUCCESS, id="trust store also has a key"),
+    pytest.param(
+        "MODERN", {"ssl.cipher.suites": CIPHER_SUITES, "ssl.protocol": "TLSv1.2"}, SUCCESS, id="explicit cipher suites"
+    ),
 ]
 # The setting that our client warns about, and the client's settings.
 ONLY_JAVA_FAILS = [
-    ("ssl.truststore.location", use_trust_store("alice.p12")),
-    ("ssl.keystore.location", use_key_store("two-passwords.jks")),
-    ("ssl.protocol", {"ssl.protocol": "TLSv1.2"}),
+    pytest.param("ssl.truststore.location", use_trust_store("alice.p12"), id="CA is only in the chain of a key"),
+    pytest.param("ssl.keystore.location", use_key_store("two-passwords.jks"), id="one key has another password"),
+    pytest.param("ssl.protocol", {"ssl.protocol": "TLSv1.2"}, id="protocol is older than the listener's"),
 ]
 JVM_OPTIONS = [
     "-Djavax.net.ssl.trustStore=trust.p12",
@@ -54,8 +62,6 @@ JVM_OPTIONS = [
     "-Djavax.net.ssl.keyStore=alice.p12",
     "-Djavax.net.ssl.keyStorePassword=changeit",
 ]
-
-
 JAVA_TOOL = main_class("kafka-cluster", NEWEST)
 
 
@@ -103,14 +109,17 @@ def test_client_matches_java_without_a_warning(run_java, ports, config_file, cap
 def test_client_warns_about_a_setting_that_only_java_rejects(run_java, ports, config_file, capsys, name, settings):
     arguments = prepare_command(config_file, ports["MODERN"], use_trust_store() | settings)
     java_exit_code, _, _ = run_java(JAVA_TOOL, *arguments)
-    assert java_exit_code == 1
-    assert kafka_cluster.main(arguments) == 0
+    assert java_exit_code == FAILURE
+    assert kafka_cluster.main(arguments) == SUCCESS
     assert capsys.readouterr().err.count(f"warning: {config_file}: {name}: ") == 1
 
 
 @pytest.mark.parametrize(
     ("listener", "exit_code"),
-    [pytest.param("MODERN", 0, id="trust store is used"), pytest.param("REQUIRED", 1, id="key store is ignored")],
+    [
+        pytest.param("MODERN", SUCCESS, id="trust store is used"),
+        pytest.param("REQUIRED", FAILURE, id="key store is ignored"),
+    ],
 )
 def test_client_treats_jvm_stores_as_java_does(tools, ports, config_file, monkeypatch, listener, exit_code):
     monkeypatch.chdir(STORES)

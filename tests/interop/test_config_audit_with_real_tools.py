@@ -1,27 +1,33 @@
-"""Tests the config audit with mock broker processes that report static configs, and Kafka's tools (C1, C2, C5, C7)."""
+"""Tests the config audit, which rejects a change of metadata.version if a config is invalid at the target level.
+
+Mock broker processes report static configs, and Kafka's tools make the changes. Covers C1, C2 and C5 of
+docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import contextlib
-import io
-import json
-from collections.abc import Callable, Iterator
-from pathlib import Path
-from typing import Any
 
 import pytest
 
 from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.tools.inspect import dump_log
-from mockcontroller import MockController, MockOptions, running
+from mockcontroller import MockController, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.mock_broker.process import Process, running_broker_process
 
 from .conftest import NEWEST
 
 CANARY = "canary-8e15"
+"""A secret value that must never be revealed."""
+
+
+STATIC_CONFIGS_REQUEST_VERSION = 6
+"""The version of BrokerRegistration that reports static configs."""
+
+# Most constraints apply from NEW_LEVEL on. Only the limit of background.threads is stricter at OLD_LEVEL.
+OLD_LEVEL = 30
+NEW_LEVEL = 31
 RULES = """
 [[constraint]]
 config = "num.io.threads"
@@ -61,22 +67,21 @@ at_most = 40
 source = "illustrative"
 """
 
-StartBroker = Callable[..., Process]
-
-
-def build_options(rules: Path) -> MockOptions:
-    return {
-        "static_configs": True,
-        "config_constraints": rules,
-        "metadata_version": 30,
-        "topic": "t1:1",
-    }
+# The violations that block the upgrade of a cluster after `add_upgrade_violations`.
+RUNNING_BROKER_VIOLATION = "broker 1, static num.io.threads=5: must be at least 8"
+FENCED_BROKER_VIOLATION = "broker 2, static num.network.threads=2: must be at least 3"
+STATIC_VIOLATIONS = (RUNNING_BROKER_VIOLATION, FENCED_BROKER_VIOLATION)
+DYNAMIC_VIOLATION = "broker 1, dynamic num.io.threads=6: must be at least 8"
+DEFAULT_VIOLATION = "the default of all brokers, dynamic num.network.threads=1: must be at least 3"
+TOPIC_VIOLATION = "topic t1, dynamic retention.ms=5: must be at least 1000"
 
 
 class Cluster:
-    """Runs Kafka's tools against a mock controller that audits static configs."""
+    """Runs mock brokers and Kafka's tools against a mock controller that audits static configs."""
 
-    def __init__(self, mock: MockController, tools: KafkaTools) -> None:
+    def __init__(self, mock: MockController, tools: KafkaTools, cleanup: contextlib.ExitStack) -> None:
+        self._cleanup = cleanup
+        self._brokers: dict[int, Process] = {}
         self.mock = mock
         self.tools = tools
         self.connection = ("--bootstrap-controller", mock.bootstrap)
@@ -85,6 +90,26 @@ class Cluster:
     def records(self) -> list[Message]:
         """The log, without the fencing records that an expiring broker session can write at any time."""
         return [record for record in self.mock.records if record.NAME != "BrokerRegistrationChangeRecord"]
+
+    def start_broker(self, broker_id: int, *, static_configs: list[str]) -> None:
+        """Start a mock broker, and wait until it is unfenced."""
+        arguments = ["-C", self.mock.bootstrap, "--id", str(broker_id)]
+        for config in static_configs:
+            arguments += ["--override", config]
+        process = self._cleanup.enter_context(running_broker_process(*arguments))
+        self._brokers[broker_id] = process
+        ready = process.ready()
+        assert ready["state"] == "unfenced"
+        assert ready["registration_version"] == STATIC_CONFIGS_REQUEST_VERSION
+
+    def stop_broker(self, broker_id: int) -> None:
+        """Stop a broker, which stays registered."""
+        exit_code, _ = self._brokers.pop(broker_id).end()
+        assert exit_code == 0
+
+    def unregister_broker(self, broker_id: int) -> None:
+        result = self.tools.cluster("unregister", *self.connection, "--id", str(broker_id))
+        assert result.returncode == 0, result.stderr
 
     def alter_configs(self, *arguments: str) -> None:
         result = self.tools.configs(*self.connection, "--alter", *arguments)
@@ -107,6 +132,7 @@ class Cluster:
         assert self.records == before
 
     def assert_accepted(self, command: str, level: int) -> None:
+        """Change metadata.version, after a dry run, and check that the new level is written."""
         result = self.change_level(command, level, "--dry-run")
         assert result.returncode == 0, result.stdout + result.stderr
         before = len(self.records)
@@ -117,149 +143,77 @@ class Cluster:
         assert record.feature_level == level
 
 
-def stop_broker(process: Process) -> None:
-    exit_code, _ = process.end()
-    assert exit_code == 0
-
-
 @pytest.fixture
-def start_broker() -> Iterator[StartBroker]:
-    """Starts mock brokers, and waits until they are ready; they are gone at the end."""
-    with contextlib.ExitStack() as processes:
+def start_cluster(kafka_tools, tmp_path):
+    """A function that starts a controller with RULES and the topic t1, at a given metadata.version."""
+    rules = tmp_path / "rules.toml"
+    rules.write_text(RULES)
+    with contextlib.ExitStack() as cleanup:
 
-        def make(mock: MockController, broker_id: int, *overrides: str) -> Process:
-            arguments = []
-            for override in overrides:
-                arguments += ["--override", override]
-            process = processes.enter_context(
-                running_broker_process("-C", mock.bootstrap, "--id", str(broker_id), *arguments)
-            )
-            ready = process.ready()
-            assert ready["state"] == "unfenced"
-            assert ready["registration_version"] == 6
-            return process
+        def start(level):
+            mock = running(static_configs=True, config_constraints=rules, metadata_version=level, topic="t1:1")
+            return Cluster(cleanup.enter_context(mock), kafka_tools(NEWEST), cleanup)
 
-        yield make
+        yield start
 
 
-def check_downgrade_is_blocked_until_fixed(cluster, start_broker, *, mock, broker):
-    """A downgrade is audited against the lower level's constraints. ``broker`` runs with background.threads=30."""
+def add_upgrade_violations(cluster):
+    cluster.start_broker(broker_id=1, static_configs=["num.io.threads=5", f"ssl.keystore.password={CANARY}"])
+    cluster.start_broker(broker_id=2, static_configs=["num.network.threads=2"])
+    cluster.stop_broker(broker_id=2)
+    cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=6")
+    cluster.alter_configs("--broker-defaults", "--add-config", "num.network.threads=1")
+    cluster.alter_configs("--topic", "t1", "--add-config", "retention.ms=5")
+
+
+def test_upgrade_is_blocked_until_every_violation_is_fixed(start_cluster):
+    cluster = start_cluster(OLD_LEVEL)
+    add_upgrade_violations(cluster)
+    cluster.assert_rejected(
+        "upgrade", NEW_LEVEL, *STATIC_VIOLATIONS, DYNAMIC_VIOLATION, DEFAULT_VIOLATION, TOPIC_VIOLATION
+    )
+
+    cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=8")
+    cluster.alter_configs("--topic", "t1", "--delete-config", "retention.ms")
+    cluster.assert_rejected("upgrade", NEW_LEVEL, *STATIC_VIOLATIONS, DEFAULT_VIOLATION)
+
+    cluster.alter_configs("--broker-defaults", "--delete-config", "num.network.threads")
+    cluster.assert_rejected("upgrade", NEW_LEVEL, *STATIC_VIOLATIONS)
+
+    cluster.stop_broker(broker_id=1)
+    cluster.start_broker(broker_id=1, static_configs=["num.io.threads=8", "background.threads=30"])
+    cluster.assert_rejected("upgrade", NEW_LEVEL, FENCED_BROKER_VIOLATION)
+
+    cluster.unregister_broker(broker_id=2)
+    cluster.assert_accepted("upgrade", NEW_LEVEL)
+
+
+def test_downgrade_is_blocked_until_the_constraints_of_the_lower_level_hold(start_cluster):
+    cluster = start_cluster(NEW_LEVEL)
+    cluster.start_broker(broker_id=1, static_configs=["num.io.threads=8", "background.threads=30"])
     cluster.alter_configs("--broker-defaults", "--add-config", "background.threads=25")
-    static_1 = "broker 1, static background.threads=30: must be at most 20"
-    default = "the default of all brokers, dynamic background.threads=25: must be at most 20"
-    cluster.assert_rejected("downgrade", 30, static_1, default)
+    static_violation = "broker 1, static background.threads=30: must be at most 20"
+    default_violation = "the default of all brokers, dynamic background.threads=25: must be at most 20"
+    cluster.assert_rejected("downgrade", OLD_LEVEL, static_violation, default_violation)
+
     cluster.alter_configs("--broker-defaults", "--delete-config", "background.threads")
-    cluster.assert_rejected("downgrade", 30, static_1)
-    stop_broker(broker)
-    cluster.assert_rejected("downgrade", 30, static_1)
-    start_broker(mock, 1, "background.threads=20")
-    cluster.assert_accepted("downgrade", 30)
+    cluster.assert_rejected("downgrade", OLD_LEVEL, static_violation)
+
+    cluster.stop_broker(broker_id=1)
+    cluster.assert_rejected("downgrade", OLD_LEVEL, static_violation)
+
+    cluster.start_broker(broker_id=1, static_configs=["background.threads=20"])
+    cluster.assert_accepted("downgrade", OLD_LEVEL)
 
 
-def test_upgrade_and_downgrade_are_blocked_until_every_violation_is_fixed(
-    kafka_tools: GetKafkaTools, start_broker: StartBroker, tmp_path: Path
-) -> None:
-    rules = tmp_path / "rules.toml"
-    rules.write_text(RULES)
-    with running(**build_options(rules)) as mock:
-        cluster = Cluster(mock, kafka_tools(NEWEST))
+def test_only_brokers_that_report_static_configs_are_audited(start_cluster):
+    cluster = start_cluster(OLD_LEVEL)
+    # BrokerRegistration v4 cannot report the invalid config.
+    old_broker_options = ("--id", "4", "--max-version", "4", "--override", "num.io.threads=1")
+    with running_broker_process("-C", cluster.mock.bootstrap, *old_broker_options) as old_broker:
+        assert old_broker.ready()["static_configs"] is None
+        cluster.start_broker(broker_id=5, static_configs=["num.io.threads=7"])
+        cluster.assert_rejected("upgrade", NEW_LEVEL, "broker 5, static num.io.threads=7: must be at least 8")
 
-        # Violations of a running broker, a fenced broker, the cluster default and a topic are all reported.
-        first = start_broker(mock, 1, "num.io.threads=5", f"ssl.keystore.password={CANARY}")
-        second = start_broker(mock, 2, "num.network.threads=2")
-        stop_broker(second)
-        cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=6")
-        cluster.alter_configs("--broker-defaults", "--add-config", "num.network.threads=1")
-        cluster.alter_configs("--topic", "t1", "--add-config", "retention.ms=5")
-        static_1 = "broker 1, static num.io.threads=5: must be at least 8"
-        static_2 = "broker 2, static num.network.threads=2: must be at least 3"
-        dynamic_1 = "broker 1, dynamic num.io.threads=6: must be at least 8"
-        default = "the default of all brokers, dynamic num.network.threads=1: must be at least 3"
-        topic = "topic t1, dynamic retention.ms=5: must be at least 1000"
-        cluster.assert_rejected("upgrade", 31, static_1, static_2, dynamic_1, default, topic)
-
-        # Fix the dynamic configs.
-        cluster.alter_configs("--broker", "1", "--add-config", "num.io.threads=8")
-        cluster.alter_configs("--topic", "t1", "--delete-config", "retention.ms")
-        cluster.assert_rejected("upgrade", 31, static_1, static_2, default)
-        cluster.alter_configs("--broker-defaults", "--delete-config", "num.network.threads")
-        cluster.assert_rejected("upgrade", 31, static_1, static_2)
-
-        # Restart broker 1 with a valid config, and unregister broker 2.
-        stop_broker(first)
-        first = start_broker(mock, 1, "num.io.threads=8", "background.threads=30")
-        cluster.assert_rejected("upgrade", 31, static_2)
-        result = cluster.tools.cluster("unregister", *cluster.connection, "--id", "2")
-        assert result.returncode == 0, result.stderr
-        cluster.assert_accepted("upgrade", 31)
-
-        check_downgrade_is_blocked_until_fixed(cluster, start_broker, mock=mock, broker=first)
-
-
-def test_broker_that_reports_no_static_configs_is_not_audited(
-    kafka_tools: GetKafkaTools, start_broker: StartBroker, tmp_path: Path
-) -> None:
-    """C5: the other brokers are still audited."""
-    rules = tmp_path / "rules.toml"
-    rules.write_text(RULES)
-    with running(**build_options(rules)) as mock:
-        cluster = Cluster(mock, kafka_tools(NEWEST))
-        old_broker_options = ("-C", mock.bootstrap, "--id", "4", "--max-version", "4", "--override", "num.io.threads=1")
-        with running_broker_process(*old_broker_options) as process:
-            assert process.ready()["static_configs"] is None
-            start_broker(mock, 5, "num.io.threads=7")
-            cluster.assert_rejected("upgrade", 31, "broker 5, static num.io.threads=7: must be at least 8")
-            result = cluster.tools.cluster("unregister", *cluster.connection, "--id", "5")
-            assert result.returncode == 0, result.stderr
-            cluster.assert_accepted("upgrade", 31)
-
-
-def dump_records(directory: Path) -> list[dict[str, Any]]:
-    """Return the records of a log as our ``kafka-dump-log`` prints them."""
-    logs = sorted(str(path) for path in directory.rglob("__cluster_metadata-0/*.log"))
-    with contextlib.redirect_stdout(io.StringIO()) as out:
-        assert dump_log.main(["--cluster-metadata-decoder", "--files", ",".join(logs)]) == 0
-    records: list[dict[str, Any]] = []
-    for line in out.getvalue().splitlines():
-        _, separator, payload = line.partition("payload: ")
-        if separator:
-            records.append(json.loads(payload))
-    return records
-
-
-def read_reported_configs(tmp_path: Path, name: str, extra_lines: str) -> dict[str, str | None]:
-    """Start a broker with the required settings and ``extra_lines``, and return its static configs from the log."""
-    directory = tmp_path / name
-    directory.mkdir()
-    file = directory / "server.properties"
-    with running(static_configs=True, data_dir=directory / "data") as mock:
-        file.write_text(
-            "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
-            f"controller.quorum.bootstrap.servers=127.0.0.1:9093\n{extra_lines}"
-        )
-        with running_broker_process("--config", str(file), "-C", mock.bootstrap) as process:
-            ready = process.ready()
-            assert process.end() == (0, "")
-    (record,) = (record for record in dump_records(directory) if record["type"] == "REGISTER_BROKER_RECORD")
-    assert record["version"] == 5
-    configs = {config["name"]: config["value"] for config in record["data"]["staticConfigs"]}
-    assert len(configs) == len(record["data"]["staticConfigs"]) == ready["static_configs"]
-    return configs
-
-
-def test_broker_reports_defaults_and_overrides_but_no_secret_values(tmp_path: Path) -> None:
-    """C7: configs that are internal or have no value are omitted."""
-    plain = read_reported_configs(tmp_path, "plain", extra_lines="")
-    changed = read_reported_configs(tmp_path, "changed", "log.segment.bytes=20000000\n")
-    secret = read_reported_configs(tmp_path, "secret", f"ssl.key.password={CANARY}\nacme={CANARY}\n")
-
-    assert plain["log.segment.bytes"] == "1073741824"
-    assert changed == plain | {"log.segment.bytes": "20000000"}
-    assert secret == plain | {"ssl.key.password": None}
-    # Null is reserved for secrets.
-    assert None not in plain.values()
-    assert not {"broker.rack", "ssl.key.password", "log.retention.ms"} & plain.keys()
-    facts = json.loads((Path(__file__).parents[2] / "schemas/releases/configs-4.4.0.json").read_text())["broker"]
-    internal = {config["name"] for config in facts if config["internal"]}
-    assert len(internal) > 10
-    assert not internal & plain.keys()
+        cluster.unregister_broker(broker_id=5)
+        cluster.assert_accepted("upgrade", NEW_LEVEL)

@@ -1,10 +1,14 @@
-"""Compares our config definitions with Kafka's: the values that each config accepts, and their text form (C3, C7)."""
+"""Compares our config definitions with Kafka's: the values that each config accepts, and their text form.
+
+Covers C3 and C7 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import base64
 import random
 from collections.abc import Iterator
+from typing import NamedTuple
 
 import pytest
 
@@ -17,7 +21,10 @@ from scripts.import_release.config_sweep import PROGRAM
 from tests.interop.java_programs import run_java
 
 SEED = 20266
-ALPHABET = "0123456789+-.eEdDxpNaInfty \t\u00a0\u0663_,"
+NUMBER_ALPHABET = "0123456789+-.eEdDxpNaInfty \t\u00a0\u0663_,"
+"""The characters of Java's number syntax, and near misses such as a no-break space and an Arabic digit."""
+INTEGER_BITS = (4, 8, 15, 16, 24, 31, 32, 63, 64)
+"""Magnitudes within and just beyond the ranges of SHORT, INT and LONG."""
 FIXED_VALUES = (
     "", " ", ",", "*", "a", "a,b", "a, a", "true", "FALSE", "NaN", "0", "1", "-1", "-2", "-3", "0.5", "1.5", "0:1,1:2",
     "1:", "*,", "compact", "compact,delete", "delete,", "gzip", "lz4 ", "CreateTime", "bidirectional", "UPGRADE",
@@ -32,47 +39,69 @@ NOT_COMPARED = {
 }  # fmt: skip
 
 
+class Case(NamedTuple):
+    """A text to parse as the value of a broker or topic config."""
+
+    resource: str
+    definitions: ConfigDef
+    key: ConfigKey
+    text: str
+
+
 @pytest.mark.parametrize("release", REGISTERING_RELEASES)
 def test_each_config_accepts_the_same_values_as_kafka(kafka_tools: GetKafkaTools, release: str) -> None:
     print(f"seed {SEED}")
     cases = list(_generate_cases(random.Random(SEED), release))
-    lines = [f"{resource}\t{key.name}\t{base64.b64encode(text.encode()).decode()}" for resource, _, key, text in cases]
-    differences = []
+    lines = [f"{case.resource}\t{case.key.name}\t{_encode_base64(case.text)}" for case in cases]
+
     kafka_results = run_java(kafka_tools(get_measured_version(release)), PROGRAM, lines)
-    for (resource, configs, key, text), expected in zip(cases, kafka_results, strict=True):
-        actual = _parse(configs, key, text)
-        if actual != expected and not _differs_only_in_digits(key, actual, expected):
-            differences.append(f"{resource} {key.name} {text!r}: {actual}, Kafka {expected}")
+
+    differences = []
+    for case, expected in zip(cases, kafka_results, strict=True):
+        actual = _parse(case)
+        if actual != expected and not _differs_only_in_digits(case.key, actual, expected):
+            differences.append(f"{case.resource} {case.key.name} {case.text!r}: {actual}, Kafka {expected}")
     assert differences == []
 
 
-def _generate_cases(rng: random.Random, release: str) -> Iterator[tuple[str, ConfigDef, ConfigKey, str]]:
+def _generate_cases(rng: random.Random, release: str) -> Iterator[Case]:
     for resource in ("broker", "topic"):
         configs = definitions(resource, release)
-        for key in configs.keys.values():
-            # Kafka would try to load the class.
-            if key.type is ConfigType.CLASS or key.name in NOT_COMPARED:
-                continue
-            texts = list(FIXED_VALUES)
-            texts += ["".join(rng.choices(ALPHABET, k=rng.randint(1, 7))) for _ in range(20)]
-            texts += [str(rng.randint(-(2**bits), 2**bits)) for bits in (4, 8, 15, 16, 24, 31, 32, 63, 64)]
-            texts += [repr(rng.uniform(-2, 2) * 10 ** rng.randint(-9, 12)) for _ in range(5)]
-            yield from ((resource, configs, key, text) for text in texts)
+        for key in filter(_is_compared, configs.keys.values()):
+            for text in _draw_texts(rng):
+                yield Case(resource, configs, key, text)
 
 
-def _parse(configs: ConfigDef, key: ConfigKey, text: str) -> str:
+def _is_compared(key: ConfigKey) -> bool:
+    # Kafka would try to load the value of a CLASS config.
+    return key.type is not ConfigType.CLASS and key.name not in NOT_COMPARED
+
+
+def _draw_texts(rng: random.Random) -> list[str]:
+    number_like = ["".join(rng.choices(NUMBER_ALPHABET, k=rng.randint(1, 7))) for _ in range(20)]
+    integers = [str(rng.randint(-(2**bits), 2**bits)) for bits in INTEGER_BITS]
+    doubles = [repr(rng.uniform(-2, 2) * 10 ** rng.randint(-9, 12)) for _ in range(5)]
+    return [*FIXED_VALUES, *number_like, *integers, *doubles]
+
+
+def _encode_base64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def _parse(case: Case) -> str:
     """Return the result as the Java program prints it: TYPE (unparsable), NO (invalid), or OK and the base64 text."""
     try:
-        value = configs.parse(key.name, text)
+        value = case.definitions.parse(case.key.name, case.text)
     except ConfigError:
         return "TYPE"
-    if configs.violations(key.name, text, None):
+    if case.definitions.violations(case.key.name, case.text, metadata_version=None):
         return "NO"
-    return f"OK {base64.b64encode((text_of(value) or '').encode()).decode()}"
+    canonical_text = text_of(value) or ""
+    return f"OK {_encode_base64(canonical_text)}"
 
 
 def _differs_only_in_digits(key: ConfigKey, actual: str, expected: str) -> bool:
-    """Before Java 19 a number may be written with more digits than it needs."""
+    """Return whether both results are the same double. Before version 19, Java may print more digits than needed."""
     if key.type is not ConfigType.DOUBLE or not (actual.startswith("OK ") and expected.startswith("OK ")):
         return False
     shorter = base64.b64decode(actual.removeprefix("OK ")).decode()

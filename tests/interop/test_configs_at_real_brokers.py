@@ -1,187 +1,194 @@
 """Compares our `kafka-configs` with Kafka's against a real 4.4.0 broker and controller.
 
 The nodes are shared, so each test uses unique names or undoes its changes. Two differences are documented: our tool
-prints passwords and unknown configs as `[hidden]` (C8), and its errors are one line that never repeats the arguments.
+prints passwords and unknown configs as `[hidden]` (C8 in docs/requirements.md), and its errors are one line that never
+repeats the arguments.
 """
 
 from __future__ import annotations
 
-import contextlib
-import io
 import re
-from typing import NamedTuple
 
 import pytest
 
 from kafkaproto.tools.kafka.kafka_configs import main
-from mockcontroller.real_kafka.tools import KafkaTools
-from mockcontroller.testing.plugin import GetKafkaTools
+from tests.unit.tools.in_process import run
 
-from .conftest import RealCluster
-
-BROKER_ID = "1"
-CONTROLLER_ID = "3000"
+UNKNOWN_NODE_ID = "77"
 TOPIC_CONFIG_COUNT = 37
+"""The number of configs that Kafka 4.4.0 describes for a topic."""
+TOPIC = "configs-of-a-topic"
+GROUP = "configs-of-a-group"
 
 
-class ToolResult(NamedTuple):
-    returncode: int
-    stdout: str
-    stderr: str
+class ConfigTools:
+    """Runs our `kafka-configs` and Kafka's against one node."""
+
+    def __init__(self, kafka_tools, node, *, bootstrap_option):
+        self.node_id = str(node.node_id)
+        self._kafka_tools = kafka_tools
+        self._connection = (bootstrap_option, node.bootstrap)
+
+    def run_ours(self, *arguments):
+        return run(main, *self._connection, *arguments)
+
+    def run_kafkas(self, *arguments):
+        return self._kafka_tools.configs(*self._connection, *arguments)
+
+    def alter(self, *arguments):
+        """Change configs with our tool, which must succeed."""
+        result = self.run_ours("--alter", *arguments)
+        assert result.code == 0, result.err
+        return result
+
+    def compare_descriptions(self, *arguments):
+        """Check that `--describe` succeeds with the same output in both tools, and return that output."""
+        expected = self.run_kafkas("--describe", *arguments)
+        actual = self.run_ours("--describe", *arguments)
+        assert expected.returncode == 0, expected.stderr
+        assert actual.code == 0, actual.err
+        assert actual.out == expected.stdout, expected.stderr + actual.err
+        return actual.out
+
+    def assert_both_fail(self, *arguments):
+        assert_one_line_error(self.run_ours(*arguments))
+        assert self.run_kafkas(*arguments).returncode == 1
 
 
-def run_our_tool(*arguments: str) -> ToolResult:
-    """Run our `kafka-configs` in this process."""
-    out = io.StringIO()
-    err = io.StringIO()
-    code: object
-    with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
-        try:
-            code = main(arguments)
-        except SystemExit as exit_request:
-            code = exit_request.code
-    return ToolResult(int(str(code)), out.getvalue(), err.getvalue())
+def assert_one_line_error(result):
+    assert result.code == 1
+    assert result.out == ""
+    assert result.err.count("\n") == 1
+
+
+def select_entity(entity_type, name):
+    return ("--entity-type", entity_type, "--entity-name", name)
 
 
 @pytest.fixture
-def tools(kafka_tools: GetKafkaTools) -> KafkaTools:
-    return kafka_tools("4.4.0")
+def broker(kafka_tools, real_cluster):
+    return ConfigTools(kafka_tools("4.4.0"), real_cluster.broker, bootstrap_option="--bootstrap-server")
 
 
-def compare_tools(tools: KafkaTools, *arguments: str) -> str:
-    """Check that both tools succeed with the same output, and return it."""
-    expected = tools.configs(*arguments)
-    actual = run_our_tool(*arguments)
-    assert actual.returncode == expected.returncode, expected.stderr + actual.stderr
-    assert actual.stdout == expected.stdout, expected.stderr + actual.stderr
-    assert actual.returncode == 0
-    return actual.stdout
+@pytest.fixture
+def controller(kafka_tools, real_cluster):
+    return ConfigTools(kafka_tools("4.4.0"), real_cluster.controller, bootstrap_option="--bootstrap-controller")
 
 
-def assert_one_line_error(result: ToolResult) -> None:
-    assert result.returncode == 1
-    assert result.stdout == ""
-    assert result.stderr.count("\n") == 1
+@pytest.fixture(params=["broker", "controller"])
+def node(request):
+    return request.getfixturevalue(request.param)
 
 
-def test_topic_configs_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    name = "configs-of-a-topic"
+@pytest.fixture(scope="module")
+def topic(kafka_tools, real_cluster):
+    """Create TOPIC with a value for retention.ms, and return the arguments that select it."""
     connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    topic = ("--entity-type", "topics", "--entity-name", name)
-    create = ("--create", "--topic", name, "--config", "retention.ms=5000")
-    created = tools.run("org.apache.kafka.tools.TopicCommand", *connection, *create)
-    assert created.returncode == 0, created.stderr
+    create = ("--create", "--topic", TOPIC, "--config", "retention.ms=5000")
+    result = kafka_tools("4.4.0").run("org.apache.kafka.tools.TopicCommand", *connection, *create)
+    assert result.returncode == 0, result.stderr
+    return select_entity("topics", TOPIC)
 
-    changes = (
-        "--add-config",
-        "cleanup.policy=[compact,delete],segment.bytes=2000000",
-        "--delete-config",
-        "retention.ms",
-    )
-    result = run_our_tool(*connection, "--alter", *topic, *changes)
-    assert result == (0, f"Completed updating config for topic {name}.\n", "")
-    output = compare_tools(tools, *connection, "--describe", *topic)
+
+def test_altered_topic_configs_match_kafkas_tool(broker, topic):
+    additions = "cleanup.policy=[compact,delete],segment.bytes=2000000"
+    result = broker.alter(*topic, "--add-config", additions, "--delete-config", "retention.ms")
+    assert result.out == f"Completed updating config for topic {TOPIC}.\n"
+    assert result.err == ""
+
+    output = broker.compare_descriptions(*topic)
     assert "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:" in output
     assert "retention.ms" not in output
-    _heading, *configs = compare_tools(tools, *connection, "--describe", "--topic", name, "--all").splitlines()
-    assert len(configs) == TOPIC_CONFIG_COUNT
-
-    for change in ("retention.ms=abc", "no.such=1"):
-        assert_one_line_error(run_our_tool(*connection, "--alter", *topic, "--add-config", change))
-        assert tools.configs(*connection, "--alter", *topic, "--add-config", change).returncode == 1
+    _heading, *all_configs = broker.compare_descriptions("--topic", TOPIC, "--all").splitlines()
+    assert len(all_configs) == TOPIC_CONFIG_COUNT
 
 
-def test_group_configs_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    name = "configs-of-a-group"
-    group = ("--entity-type", "groups", "--entity-name", name)
-    for run in (run_our_tool, tools.configs):
-        result = run(*connection, "--alter", *group, "--add-config", "share.isolation.level=read_committed")
-        assert result.returncode == 0
-
-    output = compare_tools(tools, *connection, "--describe", "--group", name)
-    assert "DYNAMIC_GROUP_CONFIG:share.isolation.level=read_committed, DEFAULT_CONFIG:" in output
-    assert name in compare_tools(tools, *connection, "--describe", "--entity-type", "groups")
-
-    result = run_our_tool(*connection, "--alter", *group, "--add-config", "consumer.heartbeat.interval.ms=1")
-    assert_one_line_error(result)
-    assert run_our_tool(*connection, "--alter", *group, "--delete-config", "share.isolation.level").returncode == 0
+@pytest.mark.parametrize("change", ["retention.ms=abc", "no.such=1"], ids=["invalid value", "unknown config"])
+def test_invalid_topic_config_fails_in_both_tools(broker, topic, change):
+    broker.assert_both_fail("--alter", *topic, "--add-config", change)
 
 
-def test_client_metrics_configs_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
+def test_group_configs_match_kafkas_tool(broker):
+    group = select_entity("groups", GROUP)
+    change = "share.isolation.level=read_committed"
+    broker.alter(*group, "--add-config", change)
+    assert broker.run_kafkas("--alter", *group, "--add-config", change).returncode == 0
+
+    assert f"DYNAMIC_GROUP_CONFIG:{change}, DEFAULT_CONFIG:" in broker.compare_descriptions("--group", GROUP)
+    assert GROUP in broker.compare_descriptions("--entity-type", "groups")
+
+    broker.alter(*group, "--delete-config", "share.isolation.level")
+
+
+def test_group_config_below_its_minimum_is_reported_in_one_line(broker):
+    group = select_entity("groups", GROUP)
+    assert_one_line_error(broker.run_ours("--alter", *group, "--add-config", "consumer.heartbeat.interval.ms=1"))
+
+
+def test_client_metrics_configs_match_kafkas_tool(broker):
     name = "configs-of-a-subscription"
-    subscription = ("--entity-type", "client-metrics", "--entity-name", name)
-    changes = ("--add-config", "metrics=[a,b],interval.ms=1000,match=[client_id=x.*]")
-    assert run_our_tool(*connection, "--alter", *subscription, *changes).returncode == 0
-    output = compare_tools(tools, *connection, "--describe", "--client-metrics", name, "--all")
-    assert (
-        "  match=client_id=x.* sensitive=false synonyms={DYNAMIC_CLIENT_METRICS_CONFIG:match=client_id=x.*}" in output
-    )
-    assert name in compare_tools(tools, *connection, "--describe", "--entity-type", "client-metrics")
-    result = run_our_tool(*connection, "--alter", *subscription, "--delete-config", "metrics,interval.ms,match")
-    assert result.returncode == 0
+    subscription = select_entity("client-metrics", name)
+    broker.alter(*subscription, "--add-config", "metrics=[a,b],interval.ms=1000,match=[client_id=x.*]")
+
+    line = "  match=client_id=x.* sensitive=false synonyms={DYNAMIC_CLIENT_METRICS_CONFIG:match=client_id=x.*}"
+    assert line in broker.compare_descriptions("--client-metrics", name, "--all")
+    assert name in broker.compare_descriptions("--entity-type", "client-metrics")
+
+    broker.alter(*subscription, "--delete-config", "metrics,interval.ms,match")
 
 
 @pytest.mark.parametrize("option", ["--topic", "--group", "--client-metrics"])
-def test_unknown_entity_is_reported_as_by_kafkas_tool(
-    real_cluster: RealCluster, tools: KafkaTools, option: str
-) -> None:
-    connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", option, "not-there")
+def test_unknown_entity_is_reported_as_by_kafkas_tool(broker, option):
+    assert "doesn't exist" in broker.compare_descriptions(option, "not-there")
 
 
-def test_broker_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    check_logger_commands(tools, ("--bootstrap-server", real_cluster.broker.bootstrap), BROKER_ID)
+def test_logger_levels_match_kafkas_tool(node):
+    loggers = select_entity("broker-loggers", node.node_id)
+    before = node.compare_descriptions(*loggers)
+    (original_level,) = re.findall(r"^  root=(\S+)", before, re.MULTILINE)
+
+    result = node.alter(*loggers, "--add-config", "root=FATAL")
+    assert result.out == f"Completed updating config for broker-logger {node.node_id}.\n"
+    assert result.err == ""
+    assert "  root=FATAL sensitive=false synonyms={}" in node.compare_descriptions("--broker-logger", node.node_id)
+
+    node.alter(*loggers, "--add-config", f"root={original_level}")
+    assert node.compare_descriptions(*loggers) == before
 
 
-def test_controller_logger_levels_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    check_logger_commands(tools, ("--bootstrap-controller", real_cluster.controller.bootstrap), CONTROLLER_ID)
+def test_unknown_logger_level_is_rejected(node):
+    loggers = select_entity("broker-loggers", node.node_id)
+    assert node.run_ours("--alter", *loggers, "--add-config", "root=loud").code == 1
 
 
-def check_logger_commands(tools: KafkaTools, connection: tuple[str, str], node: str) -> None:
-    """Change and restore the node's root level, and try an invalid level and an unknown node."""
-    loggers = ("--entity-type", "broker-loggers", "--entity-name", node)
-    before = compare_tools(tools, *connection, "--describe", *loggers)
-    (level,) = re.findall(r"^  root=(\S+)", before, re.MULTILINE)
-
-    result = run_our_tool(*connection, "--alter", *loggers, "--add-config", "root=FATAL")
-    assert result == (0, f"Completed updating config for broker-logger {node}.\n", "")
-    output = compare_tools(tools, *connection, "--describe", "--broker-logger", node)
-    assert "  root=FATAL sensitive=false synonyms={}" in output
-    assert run_our_tool(*connection, "--alter", *loggers, "--add-config", "root=loud").returncode == 1
-    assert run_our_tool(*connection, "--alter", *loggers, "--add-config", f"root={level}").returncode == 0
-    assert compare_tools(tools, *connection, "--describe", *loggers) == before
-    assert "doesn't exist" in compare_tools(tools, *connection, "--describe", "--broker-logger", "77")
+def test_loggers_of_an_unknown_node_are_reported_as_by_kafkas_tool(node):
+    assert "doesn't exist" in node.compare_descriptions("--broker-logger", UNKNOWN_NODE_ID)
 
 
-def test_broker_and_default_configs_match_kafkas_tool(real_cluster: RealCluster, tools: KafkaTools) -> None:
-    connection = ("--bootstrap-server", real_cluster.broker.bootstrap)
-    broker = ("--entity-type", "brokers", "--entity-name", BROKER_ID)
+def test_broker_and_default_configs_match_kafkas_tool(broker):
+    this_broker = select_entity("brokers", broker.node_id)
     defaults = ("--entity-type", "brokers", "--entity-default")
-    assert run_our_tool(*connection, "--alter", *broker, "--add-config", "log.cleaner.threads=2").returncode == 0
-    assert run_our_tool(*connection, "--alter", *defaults, "--add-config", "background.threads=11").returncode == 0
-    assert "DYNAMIC_BROKER_CONFIG:log.cleaner.threads=2" in compare_tools(tools, *connection, "--describe", *broker)
-    assert "background.threads=11" in compare_tools(tools, *connection, "--describe", "--broker-defaults")
-    assert run_our_tool(*connection, "--alter", *broker, "--delete-config", "log.cleaner.threads").returncode == 0
-    assert run_our_tool(*connection, "--alter", *defaults, "--delete-config", "background.threads").returncode == 0
+    broker.alter(*this_broker, "--add-config", "log.cleaner.threads=2")
+    broker.alter(*defaults, "--add-config", "background.threads=11")
+
+    assert "DYNAMIC_BROKER_CONFIG:log.cleaner.threads=2" in broker.compare_descriptions(*this_broker)
+    assert "background.threads=11" in broker.compare_descriptions("--broker-defaults")
+
+    broker.alter(*this_broker, "--delete-config", "log.cleaner.threads")
+    broker.alter(*defaults, "--delete-config", "background.threads")
 
 
 @pytest.mark.parametrize(
-    ("entity_type", "change"), [("groups", "share.delivery.count.limit=3"), ("client-metrics", "interval.ms=2000")]
+    ("entity_type", "config", "value"),
+    [("groups", "share.delivery.count.limit", 3), ("client-metrics", "interval.ms", 2000)],
 )
-def test_controller_describes_only_named_entities_with_all(
-    real_cluster: RealCluster, tools: KafkaTools, entity_type: str, change: str
-) -> None:
+def test_describing_at_a_controller_needs_an_entity_name_and_the_all_option(controller, entity_type, config, value):
     """Controllers accept changes, but only brokers can list groups and subscriptions."""
-    connection = ("--bootstrap-controller", real_cluster.controller.bootstrap)
-    entity = ("--entity-type", entity_type, "--entity-name", "configs-at-a-controller")
-    assert run_our_tool(*connection, "--alter", *entity, "--add-config", change).returncode == 0
+    entity = select_entity(entity_type, "configs-at-a-controller")
+    controller.alter(*entity, "--add-config", f"{config}={value}")
 
-    assert change in compare_tools(tools, *connection, "--describe", *entity, "--all")
-    for selection in (entity, ("--entity-type", entity_type)):
-        assert tools.configs(*connection, "--describe", *selection).returncode == 1
-        assert_one_line_error(run_our_tool(*connection, "--describe", *selection))
+    assert f"{config}={value}" in controller.compare_descriptions(*entity, "--all")
+    controller.assert_both_fail("--describe", *entity)
+    controller.assert_both_fail("--describe", "--entity-type", entity_type)
 
-    config_name, _, _ = change.partition("=")
-    assert run_our_tool(*connection, "--alter", *entity, "--delete-config", config_name).returncode == 0
+    controller.alter(*entity, "--delete-config", config)

@@ -1,13 +1,17 @@
-"""Compares the configs that the mock and a real 4.4.0 controller describe: value, source, type, synonyms (F1, C8)."""
+"""Compares the configs that the mock and a real 4.4.0 controller describe: value, source, type and synonyms.
+
+Covers F1 and C8 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
+from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import DescribeConfigsRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
@@ -19,41 +23,47 @@ from mockcontroller.testing.plugin import MakeMockController
 from .feature_requests import open_client
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
-SET_OPERATION = 0
-# Config resource types.
-BROKER = 4
-METRICS = 16
-GROUP = 32
 
-NODE_ID = "3000"
+class Resource(NamedTuple):
+    type: ConfigResourceType
+    name: str
+
+
+NODE_ID = 3000
+"""The mock's default id, which the real controller is given too."""
+THIS_NODE = Resource(ConfigResourceType.BROKER, name=str(NODE_ID))
+CLUSTER_DEFAULT = Resource(ConfigResourceType.BROKER, name="")
+SUBSCRIPTION = Resource(ConfigResourceType.CLIENT_METRICS, name="s")
+GROUP = Resource(ConfigResourceType.GROUP, name="g")
+
 IGNORED_CONFIGS = {
     "log.dirs": "where the data are; the mock has them in memory",
     "controller.quorum.election.timeout.ms": "given to the real node, so that it starts at once",
 }
 """The only configs whose entries may differ, and why."""
 
-CHANGES: Mapping[tuple[int, str], Mapping[str, str]] = {
-    (BROKER, ""): {
-        "background.threads": " 12 ",
-        "foo": "1",
-        "listener.name.controller.max.connections": "5000",
-        "log.cleaner.threads": "abc",
-        "log.cleanup.policy": "compact,compact",
-        "log.retention.minutes": "60",
+CHANGES: Mapping[Resource, Mapping[str, str]] = {
+    CLUSTER_DEFAULT: {
+        "background.threads": " 12 ",  # Surrounding spaces.
+        "foo": "1",  # An undefined config.
+        "listener.name.controller.max.connections": "5000",  # A listener's override.
+        "log.cleaner.threads": "abc",  # An invalid value.
+        "log.cleanup.policy": "compact,compact",  # A duplicate in a list.
+        "log.retention.minutes": "60",  # A synonym of the next config.
         "log.retention.ms": "3000",
-        "log.roll.ms": "77",
-        "log.segment.bytes": "2000000",
-        "node.id": "8",
-        "ssl.key.password": "x",
+        "log.roll.ms": "77",  # Its synonym, log.roll.hours, keeps its default.
+        "log.segment.bytes": "2000000",  # Overridden for the node.
+        "node.id": "8",  # A read-only config.
+        "ssl.key.password": "x",  # A secret without a listener prefix.
     },
-    (BROKER, NODE_ID): {
-        "bar": "1",
-        "listener.name.controller.ssl.key.password": "x",
-        "log.cleaner.threads": "2",
-        "log.segment.bytes": "3000000",
+    THIS_NODE: {
+        "bar": "1",  # An undefined config.
+        "listener.name.controller.ssl.key.password": "x",  # A secret with a listener prefix.
+        "log.cleaner.threads": "2",  # Overrides an invalid default.
+        "log.segment.bytes": "3000000",  # Overrides a valid default.
     },
-    (METRICS, "s"): {"interval.ms": " 200 ", "match": "client_id = x", "metrics": "a , b,a"},
-    (GROUP, "g"): {"share.isolation.level": "read_committed", "streams.num.warmup.replicas": "3"},
+    SUBSCRIPTION: {"interval.ms": " 200 ", "match": "client_id = x", "metrics": "a , b,a"},  # Spaces and duplicates.
+    GROUP: {"share.isolation.level": "read_committed", "streams.num.warmup.replicas": "3"},  # Ordinary values.
 }
 
 
@@ -62,12 +72,12 @@ def send_request(node: RealController | MockController, request: Message, versio
         return client.request(request, version)
 
 
-def describe_configs(
-    node: RealController | MockController, resource_type: int, name: str, *, synonyms: bool
-) -> dict[str, Any]:
+def describe_configs(node: RealController | MockController, resource: Resource, *, synonyms: bool) -> dict[str, Any]:
     """Return the entries by name, with the port masked and without `IGNORED_CONFIGS`."""
-    resource = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=None)
-    response = send_request(node, DescribeConfigsRequest(resources=[resource], include_synonyms=synonyms), version=4)
+    query = DescribeConfigsResource(
+        resource_type=resource.type.value, resource_name=resource.name, configuration_keys=None
+    )
+    response = send_request(node, DescribeConfigsRequest(resources=[query], include_synonyms=synonyms), version=4)
     (result,) = response["results"]
     assert result["errorCode"] == ErrorCode.NONE
     port = re.compile(rf":{node.port}\b")
@@ -83,33 +93,43 @@ def _mask_port(value: Any, port: re.Pattern[str]) -> Any:
     return port.sub(":PORT", value) if isinstance(value, str) else value
 
 
+def apply_changes(node: RealController | MockController) -> None:
+    """Set all of CHANGES in one request, which must succeed."""
+    resources = []
+    for resource, values in CHANGES.items():
+        configs = [
+            AlterableConfig(name=name, value=value, config_operation=ConfigOperation.SET.value)
+            for name, value in values.items()
+        ]
+        resources.append(
+            AlterConfigsResource(resource_type=resource.type.value, resource_name=resource.name, configs=configs)
+        )
+    response = send_request(node, IncrementalAlterConfigsRequest(resources=resources), version=1)
+    assert [result["errorCode"] for result in response["responses"]] == [ErrorCode.NONE] * len(CHANGES)
+
+
+def has_published_changes(real: RealController) -> bool:
+    """Return whether the node describes the undefined config that only CHANGES sets."""
+    return "bar" in describe_configs(real, THIS_NODE, synonyms=False)
+
+
+def assert_same_configs(real: RealController, mock: MockController) -> None:
+    for resource in CHANGES:
+        for synonyms in (True, False):
+            expected = describe_configs(real, resource, synonyms=synonyms)
+            assert describe_configs(mock, resource, synonyms=synonyms) == expected
+
+
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_described_configs_match_real_controller(
+def test_described_configs_match_real_controller_before_and_after_changes(
     make_real_controller: Callable[..., RealController], make_mock_controller: MakeMockController, quorum: str
 ) -> None:
-    """Compares them at startup and after the same changes, some of which a running node cannot apply."""
-    real = make_real_controller("4.4.0", node_id=3000, quorum=quorum)
+    real = make_real_controller("4.4.0", node_id=NODE_ID, quorum=quorum)
     mock = make_mock_controller(behaviour="vanilla", cluster_id=CLUSTER_ID, quorum=quorum)
-    _assert_same_configs(real, mock, [(BROKER, NODE_ID), (BROKER, ""), (METRICS, "s"), (GROUP, "g")])
+    assert_same_configs(real, mock)
 
-    resources = []
-    for (resource_type, name), values in CHANGES.items():
-        configs = [
-            AlterableConfig(name=key, value=value, config_operation=SET_OPERATION) for key, value in values.items()
-        ]
-        resources.append(AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs))
-    for node in (real, mock):
-        response = send_request(node, IncrementalAlterConfigsRequest(resources=resources), version=1)
-        assert [result["errorCode"] for result in response["responses"]] == [ErrorCode.NONE] * len(CHANGES)
-
+    apply_changes(real)
+    apply_changes(mock)
     # A real node publishes a change shortly after it responds.
-    wait_until(lambda: "bar" in describe_configs(real, BROKER, NODE_ID, synonyms=False), "the changes are published")
-    _assert_same_configs(real, mock, list(CHANGES))
-
-
-def _assert_same_configs(real: RealController, mock: MockController, resources: list[tuple[int, str]]) -> None:
-    for resource_type, name in resources:
-        for synonyms in (True, False):
-            expected = describe_configs(real, resource_type, name, synonyms=synonyms)
-            actual = describe_configs(mock, resource_type, name, synonyms=synonyms)
-            assert actual == expected
+    wait_until(lambda: has_published_changes(real), "the changes are published")
+    assert_same_configs(real, mock)

@@ -1,4 +1,7 @@
-"""Compares how the mock and a real 4.4.0 controller record cordoned log directories (KIP-1066, C1)."""
+"""Compares how the mock and a real 4.4.0 controller record cordoned log directories (KIP-1066).
+
+Covers C1 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,7 @@ from typing import NamedTuple
 import pytest
 
 import kafkaproto
+from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import (
     BrokerHeartbeatRequest,
     BrokerHeartbeatResponse,
@@ -19,6 +23,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.broker_registration_request import Feature, Listener
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import with_length
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
@@ -32,51 +37,57 @@ FIRST_DIR = uuid.UUID(int=4711)
 SECOND_DIR = uuid.UUID(int=4712)
 UNKNOWN_DIR = uuid.UUID(int=4713)
 CORDON_RECORD_VERSION = 3
+"""The version of BrokerRegistrationChangeRecord that has cordoned directories."""
 CAUGHT_UP_OFFSET = 2**40
+"""An offset beyond the end of either log."""
 
 
 class Heartbeat(NamedTuple):
-    """The fields of a heartbeat. At ``offset`` 0 the broker has not caught up."""
+    """The fields of a heartbeat, and whether it changes the set of cordoned directories.
+
+    ``cordoned`` is ``None`` if the broker does not report that set. At ``offset`` 0 the broker has not caught up.
+    """
 
     cordoned: Sequence[uuid.UUID] | None
     offline: Sequence[uuid.UUID] = ()
     offset: int = CAUGHT_UP_OFFSET
     want_fence: bool = False
+    is_change: bool = False
 
 
 HEARTBEATS = (
     # The broker is still fenced.
-    Heartbeat(None, offset=0),
-    Heartbeat([], offset=0),
-    Heartbeat([FIRST_DIR], want_fence=True),
+    Heartbeat(cordoned=None, offset=0),
+    Heartbeat(cordoned=[], offset=0, is_change=True),
+    Heartbeat(cordoned=[FIRST_DIR], want_fence=True, is_change=True),
     # Unchanged, reordered and duplicated directories.
-    Heartbeat([FIRST_DIR]),
-    Heartbeat([FIRST_DIR]),
-    Heartbeat([SECOND_DIR, FIRST_DIR]),
-    Heartbeat([FIRST_DIR, SECOND_DIR]),
-    Heartbeat([FIRST_DIR, FIRST_DIR]),
+    Heartbeat(cordoned=[FIRST_DIR]),
+    Heartbeat(cordoned=[FIRST_DIR]),
+    Heartbeat(cordoned=[SECOND_DIR, FIRST_DIR], is_change=True),
+    Heartbeat(cordoned=[FIRST_DIR, SECOND_DIR]),
+    Heartbeat(cordoned=[FIRST_DIR, FIRST_DIR], is_change=True),
     # A directory that the broker did not register.
-    Heartbeat([UNKNOWN_DIR]),
-    Heartbeat([UNKNOWN_DIR, FIRST_DIR]),
+    Heartbeat(cordoned=[UNKNOWN_DIR], is_change=True),
+    Heartbeat(cordoned=[UNKNOWN_DIR, FIRST_DIR], is_change=True),
     # A cordoned directory fails.
-    Heartbeat([SECOND_DIR], offline=[SECOND_DIR]),
-    Heartbeat([SECOND_DIR], offline=[SECOND_DIR]),
+    Heartbeat(cordoned=[SECOND_DIR], offline=[SECOND_DIR], is_change=True),
+    Heartbeat(cordoned=[SECOND_DIR], offline=[SECOND_DIR]),
     # No report, and then an empty one.
-    Heartbeat(None),
-    Heartbeat([]),
-    Heartbeat([]),
+    Heartbeat(cordoned=None),
+    Heartbeat(cordoned=[], is_change=True),
+    Heartbeat(cordoned=[]),
 )
+CHANGE_COUNT = sum(heartbeat.is_change for heartbeat in HEARTBEATS)
 
 
-def send_request(address: tuple[str, int], request: Message, version: int) -> Message:
-    frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id="7")
-    response = exchange(*address, frame)
-    sized_response = len(response).to_bytes(4) + response
-    return kafkaproto.decode_response(sized_response, request.schema().api_key, version).body
+def send_request(node, request: Message, version: int) -> Message:
+    frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id=str(BROKER_ID))
+    response = with_length(exchange(node.host, node.port, frame))
+    return kafkaproto.decode_response(response, request.schema().api_key, version).body
 
 
-def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bool, bool]]:
-    """Return the error code, ``is_caught_up`` and ``is_fenced`` of each heartbeat response."""
+def register_broker(node) -> int:
+    """Register a broker with two log directories, and return its epoch."""
     features = release_facts("4.4").feature_ranges()
     registration = BrokerRegistrationRequest(
         broker_id=BROKER_ID,
@@ -89,20 +100,25 @@ def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bo
         ],
         log_dirs=[FIRST_DIR, SECOND_DIR],
     )
-    registered = send_request(address, registration, version=4)
+    registered = send_request(node, registration, version=4)
     assert isinstance(registered, BrokerRegistrationResponse)
     assert registered.error_code == ErrorCode.NONE
+    return registered.broker_epoch
+
+
+def send_heartbeats(node, *, broker_epoch: int) -> list[tuple[int, bool, bool]]:
+    """Send HEARTBEATS, and return the error code, ``is_caught_up`` and ``is_fenced`` of each response."""
     results = []
     for heartbeat in HEARTBEATS:
         request = BrokerHeartbeatRequest(
             broker_id=BROKER_ID,
-            broker_epoch=registered.broker_epoch,
+            broker_epoch=broker_epoch,
             current_metadata_offset=heartbeat.offset,
             want_fence=heartbeat.want_fence,
             offline_log_dirs=list(heartbeat.offline),
             cordoned_log_dirs=None if heartbeat.cordoned is None else list(heartbeat.cordoned),
         )
-        response = send_request(address, request, version=2)
+        response = send_request(node, request, version=2)
         assert isinstance(response, BrokerHeartbeatResponse)
         results.append((response.error_code, response.is_caught_up, response.is_fenced))
     return results
@@ -110,7 +126,9 @@ def register_and_send_heartbeats(address: tuple[str, int]) -> list[tuple[int, bo
 
 def read_broker_records(directory: Path) -> list[tuple[int, dict]]:
     """Return the version and JSON form of each record about the broker, with sorted features and without its epoch."""
-    entries = [entry for batch in read_log(directory, tail=[]) for entry in read_entries(batch)]
+    partition = next(directory.rglob(METADATA_PARTITION))
+    # With `tail`, a last batch that the controller is still writing is skipped.
+    entries = [entry for batch in read_log(partition, tail=[]) for entry in read_entries(batch)]
     records = []
     for entry in entries:
         if getattr(entry.message, "broker_id", None) == BROKER_ID:
@@ -121,7 +139,14 @@ def read_broker_records(directory: Path) -> list[tuple[int, dict]]:
     return records
 
 
-@pytest.mark.parametrize(("release", "level", "cordon_record_count"), [("4.4", 33, 8), ("4.3", 30, 8), ("4.2", 29, 0)])
+@pytest.mark.parametrize(
+    ("release", "level", "cordon_record_count"),
+    [
+        pytest.param("4.4", 33, CHANGE_COUNT, id="latest metadata.version"),
+        pytest.param("4.3", 30, CHANGE_COUNT, id="first metadata.version with cordoning"),
+        pytest.param("4.2", 29, 0, id="last metadata.version without cordoning"),
+    ],
+)
 def test_heartbeats_write_the_same_records_as_a_real_controller(
     make_real_controller: Callable[..., RealController],
     tmp_path: Path,
@@ -129,14 +154,14 @@ def test_heartbeats_write_the_same_records_as_a_real_controller(
     level: int,
     cordon_record_count: int,
 ) -> None:
-    """Nothing is recorded below metadata.version 30 (4.3-IV0)."""
     real = make_real_controller(metadata_version=release)
-    real_results = register_and_send_heartbeats((real.host, real.port))
+    real_results = send_heartbeats(real, broker_epoch=register_broker(real))
     with running(data_dir=tmp_path, metadata_version=level, cluster_id=CLUSTER_ID) as mock:
-        assert register_and_send_heartbeats((mock.host, mock.port)) == real_results
-    directory = next(real.folder.rglob("__cluster_metadata-0"))
-    mock_records = read_broker_records(next(tmp_path.rglob("__cluster_metadata-0")))
-    wait_until(lambda: len(read_broker_records(directory)) >= len(mock_records), "its records are on the disk")
-    assert mock_records == read_broker_records(directory)
+        mock_results = send_heartbeats(mock, broker_epoch=register_broker(mock))
+    assert mock_results == real_results
+
+    mock_records = read_broker_records(tmp_path)
+    wait_until(lambda: len(read_broker_records(real.folder)) >= len(mock_records), "the real records are on disk")
+    assert mock_records == read_broker_records(real.folder)
     changes = [record for version, record in mock_records if version == CORDON_RECORD_VERSION]
     assert sum("cordonedLogDirs" in record for record in changes) == cordon_record_count

@@ -1,11 +1,14 @@
-"""Tests that real Kafka and the mock can use each other's metadata directories (S2, S3, D13)."""
+"""Tests that real Kafka and the mock can use each other's metadata directories (S2, D13 in docs/requirements.md).
+
+Below metadata.version 33 (Kafka 4.4), the mock unregisters a controller by "marking" its registration with a
+pseudo-feature, the marker. From that level on, it deletes the registration.
+"""
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Literal
+from typing import Literal
 
 import pytest
 
@@ -14,51 +17,33 @@ from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.log import log_segments
-from kafkaproto.records.snapshot import SnapshotReader, snapshots
-from mockcontroller import MockController, running
-from mockcontroller.metadata.image import Image
+from kafkaproto.records.snapshot import snapshots
+from mockcontroller import running
 from mockcontroller.real_kafka.tools import KafkaTools
-from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import load
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.soak.kill import run_kills
 from tests.unit.storage.client import Client
-from tests.unit.storage.samples import fingerprint_files
 
 from .conftest import NEWEST
-from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, add_stale_registration, wait_until
+from .data_directories import load_image, start, strip_patch_version
+from .real_kafka import CLUSTER_ID, NodeFailedError, RealController
 
+NODE_ID = 3000
+"""The default id of both the mock and a real controller."""
+# Two registered controllers that do not run.
 MARKED_ID = 9990
 STALE_ID = 9991
+# Levels of metadata.version.
+LEVEL_OF_3_9 = 21
+LEVEL_OF_4_1 = 27
 
 Quorum = Literal["dynamic", "static"]
-VERSIONS_AND_QUORUMS: list[tuple[str, Quorum]] = [
-    ("4.0.2", "static"), ("4.0.2", "dynamic"), ("4.2.1", "static"), ("4.2.1", "dynamic"), ("4.4.0", "static"),
-    ("4.4.0", "dynamic"),
-]  # fmt: skip
 
 
-def strip_patch_version(version: str) -> str:
-    return version.rpartition(".")[0]
-
-
-def load_image(root: Path) -> Image:
-    return load(MetadataDirectory.find(root)).image
-
-
-def retire(kafka_tools: GetKafkaTools, mock: MockController, controller_id: int) -> None:
-    """Unregister a controller with Kafka's own tool."""
-    result = kafka_tools(NEWEST).cluster(
-        "unregister-controller", "--bootstrap-controller", mock.bootstrap, "--id", str(controller_id)
-    )
-    assert result.returncode == 0, result.stderr
-    assert "no longer registered" in result.stdout
-
-
-def start(controller: RealController) -> None:
-    controller.launch()
-    controller.wait_until_ready()
+def _is_segment_start_warning(line: str) -> bool:
+    """Kafka 4.4's tool warns about every segment but the first that its offsets do not follow -1."""
+    return line.startswith(("Non-consecutive offsets in ", "  -1 is followed by "))
 
 
 def dump_without_errors(tools: KafkaTools, data_dir: Path) -> str:
@@ -92,7 +77,7 @@ def test_real_dump_log_reads_our_directory(kafka_tools: GetKafkaTools, tmp_path:
 
 
 def test_real_dump_log_reads_a_log_whose_writer_was_killed(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """The kill rounds unregister controllers, and only the newest tool can read that record."""
+    """``run_kills`` kills a mock that writes UnregisterControllerRecords, which only the newest tool can read."""
     data_dir = tmp_path / "data"
     print(run_kills(data_dir, rounds=3, seed=1))
     dump_without_errors(kafka_tools(NEWEST), data_dir)
@@ -104,209 +89,77 @@ def test_mock_starts_from_directory_formatted_by_kafka(
     make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum, kraft_version: int
 ) -> None:
     """The ids, voters and metadata.version come from the storage tool, whose file layout differs by release."""
-    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum, metadata_version="4.1")
+    controller = make_unstarted_controller(version, node_id=NODE_ID, quorum=quorum, metadata_version="4.1")
     with running(data_dir=controller.data_folder, quorum=quorum) as mock:
         assert mock.cluster_id == CLUSTER_ID
-        assert mock.node_id == 3000
+        assert mock.node_id == NODE_ID
     image = load_image(controller.data_folder)
-    assert image.features.metadata_version == 27
+    assert image.features.metadata_version == LEVEL_OF_4_1
     assert image.quorum.kraft_version == kraft_version
     start(controller)
-    assert controller.registered().keys() == {3000}
+    assert controller.registered().keys() == {NODE_ID}
 
 
-def _is_segment_start_warning(line: str) -> bool:
-    """Kafka 4.4's tool warns about every segment but the first that its offsets do not follow -1."""
-    return line.startswith(("Non-consecutive offsets in ", "  -1 is followed by "))
+def run_mock_in_place_of(controller: RealController, **options):
+    """Return a context manager that runs a mock of the controller's release in the controller's directory."""
+    return running(data_dir=controller.data_folder, release=strip_patch_version(controller.version), **options)
 
 
-def check_real_controller_takes_over(controller: RealController, *, mock_options, marked_record) -> None:
-    """The real controller replays the log, keeps the marker, and locks the mock out."""
-    start(controller)
-    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
-    with pytest.raises(DirectoryError, match="another process uses it"), running(**mock_options):
-        pass
-    controller.stop()
-    image = load_image(controller.data_folder)
-    assert image.registrations[MARKED_ID].record() == marked_record
-    assert image.features.metadata_version == 21
-
-
-@pytest.mark.parametrize(
-    ("version", "quorum"), [("4.0.2", "static"), ("4.2.1", "dynamic"), ("4.4.0", "static"), ("4.4.0", "dynamic")]
-)
-def test_real_controller_continues_the_mocks_directory(
-    make_unstarted_controller: Callable[..., RealController], version: str, quorum: Quorum
-) -> None:
-    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum, formatted=False)
-    options: dict[str, Any] = {"data_dir": controller.data_folder, "release": strip_patch_version(version)}
-    with running(
-        **options,
+def write_directory_with_mock(controller: RealController, *, with_snapshot: bool) -> RegisterControllerRecord:
+    """Write the controller's directory with two stale registrations. Mark one of them, and return its record."""
+    with run_mock_in_place_of(
+        controller,
         listen=controller.bootstrap,
         cluster_id=CLUSTER_ID,
-        quorum=quorum,
+        quorum=controller.quorum,
         metadata_version="3.9",
         register=[f"{MARKED_ID}=4.0", f"{STALE_ID}=4.0"],
     ) as mock:
         with Client(mock.port) as client:
             assert client.unregister_controller(MARKED_ID) == ErrorCode.NONE
-        before = mock.registrations[MARKED_ID]
-        # The dynamic cases cover a directory with a snapshot, and the static cases one without.
-        if quorum == "dynamic":
+        if with_snapshot:
             assert mock.snapshot() is not None
+        return mock.registrations[MARKED_ID]
 
-    check_real_controller_takes_over(controller, mock_options=options, marked_record=before)
 
-    # The mock continues in turn, and locks the real controller out.
-    with running(**options) as mock:
-        assert mock.registrations[MARKED_ID] == before
+def check_real_controller_takes_over(controller: RealController, marked_record: RegisterControllerRecord) -> None:
+    """Start and stop the real controller, which must replay the log, lock the mock out, and keep the marker."""
+    start(controller)
+    assert controller.registered().keys() == {NODE_ID, MARKED_ID, STALE_ID}
+    with pytest.raises(DirectoryError, match="another process uses it"), run_mock_in_place_of(controller):
+        pass
+    controller.stop()
+    image = load_image(controller.data_folder)
+    assert image.registrations[MARKED_ID].record() == marked_record
+    assert image.features.metadata_version == LEVEL_OF_3_9
+
+
+def check_mock_takes_over(controller: RealController, marked_record: RegisterControllerRecord) -> None:
+    """Start and stop the mock, which must find the marked registration, and mark the other one too."""
+    with run_mock_in_place_of(controller) as mock:
+        assert mock.registrations[MARKED_ID] == marked_record
         with Client(mock.port) as client:
             assert client.unregister_controller(MARKED_ID) == ErrorCode.NONE
             assert client.unregister_controller(STALE_ID) == ErrorCode.NONE
         assert [record.NAME for record in mock.records[-2:]] == ["RegisterControllerRecord"] * 2
-        if (version, quorum) == (NEWEST, "dynamic"):  # One case suffices, since each attempt starts a JVM.
-            with pytest.raises(NodeFailedError, match="lock"):
-                start(controller)
+
+
+@pytest.mark.parametrize(
+    ("version", "quorum", "with_snapshot"),
+    [("4.0.2", "static", False), ("4.2.1", "dynamic", True), ("4.4.0", "static", False), ("4.4.0", "dynamic", True)],
+)
+def test_real_controller_continues_the_mocks_directory(make_unstarted_controller, version, quorum, with_snapshot):
+    """The mock and the real controller take turns on one directory."""
+    controller = make_unstarted_controller(version, node_id=NODE_ID, quorum=quorum, formatted=False)
+    marked_record = write_directory_with_mock(controller, with_snapshot=with_snapshot)
+    check_real_controller_takes_over(controller, marked_record)
+    check_mock_takes_over(controller, marked_record)
     start(controller)
-    assert controller.registered().keys() == {3000, MARKED_ID, STALE_ID}
+    assert controller.registered().keys() == {NODE_ID, MARKED_ID, STALE_ID}
 
 
-def start_from_copy(controller: RealController, copy: Path) -> None:
-    """Replace the directory of a stopped controller by ``copy``, and start the controller."""
-    shutil.rmtree(controller.data_folder)
-    copy.rename(controller.data_folder)
-    start(controller)
-
-
-def check_mock_starts_from_running_node(controller: RealController) -> None:
-    with running(from_=controller.data_folder.parent, release="4.4") as mock:
-        assert mock.cluster_id == CLUSTER_ID
-        assert mock.node_id == 3000
-        assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
-
-
-def check_retiring_deletes(kafka_tools: GetKafkaTools, mock: MockController) -> None:
-    retire(kafka_tools, mock, STALE_ID)
-    assert set(mock.registrations) == {3000, MARKED_ID}
-
-
-def check_retiring_marks(kafka_tools: GetKafkaTools, mock: MockController) -> None:
-    retire(kafka_tools, mock, MARKED_ID)
-    assert set(mock.registrations) == {3000, MARKED_ID, STALE_ID}
-    assert DECOMMISSION_MARKER in [feature.name for feature in mock.registrations[MARKED_ID].features]
-
-
-RETIREMENT_CHECKS = {"4.0.2": check_retiring_marks, "4.2.1": check_retiring_marks, "4.4.0": check_retiring_deletes}
-"""By Kafka version. From metadata.version 33 on, the patched controller deletes a registration."""
-
-
-@pytest.mark.parametrize(("version", "quorum"), VERSIONS_AND_QUORUMS)
-def test_mock_continues_a_copy_of_a_real_directory(
-    make_unstarted_controller: Callable[..., RealController],
-    kafka_tools: GetKafkaTools,
-    tmp_path: Path,
-    version: str,
-    quorum: Quorum,
-) -> None:
-    """S3: the source can be a running or a stopped node, and is not modified."""
-    controller = make_unstarted_controller(version, node_id=3000, quorum=quorum)
-    start(controller)
-    add_stale_registration(controller, MARKED_ID)
-    add_stale_registration(controller, STALE_ID)
-    if quorum == "static":  # Once for each version.
-        check_mock_starts_from_running_node(controller)
-
-    controller.stop()
-    before = fingerprint_files(controller.data_folder)
-    image = load_image(controller.data_folder)
-    copy = tmp_path / "copy"
-    with running(from_=controller.data_folder, data_dir=copy, release=strip_patch_version(version)) as mock:
-        assert mock.cluster_id == CLUSTER_ID
-        assert mock.node_id == 3000
-        check_retirement = RETIREMENT_CHECKS[version]
-        check_retirement(kafka_tools, mock)
-        registered = mock.registrations
-        result = kafka_tools(NEWEST).metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
-        assert ["LeaderId:", "3000"] in [line.split() for line in result.stdout.splitlines()]
-    assert fingerprint_files(controller.data_folder) == before
-
-    start_from_copy(controller, copy)
-    assert controller.registered().keys() == set(registered)
-    controller.stop()
-    final_image = load_image(controller.data_folder)
-    assert dict(final_image.features) == dict(image.features)
-    assert final_image.registrations.get(MARKED_ID) is not None
-    assert final_image.registrations[MARKED_ID].record() == registered[MARKED_ID]
-
-
-def create_metadata(tools: KafkaTools, broker: RealBroker) -> None:
-    """Create a topic with a config, an ACL, a quota and a SCRAM credential."""
-    alter_user = "ConfigCommand --alter --entity-type users --entity-name"
-    for command in (
-        "TopicCommand --create --topic orders --partitions 3 --config retention.ms=1000",
-        "AclCommand --add --allow-principal User:alice --operation Read --topic orders",
-        f"{alter_user} bob --add-config producer_byte_rate=1024",
-        f"{alter_user} carol --add-config SCRAM-SHA-256=[iterations=4096,password=secret]",
-    ):
-        class_name, *arguments = command.split()
-        result = tools.run(f"org.apache.kafka.tools.{class_name}", "--bootstrap-server", broker.bootstrap, *arguments)
-        assert result.returncode == 0, result.stderr
-
-
-def check_has_one_entity_of_each_kind(image: Image) -> None:
-    assert len(image.brokers) == 1
-    assert len(image.topics) == 1
-    assert len(image.acls) == 1
-    assert len(image.quotas) == 1
-    assert len(image.credentials) == 1
-
-
-def stop_after_next_snapshot(controller: RealController) -> list:
-    """Stop the controller once it has written another snapshot, and return that snapshot's metadata records."""
-    partition = controller.data_folder / METADATA_PARTITION
-    newest = snapshots(partition)[-1]
-    wait_until(lambda: snapshots(partition)[-1] != newest, "the real controller has written a snapshot")
-    controller.stop()
-    with SnapshotReader(snapshots(partition)[-1]) as snapshot:
-        return [entry.message for entry in snapshot if entry.control is None]
-
-
-def test_copied_directory_preserves_every_kind_of_record(
-    make_unstarted_controller: Callable[..., RealController], kafka_tools: GetKafkaTools, tmp_path: Path
-) -> None:
-    """A broker, a topic, configs, an ACL, a quota and a credential survive a round trip through the mock."""
-    tools = kafka_tools(NEWEST)
-    authorizer = {
-        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users": "User:ANONYMOUS",
-    }
-    frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "200"}
-    controller = make_unstarted_controller(NEWEST, properties=authorizer | frequent_snapshots)
-    start(controller)
-    add_stale_registration(controller, STALE_ID)
-    with RealBroker(controller, folder=tmp_path / "broker", properties=authorizer) as broker:
-        create_metadata(tools, broker)
-    partition = controller.data_folder / METADATA_PARTITION
-    end_offset = load_image(controller.data_folder).end_offset
-    wait_until(lambda: load_image(controller.data_folder).end_offset > end_offset + 2, "no-op records are written")
-    controller.stop()
-    before = fingerprint_files(controller.data_folder)
-    image = load_image(controller.data_folder)
-    assert len(snapshots(partition)) > 1
-    check_has_one_entity_of_each_kind(image)
-
-    # The mock changes a copy.
-    with running(from_=controller.data_folder, data_dir=tmp_path / "copy") as mock:
-        retire(kafka_tools, mock, STALE_ID)
-        result = tools.cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
-        assert result.returncode == 0
-        assert str(STALE_ID) not in result.stdout
-    assert fingerprint_files(controller.data_folder) == before
-
-    start_from_copy(controller, tmp_path / "copy")
-    snapshot_records = stop_after_next_snapshot(controller)
-    # Node addresses are not copied.
-    image.leave_addresses_out()
-    expected = [record for record in image.records() if not isinstance(record, RegisterControllerRecord)]
-    for record in expected:
-        assert record in snapshot_records, record
+def test_running_mock_locks_the_real_controller_out(make_unstarted_controller):
+    controller = make_unstarted_controller(NEWEST, node_id=NODE_ID, quorum="dynamic", formatted=False)
+    write_directory_with_mock(controller, with_snapshot=True)
+    with run_mock_in_place_of(controller), pytest.raises(NodeFailedError, match="lock"):
+        start(controller)

@@ -16,13 +16,34 @@ PAGE = (ROOT / "docs/deployments.md").read_text("utf-8")
 BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
 """The page's code blocks, by the file name that follows the language."""
 
-# Secrets are directories with a file for each field. The mock already listens at the forwarded ports.
-KUBECTL = r"""kubectl() { [ "$1" = port-forward ] || base64 "$3/$(echo "$5" | sed 's/.*data\.//; s/[\\}]//g')"; }"""
-# Drops Docker's options and the image, and runs the entry point locally.
-DOCKER = """docker() { while [ "$1" != --entrypoint ]; do shift; done; tool=$2; shift 3; "$tool" "$@"; }"""
+# Stands in for `kubectl get secret NAME -o jsonpath={.data.FIELD}`. A secret is a directory with a file for each field.
+# `kubectl port-forward` does nothing, since the mock already listens at the forwarded ports.
+KUBECTL = r"""
+kubectl() {
+    if [ "$1" = port-forward ]; then return 0; fi
+    secret_name=$3
+    jsonpath=$5
+    field=$(echo "$jsonpath" | sed 's/.*data\.//; s/[\\}]//g')
+    base64 "$secret_name/$field"
+}
+"""
+# Stands in for `docker run OPTIONS --entrypoint TOOL IMAGE ARGUMENTS`, and runs `TOOL ARGUMENTS` locally.
+DOCKER = """
+docker() {
+    while [ "$1" != --entrypoint ]; do shift; done
+    tool=$2
+    shift 3
+    "$tool" "$@"
+}
+"""
+
+# plan.sh connects to these controllers, and plans an upgrade to the metadata.version of Kafka 3.9.
+CONTROLLER_IDS = (0, 1, 2)
+LEVEL_OF_3_9 = 21
 
 
 def run_script(directory, *parts, path=PATH):
+    """Run the parts as one shell script, which must succeed, and return its stdout."""
     command = ["sh", "-eu", "-c", "\n".join(parts)]
     environment = os.environ | {"PATH": path, "KAFKAPROTO_PURE": "1"}
     result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, check=False)
@@ -46,23 +67,31 @@ def strimzi_properties(tmp_path):
     return certificates.write_controller_properties("*.my-cluster-kafka-brokers.kafka.svc", client_auth="required")
 
 
-def test_the_strimzi_recipe_makes_a_plan_with_mappings(tmp_path, strimzi_properties):
+def replace_forwarded_ports(script, mock):
+    """Use the mock's ports where the page forwards port 1909N to node N, both in literals and in its loop over $id."""
+    ports = [str(mock.node(node_id).port) for node_id in CONTROLLER_IDS]
+    script = re.sub(r"1909(?P<node_id>\d)", lambda match: ports[int(match["node_id"])], script)
+    port_of_current_id = f"$(echo {','.join(ports)} | cut -d, -f$((id + 1)))"
+    return script.replace("1909$id", port_of_current_id)
+
+
+def test_the_strimzi_recipe_plans_a_command_that_works_through_the_forwarded_ports(tmp_path, strimzi_properties):
     (tmp_path / "client.properties").write_text(BLOCKS["client.properties"])
     with running_cluster(
         nodes="0=4.0,1=4.0,2=4.0", quorum="static", metadata_version="3.7", config=strimzi_properties
     ) as mock:
-        mock.elect(2)
-        ports = [str(mock.node(node_id).port) for node_id in range(3)]
-        # The page forwards port 1909N to node N, as a literal and in a loop. Use the mock's ports instead.
-        script = re.sub(r"1909(\d)", lambda match: ports[int(match[1])], BLOCKS["plan.sh"])
-        script = script.replace("1909$id", f"$(echo {','.join(ports)} | cut -d, -f$((id + 1)))")
-        output = run_script(tmp_path, KUBECTL, BLOCKS["certificate.sh"], script)
-        assert run_script(tmp_path, output.splitlines()[-1]) == "metadata.version was upgraded to 21.\n"
+        # The first bootstrap address must not be the leader's.
+        mock.elect(CONTROLLER_IDS[-1])
+        plan_script = replace_forwarded_ports(BLOCKS["plan.sh"], mock)
+        plan = run_script(tmp_path, KUBECTL, BLOCKS["certificate.sh"], plan_script)
+        upgrade_command = plan.splitlines()[-1]
+        assert run_script(tmp_path, upgrade_command) == f"metadata.version was upgraded to {LEVEL_OF_3_9}.\n"
 
 
 def test_the_tools_run_in_place_of_the_entry_point(tmp_path):
     with running(metadata_version="3.9") as mock:
         output = run_script(tmp_path, DOCKER, BLOCKS["image.sh"].replace("localhost:9093", mock.bootstrap))
+    # The script runs explain-upgrade and kafka-cluster, and each prints the id.
     assert output.count(f"Cluster ID: {mock.cluster_id}") == 2
 
 

@@ -1,4 +1,9 @@
-"""Tests that `every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools (P3)."""
+"""Tests that `mock-controller every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools.
+
+The command runs a tool against a mock once for each injected fault (P3 in docs/requirements.md). If the tool fails, the
+outcome is `clean-failure` for an unchanged cluster, `half-done` for a partial change, and `false-failure` for a
+complete one.
+"""
 
 from __future__ import annotations
 
@@ -27,38 +32,44 @@ pytestmark = pytest.mark.interop
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
 REAL_KAFKA = str(MOCK_CONTROLLER.with_name("real-kafka"))
+# every-fault replaces the placeholders in braces in a tool's arguments.
 CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
+STALE_ID = 9990
+
+# Faults are written as ACTION@API#OCCURRENCE.
+LEADER_CHANGE = "elect@UnregisterController#1"
+LOST_RESPONSE = "drop=after@UnregisterController#1"
 
 
-@pytest.mark.parametrize(
-    ("options", "tool", "faults"),
-    [
-        (
-            ["--behaviour", "vanilla", "--register", "9990=4.4"],
-            ["kafka-cluster", "unregister-controller", *CONNECTION, "--id", "9990"],
-            {"elect@UnregisterController#1": "clean-failure", "drop=after@UnregisterController#1": "false-failure"},
-        ),
-        (
-            ["--killed", "3002", "--nodes", ",".join(f"{node_id}=4.4/vanilla" for node_id in range(3000, 3004))],
-            ["kafka-metadata-quorum", *CONNECTION, "remove-controller", "--controller-id", "3002",
-             "--controller-directory-id", "{directory:3002}", "--unregister"],
-            {"elect@UnregisterController#1": "half-done"},
-        ),
-    ],
-    ids=["unregister-controller", "remove-controller --unregister"],
-)  # fmt: skip
-def test_every_fault_reports_the_known_outcomes(
-    kafka_tools: GetKafkaTools, options: list[str], tool: list[str], faults: dict[str, str]
-) -> None:
-    """``faults`` maps each injection point, written as ``action@API#occurrence``, to its expected outcome."""
-    kafka_tools("4.4.0")
-    command = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(faults), *options]
-
-    result = subprocess.run([*command, "--", REAL_KAFKA, "4.4.0", *tool], capture_output=True, text=True, check=False)
-
+def assert_outcomes(tools, *, mock_options, tool_command, expected):
+    """Inject each fault that is a key of ``expected``, and check that every-fault fails with those outcomes."""
+    every_fault = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(expected), *mock_options]
+    command = [*every_fault, "--", REAL_KAFKA, tools.version, *tool_command]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 1, result.stderr
     cases = json.loads(result.stdout)["cases"]
-    assert {f"{case['fault']}@{case['api']}#{case['nth']}": case["outcome"] for case in cases} == faults
+    outcomes = {f"{case['fault']}@{case['api']}#{case['nth']}": case["outcome"] for case in cases}
+    assert outcomes == expected
+
+
+def test_unregister_controller_fails_on_a_leader_change_and_on_a_lost_response(kafka_tools: GetKafkaTools) -> None:
+    assert_outcomes(
+        kafka_tools("4.4.0"),
+        mock_options=["--behaviour", "vanilla", "--register", f"{STALE_ID}=4.4"],
+        tool_command=["kafka-cluster", "unregister-controller", *CONNECTION, "--id", str(STALE_ID)],
+        expected={LEADER_CHANGE: "clean-failure", LOST_RESPONSE: "false-failure"},
+    )
+
+
+def test_remove_controller_is_left_half_done_by_a_leader_change(kafka_tools: GetKafkaTools) -> None:
+    nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in (3000, 3001, 3002, 3003))
+    killed_voter = ["--controller-id", "3002", "--controller-directory-id", "{directory:3002}"]
+    assert_outcomes(
+        kafka_tools("4.4.0"),
+        mock_options=["--killed", "3002", "--nodes", nodes],
+        tool_command=["kafka-metadata-quorum", *CONNECTION, "remove-controller", *killed_voter, "--unregister"],
+        expected={LEADER_CHANGE: "half-done"},
+    )
 
 
 def replace_leader(quorum, leader) -> None:
@@ -73,27 +84,31 @@ def replace_leader(quorum, leader) -> None:
     quorum.active()
 
 
+async def unregister_during_leader_change(tools, quorum, leader) -> Completed:
+    """Run Kafka's tool through a proxy that holds UnregisterController until another controller is elected."""
+
+    async def on_request(exchange: Exchange) -> None:
+        if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
+            await trio.to_thread.run_sync(replace_leader, quorum, leader)
+
+    async with trio.open_nursery() as nursery:
+        proxy = Tap(SchemaSet.bundled(), nursery, exchanged=lambda *_: None, note=print, asked=on_request)
+        proxy_address = await proxy.listen(Address("127.0.0.1", port=0), Address.parse(leader.bootstrap))
+        arguments = ("unregister-controller", "--bootstrap-controller", str(proxy_address), "--id", str(STALE_ID))
+        result = await trio.to_thread.run_sync(tools.cluster, *arguments)
+        nursery.cancel_scope.cancel()
+    return result
+
+
 def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    """A proxy holds the tool's request, and pauses the leader until another controller is elected."""
+    """Real controllers confirm the `clean-failure` that every-fault finds with the mock."""
     tools = kafka_tools("4.4.0")
     with RealQuorum("4.4.0", folder=tmp_path) as quorum:
         leader = quorum.active()
-        register(leader, controller_id=9990, ranges=RANGES_4_4)
+        register(leader, controller_id=STALE_ID, ranges=RANGES_4_4)
 
-        async def on_request(exchange: Exchange) -> None:
-            if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
-                await trio.to_thread.run_sync(replace_leader, quorum, leader)
+        result = trio.run(unregister_during_leader_change, tools, quorum, leader)
 
-        async def unregister_through_proxy() -> Completed:
-            async with trio.open_nursery() as nursery:
-                tap = Tap(SchemaSet.bundled(), nursery, lambda *_: None, print, asked=on_request)
-                proxy_address = await tap.listen(Address("127.0.0.1", 0), Address.parse(leader.bootstrap))
-                arguments = ("unregister-controller", "--bootstrap-controller", str(proxy_address), "--id", "9990")
-                result = await trio.to_thread.run_sync(lambda: tools.cluster(*arguments))
-                nursery.cancel_scope.cancel()
-            return result
-
-        result = trio.run(unregister_through_proxy)
         assert result.returncode == 1
         assert "NotControllerException" in result.stderr
-        assert 9990 in quorum.active().registered()
+        assert STALE_ID in quorum.active().registered()

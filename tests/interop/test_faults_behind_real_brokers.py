@@ -1,32 +1,47 @@
-"""Faults on the requests that a real broker forwards, as its clients see them."""
+"""Injects faults into the CreateTopics requests that a real broker forwards to the mock, and observes the client."""
+
+import json
+from typing import NamedTuple
 
 import pytest
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from kafkaproto.protocol.error_codes import ErrorCode
+
 pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
+TIMED_OUT_EDIT = json.dumps({"topics": {"errorCode": ErrorCode.REQUEST_TIMED_OUT}})
 
+
+class Outcome(NamedTuple):
+    client_error: str | None
+    topic_created: bool
+
+
+SUCCESS = Outcome(client_error=None, topic_created=True)
 OUTCOMES = {
-    "error=POLICY_VIOLATION": ("POLICY_VIOLATION", False),
-    'edit={"topics": {"errorCode": 7}}': ("REQUEST_TIMED_OUT", True),
-    "delay=0.01": (None, True),
-    "throttle_time_ms=1": (None, True),
-    # The broker sends the Envelope again.
-    "error=NOT_CONTROLLER": (None, True),
-    "commit=fail": (None, True),
-    "drop=before": (None, True),
-    "drop=after": ("TOPIC_ALREADY_EXISTS", True),
-    "drop=within": ("TOPIC_ALREADY_EXISTS", True),
-    # The broker cannot read the response.
-    "truncate=3": ("UNKNOWN", True),
-    "corrupt=12": ("UNKNOWN", True),
+    # The broker passes the response on.
+    "error=POLICY_VIOLATION": Outcome("POLICY_VIOLATION", topic_created=False),
+    f"edit={TIMED_OUT_EDIT}": Outcome("REQUEST_TIMED_OUT", topic_created=True),
+    "delay=0.01": SUCCESS,
+    "throttle_time_ms=1": SUCCESS,
+    # The first attempt changes nothing, and the broker sends the Envelope again.
+    "error=NOT_CONTROLLER": SUCCESS,
+    "commit=fail": SUCCESS,
+    "drop=before": SUCCESS,
+    # The first attempt creates the topic, but its response is lost, and the broker sends the Envelope again.
+    "drop=after": Outcome("TOPIC_ALREADY_EXISTS", topic_created=True),
+    "drop=within": Outcome("TOPIC_ALREADY_EXISTS", topic_created=True),
+    # The broker cannot read a response in which this many bytes are missing or damaged.
+    "truncate=3": Outcome("UNKNOWN", topic_created=True),
+    "corrupt=12": Outcome("UNKNOWN", topic_created=True),
 }
-"""The client's error, and whether the topic was created."""
+"""The expected outcome of each fault action. docs/faults.md defines the actions."""
 
 
 def create_topic(admin, name):
-    """Return the name of the client's error, or ``None`` on success."""
+    """Create a topic, and return librdkafka's name for the error, or ``None`` on success."""
     topic = NewTopic(name, num_partitions=1, replication_factor=1)
     try:
         creations = admin.create_topics([topic], request_timeout=TIMEOUT_S)
@@ -36,8 +51,8 @@ def create_topic(admin, name):
     return None
 
 
-def test_each_action_reaches_the_client(make_mock_controller, kafka_tools):
-    kafka_tools("4.4.0")
+def test_each_fault_action_has_the_expected_outcome_at_the_client(make_mock_controller, kafka_tools):
+    kafka_tools("4.4.0")  # Skips or fails the test if real Kafka cannot run.
     mock = make_mock_controller(real_brokers=1)
     admin = AdminClient({"bootstrap.servers": mock.bootstrap_server, "log_level": 0})
     outcomes = {}
@@ -46,7 +61,7 @@ def test_each_action_reaches_the_client(make_mock_controller, kafka_tools):
         fault = mock.fault(f"CreateTopics {action}")
         error_name = create_topic(admin, name)
         is_created = any(record.NAME == "TopicRecord" and record.name == name for record in mock.records)
-        outcomes[action] = (error_name, is_created)
+        outcomes[action] = Outcome(error_name, topic_created=is_created)
         assert fault.hits == 1, action
     assert outcomes == OUTCOMES
-    assert create_topic(admin, "last") is None
+    assert create_topic(admin, "last") is None, "the broker must still forward requests after the last fault"

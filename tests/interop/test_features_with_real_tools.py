@@ -1,12 +1,20 @@
-"""Tests feature updates with Kafka's `kafka-features` and with ours, against the mock and real controllers (S1)."""
+"""Tests which controller registrations block a feature upgrade by Kafka's `kafka-features`.
+
+STALE is the id of a registered controller that no longer runs. Decommissioning "marks" its registration with a
+pseudo-feature, the marker. A "patched" controller, which the mock simulates by default, skips marked registrations.
+A "vanilla" (Apache Kafka) controller still checks their ranges: MARKED_4_0 keeps the ranges of 4.0, and PERMISSIVE_*
+widens those of a release to the highest possible level.
+
+Covers S1, D2, D13, D16 and D17 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 
 import pytest
 
+from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import (
     ApiVersionsRequest,
     UpdateFeaturesRequest,
@@ -22,10 +30,8 @@ from .feature_requests import (
     MARKED_4_0,
     PERMISSIVE_4_0,
     PERMISSIVE_4_4,
-    RANGES_4_0,
     RANGES_4_4,
     STALE,
-    UPGRADE,
     Ranges,
     open_client,
     register,
@@ -34,6 +40,23 @@ from .our_tools import run_our_tool
 from .real_kafka import RealController
 
 Tool = Callable[..., Completed]
+
+
+# Levels of metadata.version.
+LOWEST_LEVEL = 7
+LEVEL_OF_3_8 = 20
+FIRST_LEVEL_OF_4_0 = 22
+LEVEL_OF_4_0 = 25
+LEVEL_OF_4_1 = 27
+LEVEL_OF_4_2 = 29
+
+# The exit codes of an upgrade.
+ACCEPTED = 0
+BLOCKED = 1
+
+MOCK_ID = 3000
+"""The mock's default node id."""
+MAX_API_VERSIONS_VERSION = 4
 
 
 @pytest.fixture(params=["4.2.1", "4.4.0"])
@@ -55,27 +78,28 @@ def decommission(mock: MockController) -> None:
 
 
 @pytest.mark.parametrize(
-    ("release", "quorum", "level"), [("4.1", "static", 27), ("4.2", "static", 29), ("4.2", "dynamic", 29)]
+    ("release", "quorum", "level"),
+    [("4.1", "static", LEVEL_OF_4_1), ("4.2", "static", LEVEL_OF_4_2), ("4.2", "dynamic", LEVEL_OF_4_2)],
 )
-def test_d2_a_stale_controller_blocks_until_it_is_decommissioned(
+def test_a_stale_controller_blocks_until_it_is_decommissioned(
     make_mock_controller: MakeMockController, features: Tool, release: str, quorum: str, level: int
 ) -> None:
     mock = make_mock_controller(release=release, quorum=quorum, metadata_version="3.7-IV0", register=[f"{STALE}=4.0"])
     arguments = ["--release-version", release]
-    check_upgrade_is_blocked(features, mock, arguments, level=level, stale_max_level=25)
+    check_upgrade_is_blocked(features, mock, arguments, level=level, stale_max_level=LEVEL_OF_4_0)
     decommission(mock)
     check_upgrade_succeeds(features, mock, arguments, level=level)
 
 
-def test_d2_an_older_controller_blocks_4_0_until_it_is_decommissioned(
+def test_an_older_controller_blocks_4_0_until_it_is_decommissioned(
     make_mock_controller: MakeMockController, features: Tool
 ) -> None:
     mock = make_mock_controller(release="4.0", quorum="dynamic", metadata_version="3.7-IV0")
-    register(mock, STALE, {"metadata.version": (7, 20)})
-    arguments = ["--feature", "metadata.version=25"]
-    check_upgrade_is_blocked(features, mock, arguments, level=25, stale_max_level=20)
+    register(mock, STALE, {"metadata.version": (LOWEST_LEVEL, LEVEL_OF_3_8)})
+    arguments = ["--feature", f"metadata.version={LEVEL_OF_4_0}"]
+    check_upgrade_is_blocked(features, mock, arguments, level=LEVEL_OF_4_0, stale_max_level=LEVEL_OF_3_8)
     decommission(mock)
-    check_upgrade_succeeds(features, mock, arguments, level=25)
+    check_upgrade_succeeds(features, mock, arguments, level=LEVEL_OF_4_0)
 
 
 def check_upgrade_is_blocked(
@@ -87,7 +111,7 @@ def check_upgrade_is_blocked(
         result = features(mock, "upgrade", *arguments, *options)
         assert result.returncode == 1
         (line,) = (line for line in result.stdout.splitlines() if f"upgrade metadata.version to {level}" in line)
-        for fact in ("metadata.version", str(STALE), "7", str(stale_max_level)):
+        for fact in ("metadata.version", str(STALE), str(LOWEST_LEVEL), str(stale_max_level)):
             assert fact in line
     assert mock.records == before
 
@@ -111,22 +135,24 @@ def mock(make_mock_controller: MakeMockController) -> MockController:
     return mock
 
 
-def test_d13_the_marker_cannot_be_finalized(mock: MockController, features: Tool) -> None:
+def test_the_marker_cannot_be_finalized(mock: MockController, features: Tool) -> None:
     rejected = features(mock, "upgrade", "--feature", f"{DECOMMISSION_MARKER}=1")
     assert rejected.returncode == 1
     for level in (0, 1):
-        update = FeatureUpdateKey(feature=DECOMMISSION_MARKER, max_version_level=level, upgrade_type=UPGRADE)
+        update = FeatureUpdateKey(
+            feature=DECOMMISSION_MARKER, max_version_level=level, upgrade_type=UpgradeType.UPGRADE.value
+        )
         with open_client(mock.host, mock.port) as client:
             response = client.request(UpdateFeaturesRequest(feature_updates=[update]), version=2)
         assert response["errorCode"] == ErrorCode.INVALID_UPDATE_VERSION
 
 
-def test_d13_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools: GetKafkaTools) -> None:
+def test_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools: GetKafkaTools) -> None:
     listed = kafka_tools("4.4.0").cluster("list-endpoints", "--bootstrap-controller", mock.bootstrap)
     assert str(STALE) in listed.stdout
     assert DECOMMISSION_MARKER not in listed.stdout
     with open_client(mock.host, mock.port) as client:
-        for version in range(5):
+        for version in range(MAX_API_VERSIONS_VERSION + 1):
             response = client.request(
                 ApiVersionsRequest(client_software_name="t", client_software_version="1"), version
             )
@@ -136,16 +162,16 @@ def test_d13_the_marker_is_hidden_from_clients(mock: MockController, kafka_tools
 @pytest.mark.parametrize(
     ("release", "behaviour", "ranges", "exit_code"),
     [
-        pytest.param("4.2", "patched", MARKED_4_0, 0, id="patched skips narrow ranges"),
-        pytest.param("4.2", "patched", PERMISSIVE_4_0, 0, id="patched skips missing features"),
-        pytest.param("4.2", "vanilla", MARKED_4_0, 1, id="narrow ranges block 4.2"),
-        pytest.param("4.2", "vanilla", PERMISSIVE_4_0, 1, id="missing features block 4.2"),
-        pytest.param("4.2", "vanilla", PERMISSIVE_4_4, 0, id="wide ranges unblock 4.2"),
-        pytest.param("4.4", "vanilla", MARKED_4_0, 1, id="narrow ranges block 4.4"),
-        pytest.param("4.4", "vanilla", PERMISSIVE_4_4, 0, id="wide ranges unblock 4.4"),
+        pytest.param("4.2", "patched", MARKED_4_0, ACCEPTED, id="patched skips narrow ranges"),
+        pytest.param("4.2", "patched", PERMISSIVE_4_0, ACCEPTED, id="patched skips missing features"),
+        pytest.param("4.2", "vanilla", MARKED_4_0, BLOCKED, id="narrow ranges block 4.2"),
+        pytest.param("4.2", "vanilla", PERMISSIVE_4_0, BLOCKED, id="missing features block 4.2"),
+        pytest.param("4.2", "vanilla", PERMISSIVE_4_4, ACCEPTED, id="wide ranges unblock 4.2"),
+        pytest.param("4.4", "vanilla", MARKED_4_0, BLOCKED, id="narrow ranges block 4.4"),
+        pytest.param("4.4", "vanilla", PERMISSIVE_4_4, ACCEPTED, id="wide ranges unblock 4.4"),
     ],
 )
-def test_d16_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds_its_ranges(
+def test_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds_its_ranges(
     make_mock_controller: MakeMockController,
     kafka_tools: GetKafkaTools,
     release: str,
@@ -165,136 +191,73 @@ def test_d16_marked_registration_blocks_only_vanilla_mocks_whose_upgrade_exceeds
 @pytest.mark.parametrize(
     ("ranges", "exit_codes"),
     [
-        pytest.param(MARKED_4_0, {"metadata.version=29": 1, "share.version=1": 1}, id="marker alone"),
-        pytest.param(PERMISSIVE_4_0, {"metadata.version=29": 0, "share.version=1": 1}, id="widened by 4.0"),
-        pytest.param(PERMISSIVE_4_4, {"metadata.version=29": 0, "share.version=1": 0}, id="widened by 4.4"),
+        pytest.param(
+            MARKED_4_0, {f"metadata.version={LEVEL_OF_4_2}": BLOCKED, "share.version=1": BLOCKED}, id="marker alone"
+        ),
+        pytest.param(
+            PERMISSIVE_4_0,
+            {f"metadata.version={LEVEL_OF_4_2}": ACCEPTED, "share.version=1": BLOCKED},
+            id="widened by 4.0",
+        ),
+        pytest.param(
+            PERMISSIVE_4_4,
+            {f"metadata.version={LEVEL_OF_4_2}": ACCEPTED, "share.version=1": ACCEPTED},
+            id="widened by 4.4",
+        ),
     ],
 )
-def test_d16_permissive_ranges_unblock_real_controllers(
+def test_permissive_ranges_unblock_real_controllers(
     make_real_controller: Callable[..., RealController],
     kafka_tools: GetKafkaTools,
     version: str,
     ranges: Ranges,
     exit_codes: dict[str, int],
 ) -> None:
-    """An unpatched controller allows an upgrade of each feature that the registration's writer knew."""
+    """Widened ranges cover only the features of their release, and 4.0 does not know share.version."""
     controller = make_real_controller(version, metadata_version="3.9")
     register(controller, STALE, ranges)
-    for level, exit_code in exit_codes.items():
+    for update, exit_code in exit_codes.items():
         result = kafka_tools("4.4.0").features(
-            "--bootstrap-controller", controller.bootstrap, "upgrade", "--dry-run", "--feature", level
+            "--bootstrap-controller", controller.bootstrap, "upgrade", "--dry-run", "--feature", update
         )
         assert result.returncode == exit_code, result.stdout
 
 
-def test_d17_marked_or_unregistered_static_voter_blocks_upgrade_until_it_registers(
+def check_upgrade_is_blocked_until_voter_registers(features: Tool, mock: MockController) -> None:
+    upgrade = ("upgrade", "--feature", f"metadata.version={FIRST_LEVEL_OF_4_0}")
+    result = features(mock, *upgrade)
+    assert result.returncode == BLOCKED
+    assert f"controller {STALE} is in controller.quorum.voters and has not registered" in result.stdout
+
+    register(mock, STALE, RANGES_4_4)
+    assert features(mock, *upgrade).returncode == ACCEPTED
+
+
+def test_marked_static_voter_blocks_until_it_registers(
     make_mock_controller: MakeMockController, features: Tool
 ) -> None:
-    marked = make_mock_controller(
-        release="4.2", metadata_version="3.9", static_voters=[3000, STALE], register=[f"{STALE}=4.0"], guards="none"
+    # With its guards, the mock would reject the decommissioning of a static voter.
+    mock = make_mock_controller(
+        release="4.2", metadata_version="3.9", static_voters=[MOCK_ID, STALE], register=[f"{STALE}=4.0"], guards="none"
     )
-    decommission(marked)
-    missing = make_mock_controller(release="4.2", metadata_version="3.9", quorum="static", voters=[3000, STALE])
-    for mock in (marked, missing):
-        result = features(mock, "upgrade", "--feature", "metadata.version=22")
-        assert result.returncode == 1
-        assert f"controller {STALE} is in controller.quorum.voters and has not registered" in result.stdout
-        register(mock, STALE, RANGES_4_4)
-        assert features(mock, "upgrade", "--feature", "metadata.version=22").returncode == 0
+    decommission(mock)
+    check_upgrade_is_blocked_until_voter_registers(features, mock)
 
 
-def test_a_static_quorum_becomes_dynamic(
+def test_unregistered_static_voter_blocks_until_it_registers(
+    make_mock_controller: MakeMockController, features: Tool
+) -> None:
+    mock = make_mock_controller(release="4.2", metadata_version="3.9", quorum="static", voters=[MOCK_ID, STALE])
+    check_upgrade_is_blocked_until_voter_registers(features, mock)
+
+
+def test_static_quorum_of_registered_voters_can_become_dynamic(
     make_mock_controller: MakeMockController, features: Tool, kafka_tools: GetKafkaTools
 ) -> None:
-    mock = make_mock_controller(metadata_version="4.2", quorum="static", voters=[3000, 3001], register=["3001=4.4"])
+    mock = make_mock_controller(metadata_version="4.2", quorum="static", voters=[MOCK_ID, 3001], register=["3001=4.4"])
     assert features(mock, "upgrade", "--feature", "kraft.version=1").returncode == 0
     output = features(mock, "describe").stdout
     assert "FinalizedVersionLevel: 1" in next(line for line in output.splitlines() if "kraft.version" in line)
     status = kafka_tools("4.4.0").metadata_quorum("--bootstrap-controller", mock.bootstrap, "describe", "--status")
     assert status.returncode == 0
     assert "directoryId" in status.stdout
-
-
-def assert_tools_agree(tools: GetKafkaTools, node: MockController | RealController | None, *arguments: str) -> None:
-    """Check that our tool and Kafka's agree on the exit code, on stdout, and on whether stderr is empty."""
-    connection = [] if node is None else ["--bootstrap-controller", node.bootstrap]
-    actual = run_our_tool("kafka_features", *connection, *arguments)
-    expected = tools("4.4.0").features(*connection, *arguments)
-    assert actual.returncode == expected.returncode
-    assert actual.stdout == merge_repeated_reasons(expected.stdout)
-    assert bool(actual.stderr) == bool(expected.stderr)
-
-
-def merge_repeated_reasons(printed: str) -> str:
-    """Rewrite Kafka's output as our tool prints it: a reason that all lines share appears once, at the end."""
-    pattern = re.compile(r"(?P<failure>(?:Can|Could) not .*?(?: to \d+)?\.) (?P<reason>.*)")
-    matches = [pattern.fullmatch(line) for line in printed.splitlines()]
-    if len(matches) < 2 or not all(matches):
-        return printed
-    reasons = {match["reason"] for match in matches}
-    if len(reasons) > 1:
-        return printed
-    failures = "".join(f"{match['failure']}\n" for match in matches)
-    return f"{failures}The reason for each: {reasons.pop()}\n"
-
-
-def test_output_matches_kafkas_tool(
-    make_real_controller: Callable[..., RealController],
-    make_mock_controller: MakeMockController,
-    kafka_tools: GetKafkaTools,
-) -> None:
-    """The commands run in order on each node, so later ones see the levels that earlier ones finalized."""
-    real = make_real_controller("4.4.0", metadata_version="3.9")
-    mock = make_mock_controller(behaviour="vanilla", metadata_version="3.9", register=[f"{STALE}=4.0"])
-    register(real, STALE, RANGES_4_0)
-    for node in (real, mock):
-        for arguments in (
-            "describe",
-            "describe --node-id 3000",
-            "upgrade --release-version 4.2 --dry-run",
-            "upgrade --release-version 4.2",
-            "upgrade --feature nope=1 --feature group.version=1",
-            "upgrade --release-version 4.0 --dry-run",
-            "upgrade --release-version 4.0",
-            "describe",
-            "downgrade --release-version 3.7 --dry-run",
-            "downgrade --feature group.version=0 --dry-run",
-            "downgrade --feature metadata.version=21 --unsafe",
-            "disable --feature nope --feature group.version --unsafe",
-            "disable --feature transaction.version --dry-run",
-            "disable --feature transaction.version",
-            "upgrade",
-            "upgrade --feature a=b",
-        ):
-            assert_tools_agree(kafka_tools, node, *arguments.split())
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        "version-mapping",
-        "version-mapping --release-version 3.7",
-        "version-mapping --release-version 4.2-IV0",
-        "version-mapping --release-version 4.5",
-        "feature-dependencies --feature eligible.leader.replicas.version=1 --feature metadata.version=15",
-        "feature-dependencies --feature share.version=2 --feature nope=1",
-        "describe",
-        "nope",
-    ],
-)
-def test_output_without_a_cluster_matches_kafkas_tool(kafka_tools: GetKafkaTools, arguments: str) -> None:
-    assert_tools_agree(kafka_tools, None, *arguments.split())
-
-
-def test_our_tools_unblock_a_real_upgrade_by_unregistering_the_stale_controller(
-    make_real_controller: Callable[..., RealController],
-) -> None:
-    controller = make_real_controller("4.4.0")
-    connection = ("--bootstrap-controller", controller.bootstrap)
-    assert run_our_tool("kafka_features", *connection, "disable", "--feature", "share.version").returncode == 0
-    register(controller, STALE, RANGES_4_0)
-    rejected = run_our_tool("kafka_features", *connection, "upgrade", "--release-version", "4.4")
-    assert rejected.returncode == 1
-    assert str(STALE) in rejected.stdout
-    assert run_our_tool("kafka_cluster", "unregister-controller", *connection, "--id", str(STALE)).returncode == 0
-    assert run_our_tool("kafka_features", *connection, "upgrade", "--release-version", "4.4").returncode == 0

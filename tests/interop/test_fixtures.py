@@ -1,4 +1,8 @@
-"""Kafka 4.4.0's own classes agree with every vector that ``kafkaproto fixtures`` exports."""
+"""Kafka 4.4.0's own classes agree with every test vector that ``kafkaproto fixtures`` exports.
+
+A document is the exported JSON file of one message type. Each of its vectors is a valid or invalid encoding, in hex.
+``Serializers.java`` defines the commands that pass these to Kafka, and their results.
+"""
 
 import base64
 import json
@@ -7,12 +11,16 @@ import math
 import pytest
 
 from kafkaproto.fixtures.values import UNKNOWN_TAGS_KEY
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.fixture_files import list_vectors, name_vector, read_documents
 
 from .java_programs import run_java
 
-SIZE_PREFIX_DIGITS = 8
+SIZE_PREFIX_DIGITS = 2 * LENGTH_BYTES
+# Lower bounds that keep the tests from passing on an incomplete export.
+MIN_VALID_VECTORS = 6000
+MIN_INVALID_VECTORS = 5000
 RECORD_COMMANDS = {"metadata-record": "record", "remote-log-record": "remote-record"}
 RECORDS_FIELDS = ("records", "unalignedRecords")
 
@@ -60,18 +68,28 @@ def build_header_command(document, vector):
     return f"read {java_class} {vector['headerVersion']} {vector['frame'][SIZE_PREFIX_DIGITS:]}"
 
 
+def resolve_json_pointer(value, pointer):
+    for step in pointer.split("/")[1:]:
+        key = int(step) if isinstance(value, list) else step
+        value = value[key]
+    return value
+
+
+def add_unknown_tag(value, entry):
+    """Add an entry of the form ``JSON_POINTER:TAG=HEX`` to the struct that it points at, in the exported form."""
+    pointer, _, assignment = entry.partition(":")
+    tag, _, data = assignment.partition("=")
+    encoded_data = base64.b64encode(bytes.fromhex(data)).decode()
+    struct = resolve_json_pointer(value, pointer)
+    struct.setdefault(UNKNOWN_TAGS_KEY, []).append({"tag": int(tag), "data": encoded_data})
+
+
 def parse_read_result(result):
     """Return the number of remaining bytes, the bytes written again, and the value with its unknown tags."""
-    remaining, reencoded, unknown_tags, kafka_json = result.split(" ", 3)
+    remaining, reencoded, unknown_tags, kafka_json = result.split(" ", maxsplit=3)
     value = json.loads(kafka_json)
     for entry in filter(None, unknown_tags.split(";")):
-        pointer, _, assignment = entry.partition(":")
-        tag, _, data = assignment.partition("=")
-        struct = value
-        for step in pointer.split("/")[1:]:
-            struct = struct[int(step) if isinstance(struct, list) else step]
-        encoded_data = base64.b64encode(bytes.fromhex(data)).decode()
-        struct.setdefault(UNKNOWN_TAGS_KEY, []).append({"tag": int(tag), "data": encoded_data})
+        add_unknown_tag(value, entry)
     return int(remaining), reencoded, value
 
 
@@ -87,13 +105,14 @@ def is_same_value(exported, kafka_value, key=""):
     if isinstance(exported, str) and type(kafka_value) is int:
         return exported == str(kafka_value)
     if isinstance(exported, float):
+        # Equality alone does not distinguish 0.0 from -0.0.
         return exported == kafka_value and math.copysign(1, exported) == math.copysign(1, kafka_value)
     return type(exported) is type(kafka_value) and exported == kafka_value
 
 
 def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(documents, run_serializers):
     vectors = list_vectors(documents, "valid")
-    assert len(vectors) > 6000
+    assert len(vectors) > MIN_VALID_VECTORS
     results = run_serializers([[build_body_command(document, vector)] for document, vector in vectors])
     for (document, vector), (result,) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
@@ -109,7 +128,7 @@ def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(doc
     results = run_serializers([[build_frame_command(*pair), build_header_command(*pair)] for pair in vectors])
     for (document, vector), (frame_result, header_result) in zip(vectors, results, strict=True):
         name = name_vector(document, vector)
-        header_version, _, remaining, body = frame_result.split(" ", 3)
+        header_version, _header, remaining, body = frame_result.split(" ", maxsplit=3)
         assert header_version == str(vector["headerVersion"]), name
         assert remaining == "0", name
         assert body == vector["body"], name
@@ -131,7 +150,7 @@ def test_kafka_reads_and_writes_the_frame_of_each_valid_record(documents, run_se
 
 def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, run_serializers):
     vectors = list_vectors(documents, "invalid")
-    assert len(vectors) > 5000
+    assert len(vectors) > MIN_INVALID_VECTORS
     lines_by_vector = []
     for document, vector in vectors:
         lines = [build_frame_command(document, vector)]

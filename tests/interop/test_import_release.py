@@ -1,4 +1,7 @@
-"""Tests that importing real Kafka releases reproduces the bundled schemas and facts (K1, K2)."""
+"""Tests that importing real Kafka releases reproduces the files in schemas/ (K1 and K2 in docs/requirements.md).
+
+These are the message definitions of 4.4.0, and the "facts" of each release, such as its APIs and feature ranges.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +22,9 @@ from scripts.import_release.jars import iter_definition_texts
 pytestmark = pytest.mark.interop
 
 SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
+# The first line of the importer's report, which counts what it finds in the release's jars.
+SUMMARY_OF_4_4 = "Kafka 4.4.0: 286 definitions, 95 API keys"
+SUMMARY_OF_4_2 = "Kafka 4.2.1: 279 definitions, 93 API keys"
 
 
 @cache
@@ -50,7 +56,7 @@ def test_import_into_empty_directory_writes_the_bundled_definitions(
 ) -> None:
     fetch_or_skip("4.4.0")
     assert main(["4.4.0", "--schemas", str(tmp_path)]) == 0
-    assert capsys.readouterr().out.startswith("Kafka 4.4.0: 286 definitions, 95 API keys\nWritten to ")
+    assert capsys.readouterr().out.startswith(f"{SUMMARY_OF_4_4}\nWritten to ")
     bundled = definitions.read_directory(SCHEMAS / "kafka-4.4.0")
     expected = {file: definitions.render(definitions.strip_abouts(definition)) for file, definition in bundled.items()}
     assert read_files(tmp_path / "kafka-4.4.0") == expected
@@ -60,10 +66,9 @@ def test_reimporting_the_bundled_release_changes_nothing(tmp_path: Path, capsys:
     fetch_or_skip("4.4.0")
     shutil.copytree(SCHEMAS, tmp_path, dirs_exist_ok=True)
     assert main(["4.4.0", "--schemas", str(tmp_path)]) == 0
-    assert capsys.readouterr().out.splitlines()[1:3] == [
-        "Definitions, against those of 4.4.0 in schemas: no changes",
-        "Facts, against those of 4.4.0 in schemas: no changes",
-    ]
+    _summary, definitions_line, facts_line, *_ = capsys.readouterr().out.splitlines()
+    assert definitions_line == "Definitions, against those of 4.4.0 in schemas: no changes"
+    assert facts_line == "Facts, against those of 4.4.0 in schemas: no changes"
     assert read_files(tmp_path) == read_files(SCHEMAS)
 
 
@@ -73,7 +78,7 @@ def test_dry_run_reports_differences_and_writes_nothing(tmp_path: Path, capsys: 
     assert main(["4.2.1", "--dry-run", "--schemas", str(tmp_path)]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[:2] == [
-        "Kafka 4.2.1: 279 definitions, 93 API keys",
+        SUMMARY_OF_4_2,
         "Definitions, against those of 4.4.0 in schemas: as below",
     ]
     assert "  - message/UnregisterControllerRequest" in lines
@@ -93,7 +98,7 @@ def test_bundled_descriptions_are_not_copied_from_kafka() -> None:
     kafka_descriptions = set()
     for _, file, source in iter_definition_texts(fetch_or_skip("4.4.0").jars, "4.4.0"):
         kafka_descriptions |= collect_descriptions(source, file)
-    assert len(kafka_descriptions) > 500
+    assert len(kafka_descriptions) > 500, "too few descriptions were found for a meaningful comparison"
 
     for directory in ("kafka-4.4.0", "overlays/decommission", "overlays/static-configs"):
         for path in (SCHEMAS / directory).rglob("*.json"):

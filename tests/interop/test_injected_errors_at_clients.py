@@ -1,4 +1,8 @@
-"""Real clients act on an error that is injected at a proxied broker as they would on the broker's own."""
+"""Real clients handle an error that is injected at a proxied broker like an error of the broker itself.
+
+A fault with ``where`` fails every matching request as a whole. A fault with ``item`` fails only the matching partition.
+``times=None`` keeps a fault active until it is removed. See docs/broker-faults.md.
+"""
 
 import subprocess
 import sys
@@ -13,8 +17,10 @@ from .java_programs import run_java
 
 RELEASE = "4.4.0"
 TIMEOUT_S = 60
+BROKER_ID = 1
+"""The id that the mock gives to its first real broker."""
 VALUES = {0: b"first", 1: bytes(range(256)) * 100, 2: b"third"}
-"""By partition. The second has every byte, so any conversion of the records shows."""
+"""The record value of each partition. Partition 1 has every byte value, which exposes any conversion of the records."""
 
 PYTHON_CONSUMER = """
 import sys, kafka
@@ -29,7 +35,7 @@ except kafka.errors.KafkaError as error:
 consumer.close()
 """
 
-# It lingers until the flush, so all partitions are in one request.
+# The producer lingers until the flush, so all partitions are in one request.
 PYTHON_PRODUCER = """
 import sys, kafka
 producer = kafka.KafkaProducer(bootstrap_servers=sys.argv[1], linger_ms=30_000, batch_size=100_000)
@@ -43,6 +49,7 @@ producer.close()
 
 @pytest.fixture
 def mock(proxied_mock):
+    """The shared mock, without earlier faults and requests. The test fails if it leaves a fault untriggered."""
     proxied_mock.clear()
     yield proxied_mock
     proxied_mock.check_faults()
@@ -61,22 +68,23 @@ def topic(settings, request):
     new_topic = NewTopic(name, num_partitions=len(VALUES), replication_factor=1)
     creations = admin.create_topics([new_topic], request_timeout=TIMEOUT_S)
     creations[name].result()
-    assert produce(settings, name) == dict.fromkeys(VALUES)
+    produce_values(settings, name)
     return name
 
 
-def produce(settings, topic):
-    """Produce VALUES, and return each partition's delivery error name, or ``None``."""
+def produce_values(settings, topic):
+    """Produce VALUES, and check that each is delivered."""
     errors = {}
 
     def record_delivery(error, message):
-        errors[message.partition()] = error and error.name()
+        errors[message.partition()] = error
 
     producer = Producer({**settings, "compression.type": "gzip"})
     for partition, value in VALUES.items():
         producer.produce(topic, value, partition=partition, on_delivery=record_delivery)
     assert producer.flush(TIMEOUT_S) == 0
-    return errors
+    assert errors.keys() == VALUES.keys()
+    assert all(error is None for error in errors.values()), errors
 
 
 def run_kafka_python(program, mock, *arguments):
@@ -113,23 +121,29 @@ def test_java_raises_for_an_unauthorized_topic(mock, kafka_tools, topic, api, cl
 
 def test_a_topic_error_is_not_triggered_by_a_request_for_all_topics(mock, settings):
     mock.fault("Metadata error=LEADER_NOT_AVAILABLE")
-    assert list(AdminClient(settings).list_topics(timeout=TIMEOUT_S).brokers) == [1]
+    assert list(AdminClient(settings).list_topics(timeout=TIMEOUT_S).brokers) == [BROKER_ID]
     with pytest.raises(FaultNotTriggeredError, match="named no item that can carry LEADER_NOT_AVAILABLE"):
         mock.check_faults()
 
 
+def assert_produced_in_one_request(mock):
+    [request] = [request for request in mock.received if request.api == "Produce"]
+    [topic_data] = request.json["topicData"]
+    assert len(topic_data["partitionData"]) == len(VALUES)
+
+
 def test_the_other_partitions_of_a_produce_are_written(mock, settings, topic):
-    mock.clear()
+    mock.clear()  # Forget the Produce requests of the `topic` fixture.
     fault = mock.fault("Produce", error="INVALID_RECORD", item={"name": topic, "partitionData": [{"index": 0}]})
     successes = run_kafka_python(PYTHON_PRODUCER, mock, topic, *(value.hex() for value in VALUES.values()))
     fault.remove()
     assert successes == ["False", "True", "True"]
-    [request] = [request for request in mock.received if request.api == "Produce"]
-    assert len(request.json["topicData"][0]["partitionData"]) == len(VALUES)
+    assert_produced_in_one_request(mock)
     with Consumer({**settings, "group.id": topic}) as consumer:
-        assert consumer.get_watermark_offsets(TopicPartition(topic, 0), TIMEOUT_S) == (0, 1)
+        # The failed partition still has only the fixture's record. The others have a new one at offset 1.
+        assert consumer.get_watermark_offsets(TopicPartition(topic, partition=0), TIMEOUT_S) == (0, 1)
         consumer.assign([TopicPartition(topic, partition, offset=1) for partition in VALUES])
-        records = consumer.consume(2, TIMEOUT_S)
+        records = consumer.consume(num_messages=2, timeout=TIMEOUT_S)
     assert {record.partition(): record.value() for record in records} == {1: VALUES[1], 2: VALUES[2]}
 
 
@@ -156,15 +170,15 @@ def test_the_other_partitions_of_an_offset_commit_are_committed(mock, settings, 
     assert [result.partition for result in committed if result.offset == 1] == [0, 2]
 
 
-@pytest.mark.parametrize("fails_all", [False, True])
-def test_a_share_consumer_gets_every_record_once_after_a_retriable_error(mock, settings, topic, fails_all):
+def start_share_group_at_earliest(settings, *, group_id):
     earliest = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
-    group = ConfigResource(ResourceType.GROUP, topic, incremental_configs=[earliest])
+    group = ConfigResource(ResourceType.GROUP, group_id, incremental_configs=[earliest])
     admin = AdminClient(settings)
     admin.incremental_alter_configs([group])[group].result()
-    topics = {"name": topic, "partitions": [{"partitionIndex": 1}]}
-    selector = {"where": {"topics": [topics]}} if fails_all else {"item": topics}
-    fault = mock.fault("ShareFetch", error="NOT_LEADER_OR_FOLLOWER", **selector)
+
+
+def assert_share_consumer_gets_each_record_once(settings, topic):
+    start_share_group_at_earliest(settings, group_id=topic)
     records = []
     with ShareConsumer({**settings, "group.id": topic}) as consumer:
         consumer.subscribe([topic])
@@ -172,6 +186,19 @@ def test_a_share_consumer_gets_every_record_once_after_a_retriable_error(mock, s
             batch = consumer.poll(TIMEOUT_S)
             assert batch
             records += batch
-    fault.remove()
     assert {record.partition(): record.value() for record in records} == VALUES
     assert [record.delivery_count() for record in records] == [1] * len(VALUES)
+
+
+def test_a_share_consumer_recovers_from_a_retriable_error_of_one_partition(mock, settings, topic):
+    partition = {"name": topic, "partitions": [{"partitionIndex": 1}]}
+    fault = mock.fault("ShareFetch", error="NOT_LEADER_OR_FOLLOWER", item=partition)
+    assert_share_consumer_gets_each_record_once(settings, topic)
+    fault.remove()
+
+
+def test_a_share_consumer_recovers_from_a_retriable_error_of_all_partitions(mock, settings, topic):
+    partition = {"name": topic, "partitions": [{"partitionIndex": 1}]}
+    fault = mock.fault("ShareFetch", error="NOT_LEADER_OR_FOLLOWER", where={"topics": [partition]})
+    assert_share_consumer_gets_each_record_once(settings, topic)
+    fault.remove()

@@ -21,6 +21,19 @@ rm -rf build/sources
 KAFKAPROTO_PURE=1 pip install "$(echo build/sources/*)[control]"
 """
 
+INSTALL_TEST_TOOLS = "pip install hypothesis pytest pytest-timeout pytest-trio"
+RUN_EXAMPLES = (
+    "python -m pytest -p no:cacheprovider tests/unit/docs/test_pages.py tests/interop/test_other_languages.py"
+    " -k 'README.md or control-curl'"
+)
+"""Runs the examples of the README, and the curl example of the control API."""
+
+
+def assert_script_succeeds(script: str, environment: dict[str, str], *, cwd: Path) -> None:
+    command = ["sh", "-euc", script]
+    result = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
 
 @pytest.fixture
 def environment(tmp_path: Path) -> dict[str, str]:
@@ -33,14 +46,10 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize("command", [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL], ids=["documented", "sdist without C"])
 def test_examples_run_in_a_fresh_installation(command: str, environment: dict[str, str], tmp_path: Path) -> None:
-    pages = "tests/unit/docs/test_pages.py tests/interop/test_other_languages.py -k 'README.md or control-curl'"
-    examples = f"python -m pytest -p no:cacheprovider {pages}"
+    assert_script_succeeds(command, environment, cwd=ROOT)
+    assert_script_succeeds(INSTALL_TEST_TOOLS, environment, cwd=ROOT)
+
     # The examples run in tmp_path, so they cannot import the checkout's packages.
     for name in ("tests", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
-    steps = {command: ROOT, "pip install hypothesis pytest pytest-timeout pytest-trio": ROOT, examples: tmp_path}
-    for script, directory in steps.items():
-        result = subprocess.run(
-            ["sh", "-euc", script], cwd=directory, env=environment, capture_output=True, text=True, check=False
-        )
-        assert result.returncode == 0, result.stdout + result.stderr
+    assert_script_succeeds(RUN_EXAMPLES, environment, cwd=tmp_path)

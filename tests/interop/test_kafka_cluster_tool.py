@@ -1,6 +1,7 @@
-"""This project's ``kafka-cluster`` as a process: against the mock's process, and against real controllers and brokers.
+"""Runs our ``kafka-cluster`` as a process against the mock, and against real controllers and brokers.
 
-Where both tools can be run, this one's stdout and exit code are compared with those of 4.4.0's own.
+Where Kafka 4.4.0's tool has the same command, stdout and exit code are compared. A "vanilla" mock simulates Apache
+Kafka, and a "patched" one the fork that can decommission controllers. Ids such as D7 refer to docs/requirements.md.
 """
 
 from __future__ import annotations
@@ -23,6 +24,14 @@ if TYPE_CHECKING:
     from .conftest import RealCluster
 
 TIMEOUT_S = 60.0
+MOCK_ID = 3000
+"""The mock's default node id. This node is the active controller."""
+STALE_ID = 9990
+UNKNOWN_ID = 77
+STALE_REGISTRATION = ("--register", f"{STALE_ID}=4.0")
+"""Mock options that register a 4.0 controller which does not run."""
+STATIC_VOTER_ID = 9990
+DYNAMIC_VOTER_ID = 9991
 
 
 def run_our_tool(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -68,9 +77,20 @@ def run_failing_decommission(bootstrap: str, controller_id: int) -> str:
     return result.stderr
 
 
-def unregister(bootstrap: str, controller_id: int, option: str = "-C") -> tuple[int, str, str]:
-    result = run_our_tool("unregister-controller", option, bootstrap, "--id", str(controller_id))
-    return result.returncode, result.stdout, result.stderr
+def unregister(bootstrap: str, controller_id: int) -> subprocess.CompletedProcess[str]:
+    return run_our_tool("unregister-controller", "-C", bootstrap, "--id", str(controller_id))
+
+
+def assert_succeeded(result: subprocess.CompletedProcess[str], *, stdout: str) -> None:
+    assert result.returncode == 0
+    assert result.stdout == stdout
+    assert result.stderr == ""
+
+
+def assert_failed(result: subprocess.CompletedProcess[str], *, error: str) -> None:
+    assert result.returncode == 1
+    assert result.stdout == ""
+    assert error in result.stderr
 
 
 def list_controller_ids(bootstrap: str) -> list[int]:
@@ -78,7 +98,8 @@ def list_controller_ids(bootstrap: str) -> list[int]:
     result = run_our_tool("list-endpoints", "--bootstrap-controller", bootstrap)
     assert result.returncode == 0
     assert result.stderr == ""
-    return [int(line.split()[0]) for line in result.stdout.splitlines()[1:]]
+    _heading, *rows = result.stdout.splitlines()
+    return [int(row.split()[0]) for row in rows]
 
 
 def assert_tools_agree(tools: GetKafkaTools, *arguments: str, rows_in_order: bool = True) -> None:
@@ -94,24 +115,36 @@ def assert_tools_agree(tools: GetKafkaTools, *arguments: str, rows_in_order: boo
     assert bool(actual.stderr) == bool(expected.stderr)
 
 
-def test_vanilla_mock_unregisters_a_stale_controller_and_rejects_other_ids() -> None:
-    with running_mock("--behaviour", "vanilla", "--register", "9990=4.0") as bootstrap:
-        result = run_our_tool("cluster-id", "--bootstrap-controller", bootstrap)
-        assert result.returncode == 0
-        assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
-        assert result.stderr == ""
-        assert list_controller_ids(bootstrap) == [3000, 9990]
-        assert unregister(bootstrap, controller_id=9990) == (0, "Controller 9990 is no longer registered.\n", "")
-        assert list_controller_ids(bootstrap) == [3000]
-        for controller_id in (9990, 1, -1):
-            code, out, err = unregister(bootstrap, controller_id)
-            assert code == 1
-            assert out == ""
-            assert "CONTROLLER_ID_NOT_REGISTERED (136)" in err
-        code, out, err = unregister(bootstrap, controller_id=3000)
-        assert code == 1
-        assert out == ""
-        assert "INVALID_REQUEST (42)" in err
+@pytest.fixture(scope="module")
+def vanilla_bootstrap() -> Iterator[str]:
+    """The address of a shared vanilla mock. Only one test uses its stale registration."""
+    with running_mock("--behaviour", "vanilla", *STALE_REGISTRATION) as bootstrap:
+        yield bootstrap
+
+
+def test_cluster_id_is_printed(vanilla_bootstrap: str) -> None:
+    result = run_our_tool("cluster-id", "--bootstrap-controller", vanilla_bootstrap)
+    assert_succeeded(result, stdout=f"Cluster ID: {CLUSTER_ID}\n")
+
+
+def test_vanilla_mock_unregisters_a_stale_controller_only_once(vanilla_bootstrap: str) -> None:
+    assert list_controller_ids(vanilla_bootstrap) == [MOCK_ID, STALE_ID]
+    result = unregister(vanilla_bootstrap, STALE_ID)
+    assert_succeeded(result, stdout=f"Controller {STALE_ID} is no longer registered.\n")
+    assert list_controller_ids(vanilla_bootstrap) == [MOCK_ID]
+    assert_failed(unregister(vanilla_bootstrap, STALE_ID), error="CONTROLLER_ID_NOT_REGISTERED (136)")
+
+
+@pytest.mark.parametrize(
+    ("node_id", "error"),
+    [
+        pytest.param(1, "CONTROLLER_ID_NOT_REGISTERED (136)", id="unknown"),
+        pytest.param(-1, "CONTROLLER_ID_NOT_REGISTERED (136)", id="negative"),
+        pytest.param(MOCK_ID, "INVALID_REQUEST (42)", id="active controller"),
+    ],
+)
+def test_vanilla_mock_rejects_an_invalid_id(vanilla_bootstrap: str, node_id: int, error: str) -> None:
+    assert_failed(unregister(vanilla_bootstrap, node_id), error=error)
 
 
 @pytest.mark.parametrize(
@@ -121,55 +154,69 @@ def test_vanilla_mock_unregisters_a_stale_controller_and_rejects_other_ids() -> 
 )
 def test_unsupported_cluster_fails_decommission_but_not_unregister(options: tuple[str, str], reason: str) -> None:
     """Like Kafka's tool, ``unregister-controller`` reports missing support on stdout and exits with 0."""
-    with running_mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
-        code, out, err = unregister(bootstrap, controller_id=9990)
-        assert code == 0
-        assert err == ""
-        assert out.startswith("The target cluster does not support unregistering controllers: ")
-        assert reason in out
-        assert "UNSUPPORTED_VERSION (35)" in run_failing_decommission(bootstrap, controller_id=9990)
-        assert list_controller_ids(bootstrap) == [3000, 9990]
+    with running_mock("--behaviour", "vanilla", *STALE_REGISTRATION, *options) as bootstrap:
+        result = unregister(bootstrap, STALE_ID)
+        assert result.returncode == 0
+        assert result.stderr == ""
+        assert result.stdout.startswith("The target cluster does not support unregistering controllers: ")
+        assert reason in result.stdout
+        assert "UNSUPPORTED_VERSION (35)" in run_failing_decommission(bootstrap, STALE_ID)
+        assert list_controller_ids(bootstrap) == [MOCK_ID, STALE_ID]
 
 
 @pytest.fixture(scope="module", params=["4.0", "4.1", "4.2", "4.3", "4.4"])
 def patched_bootstrap(request: pytest.FixtureRequest) -> Iterator[str]:
     """The address of a patched mock of each release, at the lowest metadata.version that has registrations."""
-    options = ("--release", request.param, "--metadata-version", "3.7-IV0", "--register", "9990=4.0")
+    options = ("--release", request.param, "--metadata-version", "3.7-IV0", *STALE_REGISTRATION)
     with running_mock("--behaviour", "patched", *options) as bootstrap:
         yield bootstrap
 
 
 def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(patched_bootstrap: str) -> None:
     """A decommissioned controller stays listed, and a second call succeeds too (D1, D4, D5, D6)."""
-    assert_decommissions(patched_bootstrap, controller_id=9990)
-    assert list_controller_ids(patched_bootstrap) == [3000, 9990]
-    assert_decommissions(patched_bootstrap, controller_id=9990)
+    assert_decommissions(patched_bootstrap, STALE_ID)
+    assert list_controller_ids(patched_bootstrap) == [MOCK_ID, STALE_ID]
+    assert_decommissions(patched_bootstrap, STALE_ID)
 
 
 def test_patched_mock_rejects_active_and_unknown_ids(patched_bootstrap: str) -> None:
-    assert "INVALID_REQUEST (42)" in run_failing_decommission(patched_bootstrap, controller_id=3000)
-    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in run_failing_decommission(patched_bootstrap, controller_id=77)
+    assert "INVALID_REQUEST (42)" in run_failing_decommission(patched_bootstrap, MOCK_ID)
+    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in run_failing_decommission(patched_bootstrap, UNKNOWN_ID)
 
 
-def test_patched_mock_rejects_voters() -> None:
-    """D9, D10: the line names the setting, and the command that removes a voter."""
-    common = ("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0", "--register", "9991=4.0")
-    with running_mock(*common, "--static-voters", "9990", "--voters", "3000,9991") as bootstrap:
-        line = run_failing_decommission(bootstrap, controller_id=9990)
-        assert "INVALID_REQUEST (42)" in line
-        assert "controller.quorum.voters" in line
-        result = run_our_tool("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
-        warning, line = result.stderr.splitlines()
-        assert "warning: node 9991 is a voter" in warning
-        assert result.returncode == 1
-        assert "INVALID_REQUEST (42)" in line
-        assert "kafka-metadata-quorum" in line
+@pytest.fixture(scope="module")
+def bootstrap_with_voters() -> Iterator[str]:
+    """The address of a patched mock with one id in controller.quorum.voters, and another in its dynamic quorum."""
+    release = ("--release", "4.2", "--metadata-version", "3.7-IV0")
+    registrations = ("--register", f"{STATIC_VOTER_ID}=4.0", "--register", f"{DYNAMIC_VOTER_ID}=4.0")
+    voters = ("--static-voters", str(STATIC_VOTER_ID), "--voters", f"{MOCK_ID},{DYNAMIC_VOTER_ID}")
+    with running_mock(*release, *registrations, *voters) as bootstrap:
+        yield bootstrap
+
+
+def test_patched_mock_rejects_a_static_voter(bootstrap_with_voters: str) -> None:
+    """D9: the error names the config that lists the voter."""
+    error = run_failing_decommission(bootstrap_with_voters, STATIC_VOTER_ID)
+    assert "INVALID_REQUEST (42)" in error
+    assert "controller.quorum.voters" in error
+
+
+def test_patched_mock_rejects_a_dynamic_voter(bootstrap_with_voters: str) -> None:
+    """D10: the error names the tool that removes a voter."""
+    result = run_our_tool(
+        "decommission-controller", "-C", bootstrap_with_voters, "--controller-id", str(DYNAMIC_VOTER_ID)
+    )
+    warning, error = result.stderr.splitlines()
+    assert result.returncode == 1
+    assert f"warning: node {DYNAMIC_VOTER_ID} is a voter" in warning
+    assert "INVALID_REQUEST (42)" in error
+    assert "kafka-metadata-quorum" in error
 
 
 def test_decommission_is_unsupported_below_metadata_version_15() -> None:
     """D8: like a real controller, the mock already rejects DescribeCluster."""
     with running_mock("--release", "4.0", "--metadata-version", "14") as bootstrap:
-        line = run_failing_decommission(bootstrap, controller_id=9990)
+        line = run_failing_decommission(bootstrap, STALE_ID)
         assert "UNSUPPORTED_VERSION (35)" in line
 
 
@@ -179,7 +226,7 @@ def test_output_for_the_mock_matches_kafkas_tool(kafka_tools: GetKafkaTools, beh
         assert_tools_agree(kafka_tools, "cluster-id", "-C", bootstrap)
         assert_tools_agree(kafka_tools, "list-endpoints", "-C", bootstrap)
         assert_tools_agree(kafka_tools, "api-versions", "-C", bootstrap)
-        assert_tools_agree(kafka_tools, "unregister-controller", "-C", bootstrap, "--id", "77")
+        assert_tools_agree(kafka_tools, "unregister-controller", "-C", bootstrap, "--id", str(UNKNOWN_ID))
 
 
 def test_output_for_a_real_controller_matches_kafkas_tool(
@@ -228,24 +275,16 @@ def test_real_broker_forwards_the_request(real_cluster: RealCluster, controller_
     assert result.returncode == 0
     assert result.stderr == ""
     assert controller_id not in controller.registered()
-    again = run_our_tool(*arguments)
-    assert again.returncode == 1
-    assert again.stdout == ""
-    assert "CONTROLLER_ID_NOT_REGISTERED (136)" in again.stderr
+    assert_failed(run_our_tool(*arguments), error="CONTROLLER_ID_NOT_REGISTERED (136)")
 
 
 def test_stopped_broker_can_be_unregistered_only_once(make_real_controller: Callable[..., RealController]) -> None:
     controller = make_real_controller()
     with RealBroker(controller, node_id=7) as broker:
         broker.stop()
-    result = run_our_tool("unregister", "-C", controller.bootstrap, "--id", "7")
-    assert result.returncode == 0
-    assert result.stdout == "Broker 7 is no longer registered.\n"
-    assert result.stderr == ""
-    again = run_our_tool("unregister", "-C", controller.bootstrap, "--id", "7")
-    assert again.returncode == 1
-    assert again.stdout == ""
-    assert "BROKER_ID_NOT_REGISTERED (102)" in again.stderr
+    arguments = ("unregister", "-C", controller.bootstrap, "--id", str(broker.node_id))
+    assert_succeeded(run_our_tool(*arguments), stdout=f"Broker {broker.node_id} is no longer registered.\n")
+    assert_failed(run_our_tool(*arguments), error="BROKER_ID_NOT_REGISTERED (102)")
 
 
 def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQuorum, controller_id: int) -> None:
@@ -257,25 +296,23 @@ def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQ
 
 def test_unreachable_bootstrap_address_is_skipped(static_quorum: RealQuorum) -> None:
     result = run_our_tool("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
-    assert result.returncode == 0
-    assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
-    assert result.stderr == ""
+    assert_succeeded(result, stdout=f"Cluster ID: {CLUSTER_ID}\n")
 
 
 def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_tools: GetKafkaTools) -> None:
     controller, broker = real_cluster
     assert_tools_agree(kafka_tools, "cluster-id", "-C", broker.bootstrap)
     assert_tools_agree(kafka_tools, "cluster-id", "-b", controller.bootstrap)
-    line = run_failing_decommission(broker.bootstrap, controller_id=77)
+    line = run_failing_decommission(broker.bootstrap, UNKNOWN_ID)
     assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
 
 
 @pytest.mark.parametrize(
     ("version", "metadata_version", "reason"),
     [
-        ("4.4.0", "4.3", "--reregister"),
-        ("4.2.1", None, "does not list API key 94"),
-        ("4.0.2", "3.6", "3.7-IV0"),
+        pytest.param("4.4.0", "4.3", "--reregister", id="level too low for unregistering"),
+        pytest.param("4.2.1", None, "does not list API key 94", id="release lacks UnregisterController"),
+        pytest.param("4.0.2", "3.6", "3.7-IV0", id="level too low for controller registrations"),
     ],
 )
 def test_real_controller_without_support_reports_the_reason(
@@ -285,14 +322,16 @@ def test_real_controller_without_support_reports_the_reason(
     metadata_version: str | None,
     reason: str,
 ) -> None:
+    """In both tools ``unregister-controller`` prints one line and exits with 0, but decommissioning fails."""
     controller = make_real_controller(version, metadata_version=metadata_version)
-    code, out, err = unregister(controller.bootstrap, controller_id=9990)
-    kafka_result = kafka_tools("4.4.0").cluster("unregister-controller", "-C", controller.bootstrap, "--id", "9990")
-    assert code == 0
-    assert kafka_result.returncode == 0
-    assert err == ""
-    assert out.count("\n") == 1
-    assert kafka_result.stdout.count("\n") == 1
-    line = run_failing_decommission(controller.bootstrap, controller_id=9990)
+    arguments = ("unregister-controller", "-C", controller.bootstrap, "--id", str(STALE_ID))
+    our_result = run_our_tool(*arguments)
+    kafka_result = kafka_tools("4.4.0").cluster(*arguments)
+    for result in (our_result, kafka_result):
+        assert result.returncode == 0
+        assert result.stdout.count("\n") == 1
+    assert our_result.stderr == ""
+
+    line = run_failing_decommission(controller.bootstrap, STALE_ID)
     assert "UNSUPPORTED_VERSION (35)" in line
     assert reason in line

@@ -1,6 +1,11 @@
-"""``kafka-upgrade --kafka-home`` with Kafka's real jars, and without the planner's own rules about configs and logs."""
+"""Tests ``kafka-upgrade --kafka-home``, which has the target release's real jars validate configs and replay the log.
+
+tests/golden/clusters/README.md describes the recorded metadata directories. ``cluster-3.9`` is healthy, and NODE is the
+server.properties of its node 1, a combined broker and controller with listeners at ports 22120 and 22121.
+"""
 
 import json
+from typing import NamedTuple
 
 import pytest
 
@@ -20,7 +25,29 @@ from tests.written_log import write_log
 pytestmark = pytest.mark.interop
 
 CANARY = "canary-7b1f"
+"""A secret value that must not appear in any output."""
 CONTROLLER_PROPERTIES = "process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:22120\n"
+LEVEL_OF_3_9 = 21
+UNSUPPORTED_LEVEL = 6
+"""Kafka 4 supports metadata.version 7 and higher."""
+FIRST_WRITTEN_OFFSET = 1
+"""``write_log`` puts a leader change at offset 0."""
+WRONG_EPOCH_OFFSET = 282
+"""The record of the directory ``wrong-epoch`` that changes a broker with an epoch that it does not have."""
+OVERLAPPING_RULES = {
+    configs.static_configs_are_accepted,
+    configs.topic_configs_are_accepted,
+    startup.log_can_be_replayed,
+    startup.log_has_no_legacy_level,
+}
+"""The planner's own rules that find the same problems as Kafka's jars."""
+
+
+class Findings(NamedTuple):
+    """The blockers of a plan that come from Kafka's jars, and everything that the plan could not check."""
+
+    rejections: list[str]
+    not_checked: list[str]
 
 
 @pytest.fixture(scope="module")
@@ -34,35 +61,36 @@ def home(kafka_tools):
 
 
 @pytest.fixture
-def plan(home, monkeypatch):
-    """Disable the planner's own config and log rules, and return a function that plans with Kafka's jars."""
-    own_rules = {
-        configs.static_configs_are_accepted,
-        configs.topic_configs_are_accepted,
-        startup.log_can_be_replayed,
-        startup.log_has_no_legacy_level,
-    }
+def overlapping_rules_disabled(monkeypatch):
     apply_rules = check.apply_rules
 
     def apply_other_rules(rules, *arguments):
-        return apply_rules([rule for rule in rules if rule not in own_rules], *arguments)
+        return apply_rules([rule for rule in rules if rule not in OVERLAPPING_RULES], *arguments)
 
     monkeypatch.setattr(check, "apply_rules", apply_other_rules)
 
+
+@pytest.fixture
+def plan(home, overlapping_rules_disabled):
+    """A function that plans a directory's upgrade. It checks that no secret is printed and no disabled rule ran."""
+
     def run_plan(source, options=""):
-        """Return the blockers that come from Kafka's jars, and the whole report."""
         line = f"kafka-upgrade plan --from {source} {options} --release-version 4.4 --kafka-home {home} --format json"
         _, out, err = run_line(line)
         assert CANARY not in out + err
         report = json.loads(out)
-        assert {rule.name for rule in own_rules}.isdisjoint(rule["name"] for rule in report["rules"])
-        return [text for text in report["blockers"] if text.startswith("Kafka 4.4 rejects")], report
+        applied_rules = {rule["name"] for rule in report["rules"]}
+        assert applied_rules.isdisjoint(rule.name for rule in OVERLAPPING_RULES)
+        rejections = [text for text in report["blockers"] if text.startswith("Kafka 4.4 rejects")]
+        return Findings(rejections, not_checked=report["notChecked"])
 
     return run_plan
 
 
 @pytest.fixture
 def plan_with_properties(plan, clusters, tmp_path):
+    """A function that plans the upgrade of ``cluster-3.9``, with lines appended to its server.properties."""
+
     def run_with_lines(lines):
         file = tmp_path / "server.properties"
         file.write_text(f"{NODE}{lines}\n")
@@ -74,48 +102,71 @@ def plan_with_properties(plan, clusters, tmp_path):
 @pytest.mark.parametrize(
     ("lines", "subject"),
     [
-        ("listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121,", "the listeners of node 1"),
-        ("log.dirs=data,", "the log.dirs of node 1"),
-        ("controller.quorum.voters=1@0.0.0.0:22120", "the configs of node 1: Host string (0.0.0.0)"),
-        (f"{CONTROLLER_PROPERTIES}inter.broker.listener.name=CONTROLLER", "inter.broker.listener.name"),
-        ("log.segment.bytes=100000", "the log.segment.bytes of node 1"),
-        ("num.replica.fetchers=0", "the num.replica.fetchers of node 1"),
-        ("remote.log.manager.copier.thread.pool.size=-1", "the remote.log.manager.copier.thread.pool.size of node 1"),
-        ("num.io.threads=many", "the num.io.threads of node 1"),
-        ("broker.rack=${env:RACK}\ngroup.consumer.assignors=org.apache.kafka.None", "the configs of node 1"),
-        ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "the authorizer.class.name of node 1"),
+        pytest.param(
+            "listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121,",
+            "the listeners of node 1",
+            id="trailing comma in listeners",
+        ),
+        pytest.param("log.dirs=data,", "the log.dirs of node 1", id="trailing comma in log.dirs"),
+        pytest.param(
+            "controller.quorum.voters=1@0.0.0.0:22120",
+            "the configs of node 1: Host string (0.0.0.0)",
+            id="voter at the wildcard address",
+        ),
+        pytest.param(
+            f"{CONTROLLER_PROPERTIES}inter.broker.listener.name=CONTROLLER",
+            "inter.broker.listener.name",
+            id="controller listener used between brokers",
+        ),
+        pytest.param("log.segment.bytes=100000", "the log.segment.bytes of node 1", id="segment below 1 MiB"),
+        pytest.param("num.replica.fetchers=0", "the num.replica.fetchers of node 1", id="no fetchers"),
+        pytest.param(
+            "remote.log.manager.copier.thread.pool.size=-1",
+            "the remote.log.manager.copier.thread.pool.size of node 1",
+            id="negative pool size",
+        ),
+        pytest.param("num.io.threads=many", "the num.io.threads of node 1", id="not a number"),
+        pytest.param(
+            "broker.rack=${env:RACK}\ngroup.consumer.assignors=org.apache.kafka.None",
+            "the configs of node 1",
+            id="missing Kafka class beside an unrelated placeholder",
+        ),
+        pytest.param(
+            "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+            "the authorizer.class.name of node 1",
+            id="removed authorizer class",
+        ),
     ],
 )
-def test_a_rejected_file_blocks(plan_with_properties, lines, subject):
-    (rejection,), _ = plan_with_properties(lines)
+def test_properties_that_kafka_rejects_block_the_upgrade(plan_with_properties, lines, subject):
+    (rejection,) = plan_with_properties(lines).rejections
     assert subject in rejection
 
 
 def test_a_record_with_another_broker_epoch_blocks(plan, clusters):
-    (rejection,), _ = plan(clusters / "wrong-epoch")
-    assert "the record at offset 282: " in rejection
+    (rejection,) = plan(clusters / "wrong-epoch").rejections
+    assert f"the record at offset {WRONG_EPOCH_OFFSET}: " in rejection
 
 
 def test_a_level_below_the_minimum_blocks(plan, tmp_path):
-    write_log(
-        tmp_path, [messages.FeatureLevelRecord(name="metadata.version", feature_level=level) for level in (6, 21)]
-    )
-    (rejection,), _ = plan(tmp_path)
-    assert "the record at offset 1: " in rejection
+    levels = (UNSUPPORTED_LEVEL, LEVEL_OF_3_9)
+    write_log(tmp_path, [messages.FeatureLevelRecord(name="metadata.version", feature_level=level) for level in levels])
+    (rejection,) = plan(tmp_path).rejections
+    assert f"the record at offset {FIRST_WRITTEN_OFFSET}: " in rejection
 
 
-def test_a_rejected_topic_config_blocks(plan, tmp_path):
-    records = [messages.FeatureLevelRecord(name="metadata.version", feature_level=21)]
+def test_topics_with_segments_below_one_mebibyte_block(plan, tmp_path):
+    records = [messages.FeatureLevelRecord(name="metadata.version", feature_level=LEVEL_OF_3_9)]
     for topic, size in {"small": "100000", "tiny": "100000", "large": "2000000"}.items():
         owner = {"resource_type": int(ConfigResourceType.TOPIC), "resource_name": topic}
         records.append(messages.ConfigRecord(**owner, name="segment.bytes", value=size))
         records.append(messages.ConfigRecord(**owner, name="acme.secret", value=CANARY))
     write_log(tmp_path, records)
-    (rejection,), _ = plan(tmp_path)
+    (rejection,) = plan(tmp_path).rejections
     assert "the segment.bytes of topics small, tiny: " in rejection
 
 
-def test_secrets_providers_and_plugins_cause_no_rejection(plan_with_properties, tmp_path):
+def test_secrets_providers_and_plugins_cause_no_rejection(plan_with_properties):
     plugins = ("principal.builder.class", "authorizer.class.name", "group.consumer.assignors")
     lines = [
         f"ssl.key.password={CANARY}",
@@ -127,18 +178,18 @@ def test_secrets_providers_and_plugins_cause_no_rejection(plan_with_properties, 
         "num.io.threads=${own:a:c}",
         *(f"{name}=com.example.Plugin" for name in plugins),
     ]
-    rejections, report = plan_with_properties("\n".join(lines))
-    unchecked = " ".join(report["notChecked"])
-    assert rejections == []
+    findings = plan_with_properties("\n".join(lines))
+    unchecked = " ".join(findings.not_checked)
+    assert findings.rejections == []
     assert [name for name in (*plugins, "num.io.threads") if name not in unchecked] == []
     assert "password" not in unchecked
 
 
 def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(plan_with_properties):
     lines = "listeners=CONTROLLER://:22120,PLAINTEXT://0.0.0.0:22121\nadvertised.listeners=${env:ADDRESS}"
-    rejections, report = plan_with_properties(lines)
-    assert rejections == []
-    assert any("without the unknown config advertised.listeners" in text for text in report["notChecked"])
+    findings = plan_with_properties(lines)
+    assert findings.rejections == []
+    assert any("without the unknown config advertised.listeners" in text for text in findings.not_checked)
 
 
 def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(plan_with_properties):
@@ -150,31 +201,39 @@ def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(plan_with_pr
         "sasl.mechanism.inter.broker.protocol=PLAIN",
         f"{override}=${{env:MECHANISMS}}",
     )
-    rejections, report = plan_with_properties("\n".join(lines))
-    assert rejections == []
-    assert any(f"without the unknown config {override}" in text for text in report["notChecked"])
+    findings = plan_with_properties("\n".join(lines))
+    assert findings.rejections == []
+    assert any(f"without the unknown config {override}" in text for text in findings.not_checked)
 
 
 def test_an_incomplete_properties_file_is_not_checked(plan, clusters, tmp_path):
     (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
-    rejections, report = plan(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
-    assert rejections == []
-    assert any("without the rest of the file" in text for text in report["notChecked"])
+    findings = plan(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
+    assert findings.rejections == []
+    assert any("without the rest of the file" in text for text in findings.not_checked)
 
 
-def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
-    invalid = messages.FenceBrokerRecord(id=1, epoch=5)
-    begin = messages.BeginTransactionRecord()
-    with InputValidator(kafka_tools("4.4.0").distribution.jars) as kafka:
+@pytest.fixture(scope="module")
+def validator(kafka_tools):
+    """The JVM with which ``--kafka-home`` replays records."""
+    with InputValidator(kafka_tools("4.4.0").distribution.jars) as validator:
+        yield validator
 
-        def replay(*records):
-            """Return the offsets of the records that Kafka rejects."""
-            values = [encode_metadata_record(SchemaSet.bundled(), record, version=0) for record in records]
-            return [rejection.subject for rejection in kafka.replay(enumerate(values))]
 
-        assert replay(begin, invalid, messages.AbortTransactionRecord()) == []
-        assert replay(begin, invalid) == []
-        assert replay(begin, invalid, messages.EndTransactionRecord()) == [1]
+@pytest.mark.parametrize(
+    ("ending", "rejected_offsets"),
+    [
+        pytest.param([messages.AbortTransactionRecord()], [], id="aborted"),
+        pytest.param([], [], id="still open"),
+        pytest.param([messages.EndTransactionRecord()], [1], id="committed"),
+    ],
+)
+def test_an_invalid_record_is_rejected_only_if_its_transaction_is_committed(validator, ending, rejected_offsets):
+    fence_unknown_broker = messages.FenceBrokerRecord(id=1, epoch=5)
+    records = [messages.BeginTransactionRecord(), fence_unknown_broker, *ending]
+    values = [encode_metadata_record(SchemaSet.bundled(), record, version=0) for record in records]
+    rejections = validator.replay(enumerate(values))
+    assert [rejection.subject for rejection in rejections] == rejected_offsets
 
 
 def test_a_running_cluster_is_replayed_from_its_snapshot(home, tmp_path):
@@ -187,7 +246,7 @@ def test_a_running_cluster_is_replayed_from_its_snapshot(home, tmp_path):
     assert report["outcome"] == "passed"
     assert facts.verdicts.log == ()
     assert "--kafka-home" not in " ".join(report["assumptions"])
-    assert " 0 metadata records" not in notices[0]
+    assert " 0 metadata records" not in notices[0], "Kafka was given nothing to replay"
 
 
 def test_the_binaries_must_be_those_of_the_target(home, clusters):

@@ -1,8 +1,14 @@
-"""Real controllers give the errors and write the records of each exchange that claims to be confirmed by Kafka."""
+"""Replays the UnregisterController (API key 94) exchanges of kafkaproto/fixtures/key-94 against real controllers.
+
+An exchange describes a cluster by the mock's command-line options, and names the node that receives its requests. Each
+of its steps has a request, the expected response and the records that it writes. Only exchanges that claim to be
+confirmed by Kafka are replayed.
+"""
 
 import argparse
 from collections import defaultdict
 from contextlib import ExitStack
+from functools import partial
 
 import pytest
 
@@ -21,10 +27,11 @@ from .real_kafka import RealController, Voter, add_stale_registration, free_port
 VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 FIRST_NODE_ID = 3000
+"""The mock's default node id. In every exchange, this node is the leader."""
 
 
 def group_by_cluster():
-    """Exchanges with the same options share a cluster, since none depends on what another one writes."""
+    """Group the exchanges by their options. A group can share a cluster, since its exchanges are independent."""
     groups = defaultdict(list)
     for exchange in KEY_94_EXCHANGES.values():
         if exchange["confirmedBy"] == "kafka":
@@ -43,45 +50,57 @@ def parse_mock_options(arguments):
     parser.add_argument("--register", action="append", default=[])
     parser.add_argument("--voters", default=str(FIRST_NODE_ID))
     parser.add_argument("--nodes")
-    options = parser.parse_args(arguments)
-    nodes = options.nodes or f"{FIRST_NODE_ID}={options.release}/{options.behaviour}"
-    options.node_ids = [int(node.removesuffix(f"={options.release}/vanilla")) for node in nodes.split(",")]
-    options.voters = [Voter(int(voter_id), free_port(), random_uuid()) for voter_id in options.voters.split(",")]
-    return options
+    return parser.parse_args(arguments)
+
+
+def list_running_ids(options):
+    """Return the ids of the nodes to start. Fails unless all simulate the same unpatched ("vanilla") release."""
+    if options.nodes is None:
+        assert options.behaviour == "vanilla"
+        return [FIRST_NODE_ID]
+    return [int(node.removesuffix(f"={options.release}/vanilla")) for node in options.nodes.split(",")]
+
+
+def create_controller(node_id, *, options, receiver_id, directory, voters=None, join=None):
+    properties = {}
+    # Only the receiver gets the authorizer, which would otherwise deny the other controller too.
+    if options.authorizer and node_id == receiver_id:
+        properties["authorizer.class.name"] = AUTHORIZERS[options.authorizer]
+    return RealController(
+        VERSIONS[options.release],
+        node_id,
+        options.quorum,
+        voters=voters,
+        join=join,
+        metadata_version=options.metadata_version,
+        properties=properties,
+        folder=directory / str(node_id),
+    )
 
 
 def start_cluster(options, receiver_id, directory, stack):
     """Start the controllers, and return the active one and the one that receives the requests."""
+    create = partial(create_controller, options=options, receiver_id=receiver_id, directory=directory)
+    running_ids = list_running_ids(options)
+    voter_ids = [int(voter_id) for voter_id in options.voters.split(",")]
 
-    def create(node_id, **membership):
-        # Only the receiver gets the authorizer, which would otherwise deny the other controller too.
-        is_secured = options.authorizer and node_id == receiver_id
-        return RealController(
-            VERSIONS[options.release],
-            node_id,
-            options.quorum,
-            metadata_version=options.metadata_version,
-            properties={"authorizer.class.name": AUTHORIZERS[options.authorizer]} if is_secured else {},
-            folder=directory / str(node_id),
-            **membership,
-        )
-
-    voter_ids = [voter.node_id for voter in options.voters if voter.node_id in options.node_ids]
-    if len(options.voters) == 1:
+    if len(voter_ids) == 1:
         active = stack.enter_context(create(FIRST_NODE_ID))
     else:
-        active = start_voters([create(node_id, voters=options.voters) for node_id in voter_ids], stack)
-    observers = {
-        node_id: stack.enter_context(create(node_id, join=active))
-        for node_id in options.node_ids
-        if node_id not in voter_ids
-    }
-    # The mock's first voter leads. In real Kafka, any voter may win the election.
-    receiver = active if receiver_id == FIRST_NODE_ID else observers[receiver_id]
-    return active, receiver
+        voters = [Voter(voter_id, free_port(), random_uuid()) for voter_id in voter_ids]
+        running_voters = [create(voter_id, voters=voters) for voter_id in voter_ids if voter_id in running_ids]
+        active = start_voters(running_voters, stack)
+
+    # In real Kafka any voter may win the election, so the winner stands in for the mock's leader.
+    receivers = {FIRST_NODE_ID: active}
+    for node_id in running_ids:
+        if node_id not in voter_ids:
+            receivers[node_id] = stack.enter_context(create(node_id, join=active))
+    return active, receivers[receiver_id]
 
 
 def read_registration_records(controller):
+    """Return the name, version and JSON form of each record that registers or unregisters a controller."""
     batches = read_log(controller.data_folder / METADATA_PARTITION)
     return [
         (entry.message.NAME, entry.version, kafkaproto.to_json(entry.message, entry.version))
@@ -106,7 +125,7 @@ def check_response(frame, expected):
 @pytest.mark.parametrize("exchanges", group_by_cluster(), ids=lambda exchanges: exchanges[0]["name"])
 def test_real_kafka_gives_the_responses_and_records_of_the_exchanges(kafka_tools, tmp_path, exchanges):
     options = parse_mock_options(exchanges[0]["mockOptions"])
-    kafka_tools(VERSIONS[options.release])
+    kafka_tools(VERSIONS[options.release])  # Skips or fails the test if this release cannot run.
     (receiver_id,) = {exchange["nodeId"] for exchange in exchanges}
     with ExitStack() as stack:
         active, receiver = start_cluster(options, receiver_id, tmp_path, stack)

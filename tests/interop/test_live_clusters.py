@@ -1,16 +1,15 @@
-"""N6: real clusters are read over the wire while they run.
+"""Tests ``explain-upgrade`` and ``--from-controller``, which read a running real cluster over the network.
 
-`make live-test` runs this with more releases than the newest.
+Covers N6 of docs/requirements.md. `make live-test` runs these tests with older releases too.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import shutil
-from collections.abc import Callable
-from pathlib import Path
-from typing import Any
+from contextlib import contextmanager
 
 import pytest
 
@@ -18,23 +17,35 @@ from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
 from mockcontroller.storage.remote_log import read_cluster
+from tests.unit.tools.in_process import run
 
-from .conftest import RealCluster
+from .conftest import NEWEST
 from .feature_requests import STALE, register
 from .real_kafka import RealController, wait_until
 
-Capture = pytest.CaptureFixture[str]
-MakeController = Callable[..., RealController]
+RELEASES = os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()
+FREQUENT_SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "100"}
+
+# The exit codes of explain-upgrade.
+NOT_BLOCKED = 0
+BLOCKED = 1
+INCOMPLETE = 2
 
 
-def explain(capsys: Capture, target: str, source: str, location: object, *options: str) -> tuple[int, dict[str, Any]]:
-    """Return the exit code and report of ``explain-upgrade``. ``source`` is the option that takes ``location``."""
-    capsys.readouterr()
-    code = main(["explain-upgrade", source, str(location), "--release-version", target, "--format", "json", *options])
-    return code, json.loads(capsys.readouterr().out)
+def explain_upgrade(*options, target):
+    """Return the exit code and the JSON report for an upgrade to the target release."""
+    result = run(main, "explain-upgrade", *options, "--release-version", target, "--format", "json")
+    return result.code, json.loads(result.out)
 
 
-def strip_roles(report: dict[str, Any]) -> dict[str, Any]:
+def explain_live_upgrade(controller, *options):
+    """Explain the upgrade of a running controller's features to the levels of its own release."""
+    return explain_upgrade(
+        "--bootstrap-controller", controller.bootstrap, *options, target=release_of(controller.version)
+    )
+
+
+def strip_roles(report):
     """Drop the roles and the remedies that depend on them, since only a live cluster shows which nodes run."""
     obstacles = []
     for obstacle in report["obstacles"]:
@@ -43,93 +54,103 @@ def strip_roles(report: dict[str, Any]) -> dict[str, Any]:
     return {"blocked": report["blocked"], "obstacles": obstacles}
 
 
-def test_live_verdict_matches_a_directory_copy_and_kafkas_tool(
-    any_release: str, make_real_controller: MakeController, tmp_path: Path, capsys: Capture
-) -> None:
-    target = release_of(any_release)
-    frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "100"}
-    real = make_real_controller(any_release, metadata_version="3.9", properties=frequent_snapshots)
-    register(real, STALE, registered_features("3.9"))
-    connection = ("--bootstrap-controller", real.bootstrap)
-
-    earlier_warnings = real.complaints()
-    code, live = explain(capsys, target, *connection)
-    assert code == 1
-    assert {obstacle["nodeId"] for obstacle in live["obstacles"]} == {STALE}
-    assert {obstacle["role"] for obstacle in live["obstacles"]} == {"stale registration"}
-
-    check_directory_copy_agrees(real, live, capsys, copy=tmp_path / "copy")
-    check_rehearsal_has_the_registrations(real)
-    check_reading_leaves_no_trace(real, earlier_warnings)
-    check_kafkas_tool_is_blocked(real)
-
-    register(real, STALE, registered_features(target))
-    check_planned_command_succeeds(real, capsys)
+def check_only_the_stale_registration_blocks(report):
+    assert {obstacle["nodeId"] for obstacle in report["obstacles"]} == {STALE}
+    assert {obstacle["role"] for obstacle in report["obstacles"]} == {"stale registration"}
 
 
-def check_directory_copy_agrees(real: RealController, live: dict[str, Any], capsys: Capture, *, copy: Path) -> None:
-    target = release_of(real.version)
-
-    def copy_has_same_verdict() -> bool:
+def check_directory_copy_agrees(controller, live_report, *, copy):
+    def copy_and_compare():
         shutil.rmtree(copy, ignore_errors=True)
-        shutil.copytree(real.data_folder, copy)
-        _, report = explain(capsys, target, "--from", copy)
-        return strip_roles(report) == strip_roles(live)
+        shutil.copytree(controller.data_folder, copy)
+        _, report = explain_upgrade("--from", copy, target=release_of(controller.version))
+        return strip_roles(report) == strip_roles(live_report)
 
-    wait_until(copy_has_same_verdict, "the registration is on the disk")
-
-
-def check_rehearsal_has_the_registrations(real: RealController) -> None:
-    with running(from_controller=real.bootstrap) as rehearsal:
-        assert rehearsal.cluster_id == real.cluster_id
-        assert rehearsal.registrations.keys() == {real.node_id, STALE}
+    wait_until(copy_and_compare, "the registration is on the disk")
 
 
-def check_reading_leaves_no_trace(real: RealController, earlier_warnings: list[str]) -> None:
-    wait_until(lambda: read_cluster(real.bootstrap).loaded.snapshot is not None, "it has a snapshot")
-    quorum = read_cluster(real.bootstrap).quorum
+def check_kafkas_tool_is_blocked(controller):
+    upgrade = ("upgrade", "--release-version", release_of(controller.version))
+    result = controller.tools.features("--bootstrap-controller", controller.bootstrap, *upgrade)
+    assert result.returncode == 1
+    assert str(STALE) in result.stdout
+
+
+def check_planned_command_succeeds(controller):
+    code, report = explain_live_upgrade(controller, "--plan")
+    assert code == NOT_BLOCKED
+    (step,) = report["plan"]
+    _tool, *arguments = shlex.split(step["command"])
+    assert controller.tools.features(*arguments).returncode == 0
+
+
+@contextmanager
+def leaving_no_trace(controller):
+    """Check that the block makes the controller neither list an observer nor log a warning."""
+    earlier_warnings = controller.complaints()
+    yield
+    quorum = read_cluster(controller.bootstrap).quorum
     assert quorum is not None
     assert quorum.observers == ()
-    assert real.complaints() == earlier_warnings
+    assert controller.complaints() == earlier_warnings
 
 
-def check_kafkas_tool_is_blocked(real: RealController) -> None:
-    target = release_of(real.version)
-    rejected = real.tools.features("--bootstrap-controller", real.bootstrap, "upgrade", "--release-version", target)
-    assert rejected.returncode == 1
-    assert str(STALE) in rejected.stdout
+@pytest.fixture(scope="module", params=RELEASES)
+def controller(request, kafka_tools, tmp_path_factory):
+    """A shared controller that starts at metadata.version 3.9, with the stale registration of a 3.9 controller.
+
+    Only one test depends on the feature levels, and that test raises them.
+    """
+    version = kafka_tools(request.param).version
+    directory = tmp_path_factory.mktemp("controller")
+    with RealController(version, metadata_version="3.9", properties=FREQUENT_SNAPSHOTS, folder=directory) as node:
+        register(node, STALE, registered_features("3.9"))
+        yield node
 
 
-def check_planned_command_succeeds(real: RealController, capsys: Capture) -> None:
-    code, plan = explain(capsys, release_of(real.version), "--bootstrap-controller", real.bootstrap, "--plan")
-    assert code == 0
-    (step,) = plan["plan"]
-    _, *arguments = shlex.split(step["command"])
-    assert real.tools.features(*arguments).returncode == 0
+def test_mock_started_from_a_running_controller_has_its_registrations(controller):
+    with leaving_no_trace(controller), running(from_controller=controller.bootstrap) as mock:
+        assert mock.cluster_id == controller.cluster_id
+        assert mock.registrations.keys() == {controller.node_id, STALE}
 
 
-def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller: MakeController, capsys: Capture) -> None:
-    real = make_real_controller(metadata_version="3.9")
-    make_real_controller("4.2.1", node_id=3001, join=real)
-    _, report = explain(capsys, "4.4", "--bootstrap-controller", real.bootstrap)
-    assert {(obstacle["nodeId"], obstacle["role"]) for obstacle in report["obstacles"]} == {(3001, "observer")}
+def test_reading_a_snapshot_leaves_no_trace(controller):
+    with leaving_no_trace(controller):
+        wait_until(lambda: read_cluster(controller.bootstrap).loaded.snapshot is not None, "a snapshot is read")
 
 
-def test_report_through_a_broker_matches_report_through_a_controller(
-    real_cluster: RealCluster, capsys: Capture
-) -> None:
-    _, by_broker = explain(capsys, "4.4", "--bootstrap-server", real_cluster.broker.bootstrap)
-    _, by_controller = explain(capsys, "4.4", "--bootstrap-controller", real_cluster.controller.bootstrap)
+def test_upgrade_is_reported_as_blocked_until_the_stale_registration_supports_it(controller, tmp_path):
+    with leaving_no_trace(controller):
+        code, report = explain_live_upgrade(controller)
+    assert code == BLOCKED
+    check_only_the_stale_registration_blocks(report)
+    check_directory_copy_agrees(controller, report, copy=tmp_path / "copy")
+    check_kafkas_tool_is_blocked(controller)
+
+    register(controller, STALE, registered_features(release_of(controller.version)))
+    check_planned_command_succeeds(controller)
+
+
+def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller):
+    leader = make_real_controller("4.4.0", metadata_version="3.9")
+    observer = make_real_controller("4.2.1", node_id=leader.node_id + 1, join=leader)
+    _, report = explain_live_upgrade(leader)
+    obstacles = {(obstacle["nodeId"], obstacle["role"]) for obstacle in report["obstacles"]}
+    assert obstacles == {(observer.node_id, "observer")}
+
+
+def test_report_through_a_broker_matches_report_through_a_controller(real_cluster):
+    _, by_broker = explain_upgrade("--bootstrap-server", real_cluster.broker.bootstrap, target="4.4")
+    _, by_controller = explain_upgrade("--bootstrap-controller", real_cluster.controller.bootstrap, target="4.4")
     assert strip_roles(by_broker) == strip_roles(by_controller)
     assert by_broker["nodes"] == by_controller["nodes"]
 
 
-def test_missing_permission_is_reported_in_one_line(make_real_controller: MakeController, capsys: Capture) -> None:
+def test_missing_permission_is_reported_in_one_line(make_real_controller):
     authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
     real = make_real_controller(properties={"authorizer.class.name": authorizer})
-    with pytest.raises(SystemExit, match="2"):
-        main(["explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4"])
-    out, err = capsys.readouterr()
-    assert "the check is incomplete" in out
-    assert err.count("\n") == 1
-    assert "needs the permission CLUSTER_ACTION on the cluster" in err
+    result = run(main, "explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4")
+    assert result.code == INCOMPLETE
+    assert "the check is incomplete" in result.out
+    assert result.err.count("\n") == 1
+    assert "needs the permission CLUSTER_ACTION on the cluster" in result.err

@@ -1,4 +1,10 @@
-"""A response lost on the way from a real controller: only a target that existed counts as unregistered."""
+"""Tests our admin client's retry after a real controller's response to an unregistration is lost.
+
+The retry gets a NOT_REGISTERED error whether or not the first attempt removed the node. The call must succeed only if
+the node was registered before.
+"""
+
+from contextlib import contextmanager
 
 import pytest
 
@@ -9,31 +15,45 @@ from .real_kafka import RealBroker, add_stale_registration
 BROKER_ID = 41
 
 
-async def test_retry_after_lost_response_succeeds_only_if_the_target_existed(
-    real_controller, controller_id, monkeypatch
-):
-    add_stale_registration(real_controller, controller_id)
-    with RealBroker(real_controller, BROKER_ID) as broker:
-        broker.kill()
-    request = Connection.request
-    sent = []
+@contextmanager
+def losing_first_response():
+    """Drop the response to the first unregistration in the block, and check that the client retries exactly once."""
+    send_request = Connection.request
+    attempts = []
 
-    async def lose_every_first_response(self, message, *arguments):
-        response = await request(self, message, *arguments)
-        if message.NAME.startswith("Unregister"):
-            sent.append(message)
-            is_first_attempt = len(sent) % 2 == 1
-            if is_first_attempt:
-                await self.aclose()
-                raise ConnectionLostError(self.address, message.NAME.removesuffix("Request"), "dropped")
+    async def send_and_lose_first_response(connection, message, *arguments):
+        response = await send_request(connection, message, *arguments)
+        if not message.NAME.startswith("Unregister"):
+            return response
+        attempts.append(message)
+        if len(attempts) == 1:
+            await connection.aclose()
+            raise ConnectionLostError(connection.address, message.NAME.removesuffix("Request"), "dropped")
         return response
 
-    monkeypatch.setattr(Connection, "request", lose_every_first_response)
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        monkeypatch.setattr(Connection, "request", send_and_lose_first_response)
+        yield
+    assert len(attempts) == 2
+
+
+async def assert_only_first_call_succeeds(unregister, node_id):
+    with losing_first_response():
+        await unregister(node_id)
+
+    with losing_first_response(), pytest.raises(AdminError, match="NOT_REGISTERED") as caught:
+        await unregister(node_id)
+    assert not caught.value.outcome_unknown
+
+
+async def test_retry_succeeds_only_if_the_broker_was_registered(real_controller):
+    with RealBroker(real_controller, BROKER_ID) as broker:
+        broker.kill()
     async with AdminClient(bootstrap_controllers=real_controller.bootstrap) as admin:
-        for unregister, target in ((admin.unregister_broker, BROKER_ID), (admin.unregister_controller, controller_id)):
-            await unregister(target)
-            with pytest.raises(AdminError, match="NOT_REGISTERED") as caught:
-                await unregister(target)
-            assert not caught.value.outcome_unknown
-    # Each of the four calls took two attempts.
-    assert len(sent) == 8
+        await assert_only_first_call_succeeds(admin.unregister_broker, BROKER_ID)
+
+
+async def test_retry_succeeds_only_if_the_controller_was_registered(real_controller, controller_id):
+    add_stale_registration(real_controller, controller_id)
+    async with AdminClient(bootstrap_controllers=real_controller.bootstrap) as admin:
+        await assert_only_first_call_succeeds(admin.unregister_controller, controller_id)

@@ -17,18 +17,23 @@ from tests.unit.docs.console import ROOT
 from tests.unit.testing.sample_tests import SYNC_TESTS, TRIO_TESTS
 
 PAGE = (ROOT / "docs/compatibility.md").read_text("utf-8")
-[(PYTEST, PLUGGY)] = re.findall(r"need pytest (\S+) and pluggy (\S+),", PAGE)
+[(PYTEST_VERSION, PLUGGY_VERSION)] = re.findall(r"need pytest (\S+) and pluggy (\S+),", PAGE)
+SAMPLE_TEST_COUNT = 6
+"""The number of test cases in each of SYNC_TESTS and TRIO_TESTS, two sample modules that use the plugin's fixtures."""
 
 RunTests = Callable[[str], str]
 
 
 @pytest.fixture(scope="module")
 def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """An environment with those versions, which takes this project and its dependencies from the current one."""
+    """The interpreter of an environment with the lowest pytest and pluggy. Other packages come from the current one."""
     directory = tmp_path_factory.mktemp("environment")
     venv.create(directory, with_pip=True)
     python = directory / "bin/python"
-    subprocess.run([python, "-m", "pip", "install", "--quiet", f"pytest=={PYTEST}", f"pluggy=={PLUGGY}"], check=True)
+    subprocess.run(
+        [python, "-m", "pip", "install", "--quiet", f"pytest=={PYTEST_VERSION}", f"pluggy=={PLUGGY_VERSION}"],
+        check=True,
+    )
     (packages,) = directory.glob("lib/*/site-packages")
     (packages / "current.pth").write_text(f"import site; site.addsitedir({site.getsitepackages()[0]!r})\n", "utf-8")
     return python
@@ -49,7 +54,7 @@ def run_tests(python: Path, tmp_path: Path) -> RunTests:
             text=True,
             check=False,
         )
-        assert f"pytest-{PYTEST}, pluggy-{PLUGGY}" in result.stdout, result.stdout + result.stderr
+        assert f"pytest-{PYTEST_VERSION}, pluggy-{PLUGGY_VERSION}" in result.stdout, result.stdout + result.stderr
         return result.stdout
 
     return run
@@ -69,8 +74,8 @@ def test_unrelated_tests_keep_their_outcomes(run_tests: RunTests) -> None:
 @pytest.mark.parametrize(
     "source", [SYNC_TESTS, TRIO_TESTS.replace("{mark}", "@pytest.mark.trio")], ids=["sync", "trio"]
 )
-def test_the_fixtures_work(run_tests: RunTests, source: str) -> None:
-    assert "= 6 passed in " in run_tests(source)
+def test_sample_tests_that_use_the_fixtures_pass(run_tests: RunTests, source: str) -> None:
+    assert f"= {SAMPLE_TEST_COUNT} passed in " in run_tests(source)
 
 
 def test_untriggered_faults_are_reported(run_tests: RunTests) -> None:
@@ -87,7 +92,7 @@ def test_untriggered_faults_are_reported(run_tests: RunTests) -> None:
     assert re.search(r"^E.*its own\nE.*no request triggered the fault DescribeCluster", output, re.MULTILINE)
 
 
-def test_every_fault_fails_the_whole_test(run_tests: RunTests) -> None:
+def test_every_fault_fixture_fails_the_test_of_a_client_without_retries(run_tests: RunTests) -> None:
     output = run_tests("""
     from kafkaproto.client import ClientConfig
     from kafkaproto.client.blocking import AdminClient
