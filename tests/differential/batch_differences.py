@@ -7,8 +7,8 @@ leader epoch, producer id, producer epoch, base sequence and last sequence.
 from collections.abc import Callable, Sequence
 
 from kafkaproto.records import Compression, Record, encode_batch
-from tests.differential.asking import REJECTED, Case, KnownDifference, normalize_result
 from tests.differential.batches import CODECS, build_read_case
+from tests.differential.java_comparison import REJECTED, Case, KnownDifference, normalize_result
 from tests.unit.records.samples import COUNT_AT, LEADER_EPOCH_AT, LENGTH_AT, MAGIC_AT, RECORDS_AT, seal
 
 _LAST_SEQUENCE_INDEX = 6

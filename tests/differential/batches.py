@@ -20,7 +20,7 @@ from kafkaproto.records import (
     iter_batches,
 )
 from kafkaproto.records.compression import compress
-from tests.differential.asking import REJECTED, Case
+from tests.differential.java_comparison import REJECTED, Case
 from tests.property.random_messages import random_damage
 from tests.unit.records.samples import ATTRIBUTES_AT, RECORDS_AT, seal
 

@@ -7,11 +7,11 @@ from pathlib import Path
 from kafkaproto.messages import MetadataRequest
 from kafkaproto.protocol.addresses import Address
 from mockcontroller import running
-from tests.differential.answers import Response
 from tests.differential.broker_exceptions import AVOIDED
 from tests.differential.broker_side import BrokerSide
 from tests.differential.broker_steps import READS
 from tests.differential.pair import Pair, Scenario, Tally
+from tests.differential.responses import Response
 from tests.differential.side import Side
 from tests.differential.steps import NODE_ID, Step
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until

@@ -8,7 +8,7 @@ from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from tests.differential.answers import Response
+from tests.differential.responses import Response
 from tests.differential.side import Side
 from tests.differential.steps import NO_EPOCH, Step, fixed_step
 

@@ -27,23 +27,23 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Cause
-from tests.differential.answers import extract_mentions
 from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference, Effect
+from tests.differential.responses import extract_mentions
 from tests.differential.steps import (
     FAR_AHEAD,
     NO_DIRECTORY,
     RANGES,
     Step,
     View,
+    build_broker_registration,
     build_controller_registration,
     build_directory_id,
     build_feature_update,
+    build_heartbeat,
     build_topic_creation,
     build_topic_deletion,
     build_uuid,
     fixed_step,
-    register_broker,
-    send_heartbeat,
 )
 
 # The range of metadata.version that Kafka 4.4 supports.
@@ -172,8 +172,8 @@ AVOIDED: Sequence[AvoidedRequest] = (
         reason="both register it, but a real controller loops forever when it places replicas on that broker alone",
         effect=Effect.HANGS,
         matches=_has_negative_broker_id,
-        example=register_broker(broker_id=-1),
-        then=(send_heartbeat(broker_id=-1), _build_unassigned_topic_creation()),
+        example=build_broker_registration(broker_id=-1),
+        then=(build_heartbeat(broker_id=-1), _build_unassigned_topic_creation()),
     ),
     AvoidedRequest(
         name="a directory offline after a topic was deleted",
@@ -183,12 +183,12 @@ AVOIDED: Sequence[AvoidedRequest] = (
         matches=_loses_directory_after_deletion,
         example=Step(version=1, message=_build_offline_directory_heartbeat),
         before=(
-            register_broker(_BROKER_ID),
-            send_heartbeat(_BROKER_ID),
+            build_broker_registration(_BROKER_ID),
+            build_heartbeat(_BROKER_ID),
             build_topic_creation("t", _BROKER_ID),
-            send_heartbeat(_BROKER_ID, fence=True),
+            build_heartbeat(_BROKER_ID, fence=True),
             build_topic_deletion("t"),
-            send_heartbeat(_BROKER_ID),
+            build_heartbeat(_BROKER_ID),
         ),
         real_error=ErrorCode.UNKNOWN_SERVER_ERROR,
     ),
@@ -198,7 +198,7 @@ AVOIDED: Sequence[AvoidedRequest] = (
         reason="the mock accepts it, while a real controller writes it and then crashes on every replay",
         effect=Effect.CRASHES,
         matches=_has_nameless_listener,
-        example=register_broker(_NEW_NODE_ID, listener=""),
+        example=build_broker_registration(_NEW_NODE_ID, listener=""),
     ),
 )
 

@@ -11,7 +11,7 @@ from enum import Enum, auto
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.features.validation import Rejection
-from tests.differential.answers import Response, get_error_code
+from tests.differential.responses import Response, get_error_code
 from tests.differential.steps import Step, View
 
 

@@ -18,9 +18,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, running
 from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
 from mockcontroller.handlers.update_features import build_feature_context
-from tests.differential.answers import Response, extract_mentions, get_error_code
 from tests.differential.controller_exceptions import ALLOWED_DIFFERENCES, AVOIDED
 from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference
+from tests.differential.responses import Response, extract_mentions, get_error_code
 from tests.differential.side import Side
 from tests.differential.steps import NODE_ID, Step, fixed_step
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until

@@ -21,7 +21,7 @@ import kafkaproto
 from kafkaproto import JsonFormError
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import RequestHeader
-from tests.differential.asking import REJECTED, Case, KnownDifference, normalize_result
+from tests.differential.java_comparison import REJECTED, Case, KnownDifference, normalize_result
 from tests.differential.serializers import (
     build_read_case,
     build_record_case,

@@ -13,7 +13,7 @@ from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
-from tests.differential.asking import Case
+from tests.differential.java_comparison import Case
 from tests.differential.serializers import (
     build_conversion_case,
     build_coordinator_case,

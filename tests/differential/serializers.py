@@ -24,7 +24,7 @@ from kafkaproto import KafkaProtoError, Message
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.schema.model import MessageKind, Primitive
-from tests.differential.asking import REJECTED, Case
+from tests.differential.java_comparison import REJECTED, Case
 from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED
 

@@ -28,7 +28,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.uuids import uuid_from_text
-from tests.differential.answers import CLOSED, Response, is_closed, normalize
+from tests.differential.responses import CLOSED, Response, is_closed, normalize
 from tests.differential.steps import NO_DIRECTORY, NO_EPOCH, NODE_ID, Step, View
 from tests.interop.kafka_frames import exchange, receive_exactly
 from tests.interop.real_kafka import CLUSTER_ID

@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.broker_registration_request import Feature, Listener
-from tests.differential.answers import Response
 from tests.differential.metadata_logs import MetadataLogs, NewRecords, NormalizedRecord
 from tests.differential.pair import Pair
-from tests.differential.steps import FAR_AHEAD, NO_EPOCH, RANGES, Step, View, build_uuid, fixed_step, send_heartbeat
+from tests.differential.responses import Response
+from tests.differential.steps import FAR_AHEAD, NO_EPOCH, RANGES, Step, View, build_heartbeat, build_uuid, fixed_step
 from tests.interop.real_kafka import wait_until
 
 SESSION_MS = 2000
@@ -150,7 +150,7 @@ class SimulatedCluster:
         self._last_heartbeat_time = time.monotonic()
         for broker_id in self.list_running():
             for side in self.pair.sides:
-                side.send(send_heartbeat(broker_id))
+                side.send(build_heartbeat(broker_id))
 
 
 def _has_fencing(records: Sequence[NormalizedRecord], broker_id: int) -> bool:

@@ -91,7 +91,7 @@ def build_directory_id(broker_id: int) -> uuid.UUID:
     return build_uuid(_FIRST_DIRECTORY_NUMBER + broker_id % _BROKER_SLOTS)
 
 
-def register_broker(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
+def build_broker_registration(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
     """Build the registration of a 4.4 broker with one log directory."""
 
     def build_request(view: View) -> Message:
@@ -110,7 +110,7 @@ def register_broker(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
     return Step(version=4, message=build_request)
 
 
-def send_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
+def build_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
     """Build the heartbeat that unfences a broker, or fences it with ``fence``."""
 
     def build_request(view: View) -> Message:

@@ -10,10 +10,10 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.differential import broker_exceptions, controller_exceptions
-from tests.differential.answers import CLOSED, get_error_code
 from tests.differential.broker_pair import BrokerPair, running_broker_pair
 from tests.differential.exceptions import AvoidedRequest, Effect
 from tests.differential.pair import Pair, Scenario, Tally, running_pair
+from tests.differential.responses import CLOSED, get_error_code
 from tests.differential.steps import NO_DIRECTORY
 from tests.interop.real_kafka import wait_until
 from tests.property.random_messages import ROUNDS

@@ -13,9 +13,9 @@ import pytest
 from kafkaproto.records import Compression, Record, decode_batch, encode_batch
 from kafkaproto.records.compression_support import describe_unsupported_compression
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.asking import REJECTED, REJECTED_BY_BOTH, SAME, compare
 from tests.differential.batch_differences import KNOWN_DIFFERENCES
 from tests.differential.batches import BASE_OFFSET, CODECS, draw_cases, draw_records, format_records
+from tests.differential.java_comparison import REJECTED, REJECTED_BY_BOTH, SAME, compare
 from tests.interop.java_programs import run_java
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED

@@ -22,11 +22,11 @@ from tests.differential.controller_steps import WEIGHTS, draw_step
 from tests.differential.pair import Scenario, Tally, running_pair
 from tests.differential.release_exceptions import RELEASE_DIFFERENCES, SKIPPED_RESOURCE_TYPES
 from tests.differential.steps import (
+    build_broker_registration,
     build_feature_update,
+    build_heartbeat,
     build_topic_creation,
     fixed_step,
-    register_broker,
-    send_heartbeat,
 )
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
@@ -71,8 +71,8 @@ def _generate_steps(release, rng):
     yield build_root_logger_change()
     # Topic configs need topics, and those need unfenced brokers. The rest of TOPICS stay unknown.
     for broker_id in (0, 1):
-        yield register_broker(broker_id)
-        yield send_heartbeat(broker_id)
+        yield build_broker_registration(broker_id)
+        yield build_heartbeat(broker_id)
     for topic in TOPICS[:3]:
         yield build_topic_creation(topic, broker_id=0)
 

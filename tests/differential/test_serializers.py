@@ -15,7 +15,7 @@ from collections.abc import Iterator
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.asking import REJECTED_BY_BOTH, SAME, Case, Tally, compare
+from tests.differential.java_comparison import REJECTED_BY_BOTH, SAME, Case, Tally, compare
 from tests.differential.serializer_differences import KNOWN_DIFFERENCES, NULL_CLIENT_ID
 from tests.differential.serializer_inputs import draw_cases, draw_release_cases, generate_limit_cases
 from tests.differential.serializers import build_class_list_case

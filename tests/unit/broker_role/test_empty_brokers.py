@@ -14,7 +14,7 @@ from mockcontroller import running, running_cluster
 from mockcontroller.exchange import requests
 from mockcontroller.failure_points.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
-from tests.differential.steps import View, register_broker, send_heartbeat
+from tests.differential.steps import View, build_broker_registration, build_heartbeat
 from tests.unit.broker_role.requests import create_assigned_topic, send
 from tests.unit.controller import harness
 from tests.unit.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
@@ -164,8 +164,8 @@ def test_joining_broker_discards_the_offsets_with_a_warning(mock, caplog):
     commit(mock.bootstrap_server, offset=5)
     view = View(mock.cluster_id)
     with Client(parse_port(mock.bootstrap)) as client:
-        view.brokers[7] = client.send(register_broker(7).message(view), version=4).broker_epoch
-        client.send(send_heartbeat(7).message(view), version=1)
+        view.brokers[7] = client.send(build_broker_registration(7).message(view), version=4).broker_epoch
+        client.send(build_heartbeat(7).message(view), version=1)
     wait_until(lambda: "offsets of 1 group(s) are discarded" in caplog.text, "the warning is logged")
     assert fetch_offsets(mock.bootstrap_server) == ErrorCode.NOT_COORDINATOR
     assert fetch(mock.bootstrap_server, wait_ms=0) == ErrorCode.NOT_LEADER_OR_FOLLOWER

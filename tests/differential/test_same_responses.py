@@ -20,7 +20,7 @@ from tests.differential.config_steps import build_root_logger_change
 from tests.differential.controller_exceptions import ALLOWED_DIFFERENCES, AVOIDED
 from tests.differential.controller_steps import WEIGHTS, draw_step
 from tests.differential.pair import Pair, Scenario, Tally, running_pair
-from tests.differential.steps import register_broker, send_heartbeat
+from tests.differential.steps import build_broker_registration, build_heartbeat
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
@@ -75,8 +75,8 @@ def _prepare_cluster(pair: Pair) -> None:
     pair.compare(build_root_logger_change())
     # Topics need unfenced brokers.
     for broker_id in (0, 1):
-        pair.compare(register_broker(broker_id))
-        pair.compare(send_heartbeat(broker_id))
+        pair.compare(build_broker_registration(broker_id))
+        pair.compare(build_heartbeat(broker_id))
 
 
 def _exercise_exceptions(pair: Pair) -> None:
