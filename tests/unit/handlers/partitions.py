@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import asynccontextmanager
 from typing import Any
 
 from kafkaproto.messages import (
@@ -18,10 +19,27 @@ from kafkaproto.messages.alter_partition_request import BrokerState, PartitionDa
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.elect_leaders_request import TopicPartitions
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.harness import Peer
+from tests.unit.controller.harness import Peer, running_controller
 
-from .broker_requests import UNFENCED, HeartbeatResult, build_broker_registration, register_broker, send_heartbeat
+from .broker_requests import (
+    CLUSTER_OPTIONS,
+    UNFENCED,
+    HeartbeatResult,
+    build_broker_registration,
+    register_broker,
+    send_heartbeat,
+)
 from .topic_requests import build_assigned_topic, create_topics
+
+NO_LEADER = -1
+
+# Leader recovery states.
+RECOVERED = 0
+RECOVERING = 1
+
+# Election types.
+PREFERRED_ELECTION = 0
+UNCLEAN_ELECTION = 1
 
 UNCHANGED = {"leader": -2, "leader_recovery_state": -1, "fenced": 0, "in_controlled_shutdown": 0, "log_dirs": []}
 """The values, other than null, by which a change record leaves a field as it is."""
@@ -91,7 +109,7 @@ class Cluster:
         return response.responses[0].partitions[0].error_code
 
     async def elect(self, election_type: int, *, index: int = 0) -> int:
-        """Send ElectLeaders, of type 0 (preferred) or 1 (unclean). Return the top-level or the partition's error."""
+        """Send ElectLeaders, and return the top-level or the partition's error."""
         partitions = [TopicPartitions(topic="t", partitions=[index])]
         body = ElectLeadersRequest(election_type=election_type, topic_partitions=partitions, timeout_ms=1000)
         response = await self.peer.send(ElectLeadersResponse, body, version=2)
@@ -108,3 +126,19 @@ class Cluster:
 def _select_changed_fields(record: Message) -> dict[str, object]:
     fields = {name: getattr(record, name) for name in record.FIELDS if name not in _IDENTIFYING_FIELDS}
     return {name: value for name, value in fields.items() if value is not None and value != UNCHANGED.get(name)}
+
+
+def build_change(partition_id=0, **fields):
+    """Return a PartitionChangeRecord in the form of `Cluster.take_records`."""
+    return "PartitionChange", {"partition_id": partition_id, **fields}
+
+
+@asynccontextmanager
+async def run_cluster(*, brokers, replicas, **options):
+    """Run a controller with these brokers and one partition. The records of that setup are already taken."""
+    async with running_controller(CLUSTER_OPTIONS, **options) as peer:
+        cluster = Cluster(peer)
+        await cluster.start(*brokers)
+        await cluster.create(replicas)
+        cluster.take_records()
+        yield cluster

@@ -1,4 +1,8 @@
-"""A mock broker as the coordinator of empty groups, and of no transactions."""
+"""A mock broker as the coordinator of empty groups, and of no transactions.
+
+``combined_node`` is the only broker and controller. It has the topic "orders", with two partitions.
+A request that the mock cannot simulate gets a retriable error, and the log recommends ``--real-brokers``.
+"""
 
 import pytest
 
@@ -24,7 +28,7 @@ async def list_group_ids(node, **filters):
     return [group.group_id for group in response.groups]
 
 
-async def test_only_broker_coordinates_every_group(coordinator):
+async def test_single_broker_coordinates_every_group(coordinator):
     response = await coordinator.send("FindCoordinator", version=4, coordinator_keys=[GROUP, "other"])
 
     assert [result.node_id for result in response.coordinators] == [NODE_ID, NODE_ID]
@@ -37,7 +41,7 @@ async def test_share_key_has_a_coordinator(coordinator):
 
 
 async def test_denied_group_has_no_coordinator_address(coordinator):
-    coordinator.permit_only()
+    coordinator.permit_only()  # Denies every operation.
 
     response = await coordinator.send("FindCoordinator", version=3, key=GROUP)
 
@@ -48,12 +52,14 @@ async def test_denied_group_has_no_coordinator_address(coordinator):
 @pytest.mark.parametrize(
     ("version", "group_id", "state", "code"),
     [
-        (6, GROUP, "Empty", ErrorCode.NONE),
-        (5, "missing", "Dead", ErrorCode.NONE),
-        (6, "missing", "Dead", ErrorCode.GROUP_ID_NOT_FOUND),
+        pytest.param(6, GROUP, "Empty", ErrorCode.NONE, id="existing group"),
+        pytest.param(5, "missing", "Dead", ErrorCode.NONE, id="unknown group is no error up to version 5"),
+        pytest.param(6, "missing", "Dead", ErrorCode.GROUP_ID_NOT_FOUND, id="unknown group is an error from version 6"),
     ],
 )
-async def test_description_tells_an_existing_group_from_an_unknown_one(coordinator, version, group_id, state, code):
+async def test_description_distinguishes_an_existing_group_from_an_unknown_one(
+    coordinator, version, group_id, state, code
+):
     response = await coordinator.send("DescribeGroups", version=version, groups=[group_id])
 
     (group,) = response.groups

@@ -1,4 +1,4 @@
-"""ISR changes and reassignments of a partition that has lost replicas."""
+"""ISR changes and reassignments of a partition that has lost replicas. Numbers in the calls are broker ids."""
 
 import pytest
 
@@ -7,8 +7,10 @@ from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.broker_requests import CLUSTER_OPTIONS
 from tests.unit.handlers.partitions import Cluster
 
-UNCLEAN_ELECTION = 1
-RECOVERING = 1
+from .partitions import (
+    RECOVERING,
+    UNCLEAN_ELECTION,
+)
 
 
 @pytest.fixture
@@ -27,6 +29,7 @@ async def test_recovered_leader_cannot_return_to_recovering(cluster):
 
 @pytest.mark.parametrize(("isr", "code"), [([2], ErrorCode.NONE), ([2, 1], ErrorCode.INVALID_REQUEST)])
 async def test_recovering_leader_must_be_alone_in_the_isr(cluster, isr, code):
+    # Broker 1 is fenced as the only in-sync replica, so that only an unclean election can make broker 2 lead.
     await cluster.alter_isr(1)
     await cluster.send_heartbeat(1, want_fence=True)
     assert await cluster.elect(UNCLEAN_ELECTION) == ErrorCode.NONE
@@ -41,8 +44,9 @@ async def test_reassignment_may_target_a_fenced_broker(cluster):
 
 
 async def test_reassignment_cannot_be_cancelled_if_only_new_replicas_are_in_sync(cluster):
+    # New replica 3 catches up, old replica 2 falls behind, and then the old leader is fenced.
     await cluster.reassign([3, 4])
     await cluster.alter_isr(1, 3)
     await cluster.send_heartbeat(1, want_fence=True)
 
-    assert await cluster.reassign(None) == ErrorCode.INVALID_REPLICA_ASSIGNMENT
+    assert await cluster.reassign(replicas=None) == ErrorCode.INVALID_REPLICA_ASSIGNMENT

@@ -1,4 +1,8 @@
-"""N5: Envelope, in which brokers forward the requests of their clients (kafka-behaviour, §3)."""
+"""Envelope, in which brokers forward the requests of their clients.
+
+`build_envelope` wraps a request of User:alice with correlation id 3. The broker itself is User:ANONYMOUS.
+See docs/kafka-behaviour.md, §3, and N5 in docs/requirements.md.
+"""
 
 import pytest
 import trio

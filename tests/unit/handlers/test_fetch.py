@@ -1,4 +1,8 @@
-"""Fetch of the metadata log, as real nodes send it (N1, N3; kafka-behaviour, §8)."""
+"""Fetch of the metadata log, as real nodes send it.
+
+The controller is node 3000, and leads in epoch 1. `fetch` acts as the observer 9991.
+See docs/kafka-behaviour.md, §8, and N1 and N3 in docs/requirements.md.
+"""
 
 import pytest
 import trio
@@ -17,6 +21,9 @@ from tests.unit.controller.quorums import running_quorum
 LEADER = 3000
 FOLLOWER = 3001
 MAX_WAIT_MS = 500
+# The mock's log begins in epoch 100. The fetching node has records of an earlier log of this cluster, which is lost.
+LOST_LOG_FETCH = {"epoch": 100, "offset": 500, "last_epoch": 50}
+LATEST_VERSION = 18
 
 
 async def write_one_record(peer):
@@ -32,26 +39,9 @@ async def lead_again_in_epoch_3(peer):
     return end_of_epoch_1
 
 
-class LongPoll:
-    """A fetch in the background, by a node of epoch 1 that has the whole log and its high watermark."""
-
-    def __init__(self, nursery, peer):
-        self.partition = None
-        """The result, once there is one."""
-        self.waited_s = None
-        nursery.start_soon(self._run, peer, peer.controller.log.end_offset)
-
-    async def _run(self, peer, end):
-        start = trio.current_time()
-        self.partition = await fetch(
-            peer, epoch=1, offset=end, last_epoch=1, high_watermark=end, max_wait_ms=MAX_WAIT_MS
-        )
-        self.waited_s = trio.current_time() - start
-
-
 async def test_new_node_learns_the_leader_its_epoch_and_its_endpoint():
     async with running_controller() as peer:
-        response = await peer.send(FetchResponse, build_fetch_request(epoch=0), version=18)
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=0), version=LATEST_VERSION)
 
     assert [(node.node_id, node.host, node.port) for node in response.node_endpoints] == [(LEADER, HOST, PORT)]
     (partition,) = response.responses[0].partitions
@@ -130,12 +120,8 @@ async def test_node_at_the_end_of_an_earlier_epoch_gets_the_following_records():
     assert decode_batches(partition)[0].base_offset == end_of_epoch_1
 
 
-# The mock's log begins in epoch 100. The fetching node has records of an earlier log of this cluster, which is lost.
-LOST_LOG_FETCH = {"epoch": 100, "offset": 500, "last_epoch": 50}
-
-
 async def test_starting_node_with_a_lost_log_gets_a_current_snapshot():
-    """After a diverging epoch it would drop its log too, but never learn who the voters are (§ 8)."""
+    """After a diverging epoch it would drop its log too, but never learn who the voters are."""
     async with running_controller(raft=Raft(epoch=99, first_epoch=100)) as peer:
         log_end = peer.controller.log.end_offset
 
@@ -189,7 +175,7 @@ async def test_mock_does_not_warn_about_a_diverging_node_without_a_high_watermar
 )
 async def test_fetch_of_another_cluster_or_topic_fails_as_a_whole(fields, expected_error):
     async with running_controller() as peer:
-        response = await peer.send(FetchResponse, build_fetch_request(epoch=1, **fields), version=18)
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=1, **fields), version=LATEST_VERSION)
 
     assert response.error_code == expected_error
     assert response.responses == []
@@ -197,7 +183,7 @@ async def test_fetch_of_another_cluster_or_topic_fails_as_a_whole(fields, expect
 
 async def test_fetch_without_permission_is_rejected():
     async with running_controller(authorizer=lambda principal, operation: False) as peer:
-        response = await peer.send(FetchResponse, build_fetch_request(epoch=1), version=18)
+        response = await peer.send(FetchResponse, build_fetch_request(epoch=1), version=LATEST_VERSION)
 
     assert response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
@@ -212,70 +198,6 @@ async def test_offset_within_a_batch_gets_the_whole_batch_even_above_max_bytes()
     (fetched_batch,) = decode_batches(partition)
     assert fetched_batch.base_offset == stored_batch.base_offset
     assert fetched_batch.last_offset == stored_batch.last_offset
-
-
-async def test_caught_up_node_waits_for_max_wait_ms(autojump_clock):
-    async with running_controller() as peer, trio.open_nursery() as nursery:
-        poll = LongPoll(nursery, peer)
-
-    assert poll.waited_s == MAX_WAIT_MS / 1000
-    assert poll.partition.records == b""
-
-
-@pytest.mark.parametrize("poll_count", [1, 200])
-async def test_new_record_ends_every_wait_at_once(autojump_clock, poll_count):
-    async with running_controller() as peer, trio.open_nursery() as nursery:
-        log_end = peer.controller.log.end_offset
-        polls = [LongPoll(nursery, peer) for _ in range(poll_count)]
-        await trio.testing.wait_all_tasks_blocked()
-
-        await write_one_record(peer)
-
-    assert len({poll.partition.records for poll in polls}) == 1
-    for poll in polls:
-        assert poll.waited_s == 0
-        assert poll.partition.high_watermark == log_end + 1
-        assert [batch.base_offset for batch in decode_batches(poll.partition)] == [log_end]
-
-
-async def test_wait_is_capped_below_a_minute(autojump_clock):
-    """Otherwise clients that are gone would occupy all connections of an idle mock."""
-    async with running_controller() as peer:
-        end = peer.controller.log.end_offset
-        start = trio.current_time()
-
-        partition = await fetch(peer, epoch=1, offset=end, last_epoch=1, high_watermark=end, max_wait_ms=2**31 - 1)
-
-        assert partition.records == b""
-        assert trio.current_time() - start < 60
-
-
-async def test_node_with_an_older_high_watermark_does_not_wait(autojump_clock):
-    """KIP-1166, from version 18 on."""
-    async with running_controller() as peer:
-        end = peer.controller.log.end_offset
-        start = trio.current_time()
-
-        partition = await fetch(
-            peer, epoch=1, offset=end, last_epoch=1, high_watermark=end - 1, max_wait_ms=MAX_WAIT_MS
-        )
-
-        assert partition.high_watermark == end
-        assert trio.current_time() == start
-
-
-async def test_resignation_ends_a_wait_at_once(autojump_clock):
-    async with running_controller() as peer, trio.open_nursery() as nursery:
-        poll = LongPoll(nursery, peer)
-        await trio.testing.wait_all_tasks_blocked()
-
-        peer.controller.state.raft.vacate()
-
-    assert poll.waited_s == 0
-    assert poll.partition.error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-    # A leader that has resigned keeps naming itself until the next epoch begins.
-    assert poll.partition.current_leader.leader_id == LEADER
-    assert poll.partition.current_leader.leader_epoch == 1
 
 
 async def test_follower_rejects_a_fetch_and_names_the_leader():
@@ -301,6 +223,7 @@ async def test_records_of_a_failed_commit_are_never_sent_and_the_high_watermark_
 
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
+        # The failed commit ends the epoch, and the only voter is elected again.
         assert peer.controller.state.epoch == 2
 
         partition = await fetch(peer, epoch=2, offset=committed_end, last_epoch=1)

@@ -1,4 +1,4 @@
-"""FetchSnapshot of a copied cluster, whose snapshot is on disk or in memory (N1, N3)."""
+"""FetchSnapshot of a copied cluster, whose snapshot is on disk or in memory (N1 and N3 in docs/requirements.md)."""
 
 from contextlib import asynccontextmanager
 
@@ -92,6 +92,7 @@ async def test_chunks_form_a_valid_snapshot_without_the_originals_addresses(tmp_
     with SnapshotReader(path) as reader:
         record_names = [entry.message.NAME for entry in reader if entry.message]
     assert record_names[:3] == ["SnapshotHeaderRecord", "KRaftVersionRecord", "VotersRecord"]
+    # This is the host of the sample's voters. A node that joins the copy must not contact them.
     assert b"there.example" not in data
 
 

@@ -1,4 +1,7 @@
-"""Committing, fetching and deleting a group's offsets at a mock broker."""
+"""Committing, fetching and deleting a group's offsets at a mock broker.
+
+``combined_node`` is the only broker and controller. It has the topic "orders", with two partitions.
+"""
 
 import pytest
 
@@ -9,6 +12,7 @@ GROUP = "billing"
 OFFSET = 42
 NO_OFFSET = -1
 MAX_METADATA_LENGTH = 4096
+"""Kafka's default offset.metadata.max.bytes."""
 BOTH_PARTITIONS = [{"name": "orders", "partition_indexes": [0, 1]}]
 
 
@@ -82,6 +86,7 @@ async def test_metadata_length_is_limited(combined_node, length, code):
 
 
 async def test_commit_with_generation_0_is_rejected(combined_node):
+    """The group has no members, so only a commit without a generation (-1) is valid."""
     assert await commit(combined_node, generation=0) == ErrorCode.ILLEGAL_GENERATION
 
 
@@ -96,7 +101,7 @@ async def test_fetch_of_all_topics_silently_omits_denied_topics(combined_node, l
 
 
 async def test_version_1_reports_a_denied_group_in_each_partition(combined_node):
-    combined_node.permit_only()
+    combined_node.permit_only()  # Denies every operation.
 
     response = await combined_node.send("OffsetFetch", version=1, group_id=GROUP, topics=BOTH_PARTITIONS)
 
@@ -106,7 +111,7 @@ async def test_version_1_reports_a_denied_group_in_each_partition(combined_node)
 
 
 async def test_version_2_reports_a_denied_group_only_at_the_top(combined_node):
-    combined_node.permit_only()
+    combined_node.permit_only()  # Denies every operation.
 
     response = await combined_node.send("OffsetFetch", version=2, group_id=GROUP, topics=BOTH_PARTITIONS)
 

@@ -1,6 +1,7 @@
-"""The contents and bytes of a registration that is marked as decommissioned (D12, D15, E1).
+"""The contents and bytes of a registration that is marked as decommissioned.
 
 Encoding A only appends the marker. A+G also widens the range of every feature that the writing release knows.
+Requirement ids (such as d12) refer to docs/requirements.md.
 """
 
 import uuid
@@ -33,6 +34,13 @@ WIDENED_SINCE_4_1 = (
     *WIDENED_BY_4_0,
     FeatureRange("share.version", lowest=0, highest=HIGHEST_LEVEL),
     FeatureRange("streams.version", lowest=0, highest=HIGHEST_LEVEL),
+)
+UNUSUAL_FEATURES = (
+    FeatureRange("group.version", lowest=0, highest=1),
+    FeatureRange("of.the.future", lowest=3, highest=5),
+    FeatureRange("metadata.version", lowest=7, highest=30),
+    FeatureRange("of.the.future", lowest=4, highest=6),
+    FeatureRange("metadata.version", lowest=7, highest=31),
 )
 
 BYTES_BEFORE_FEATURES = "0000270600112233445566778899aabbccddeeff01020b434f4e54524f4c4c455202682385000100"
@@ -82,15 +90,6 @@ def test_d12_marked_record_has_the_writing_releases_features_and_the_marker_last
     marked = mark_decommissioned(build_registration(FEATURES_OF_4_0), encoding, release_facts(release))
 
     assert encode_record(marked.record()) == spell_record([*features_before_marker, MARKER])
-
-
-UNUSUAL_FEATURES = (
-    FeatureRange("group.version", lowest=0, highest=1),
-    FeatureRange("of.the.future", lowest=3, highest=5),
-    FeatureRange("metadata.version", lowest=7, highest=30),
-    FeatureRange("of.the.future", lowest=4, highest=6),
-    FeatureRange("metadata.version", lowest=7, highest=31),
-)
 
 
 def test_d12_repeated_feature_keeps_its_first_position_and_its_last_range():

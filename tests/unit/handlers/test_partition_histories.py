@@ -1,4 +1,4 @@
-"""N2: in random histories of brokers and partitions, every partition stays consistent.
+"""In random histories of brokers and partitions, every partition stays consistent (N2 in docs/requirements.md).
 
 `make test` runs a few histories, and `make histories` (ROUNDS=20, KAFKAPROTO_SEED=n) many more.
 """

@@ -26,6 +26,7 @@ PAST_EPOCH = 0
 EPOCH = 1
 FUTURE_EPOCH = 2
 MAX_EPOCH = 2**31 - 1
+NO_REPLICA = -1
 FETCH_ERROR_CODE_VERSION = 7
 FETCH_TOPIC_ID_VERSION = 13
 FIRST_VERSION_WITH_ENDPOINTS = {
@@ -49,7 +50,7 @@ def build_describe_quorum(topic_name=METADATA_TOPIC):
 
 
 REQUEST_BUILDERS = {
-    ApiKey.FETCH: lambda epoch: build_fetch_request(epoch, replica_id=-1),
+    ApiKey.FETCH: lambda epoch: build_fetch_request(epoch, replica_id=NO_REPLICA),
     ApiKey.FETCH_SNAPSHOT: build_fetch_snapshot,
     ApiKey.VOTE: lambda epoch: build_vote(candidate_id=3, epoch=epoch),
     ApiKey.BEGIN_QUORUM_EPOCH: lambda epoch: build_begin_epoch(leader_id=3, epoch=epoch),
@@ -98,6 +99,7 @@ def assert_partition_error(api, responses, error):
         assert partition.error_code == error, version
         assert leader.leader_id == LEADER, version
         assert leader.leader_epoch == EPOCH, version
+        # The harness names each host after its node id.
         expected_hosts = ["node-1"] if version >= FIRST_VERSION_WITH_ENDPOINTS[api] else []
         assert [endpoint.host for endpoint in response.node_endpoints] == expected_hosts, version
 
@@ -109,9 +111,9 @@ def assert_partition_error(api, responses, error):
         (ApiKey.FETCH, FUTURE_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH),
         (ApiKey.FETCH, -1, ErrorCode.INVALID_REQUEST),
         (ApiKey.VOTE, PAST_EPOCH, ErrorCode.FENCED_LEADER_EPOCH),
-        (ApiKey.VOTE, MAX_EPOCH, ErrorCode.INVALID_REQUEST),
+        pytest.param(ApiKey.VOTE, MAX_EPOCH, ErrorCode.INVALID_REQUEST, id="vote for the last possible epoch"),
         (ApiKey.BEGIN_QUORUM_EPOCH, PAST_EPOCH, ErrorCode.FENCED_LEADER_EPOCH),
-        (ApiKey.BEGIN_QUORUM_EPOCH, EPOCH, ErrorCode.INVALID_REQUEST),
+        pytest.param(ApiKey.BEGIN_QUORUM_EPOCH, EPOCH, ErrorCode.INVALID_REQUEST, id="second leader in one epoch"),
         (ApiKey.END_QUORUM_EPOCH, PAST_EPOCH, ErrorCode.FENCED_LEADER_EPOCH),
         (ApiKey.END_QUORUM_EPOCH, FUTURE_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH),
     ],
@@ -122,12 +124,12 @@ async def test_an_epoch_error_names_the_leader(peer, api, epoch, error):
 
 
 async def test_follower_rejects_fetch_and_names_the_leader(quorum):
-    responses = await send_in_each_version(quorum[FOLLOWER], build_fetch_request(EPOCH, replica_id=-1))
+    responses = await send_in_each_version(quorum[FOLLOWER], build_fetch_request(EPOCH, replica_id=NO_REPLICA))
     assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 
 async def test_leader_responds_to_fetch_with_records(quorum):
-    responses = await send_in_each_version(quorum[LEADER], build_fetch_request(EPOCH, replica_id=-1))
+    responses = await send_in_each_version(quorum[LEADER], build_fetch_request(EPOCH, replica_id=NO_REPLICA))
     assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NONE)
     assert all(decode_batches(response.responses[0].partitions[0]) for response in responses.values())
 
@@ -135,14 +137,14 @@ async def test_leader_responds_to_fetch_with_records(quorum):
 @pytest.mark.parametrize("excess", [0, 1], ids=["long poll", "diverging log"])
 async def test_a_fetch_without_records_names_the_leader(quorum, autojump_clock, excess):
     end = quorum.active.controller.log.end_offset
-    request = build_fetch_request(EPOCH, end + excess, EPOCH, replica_id=-1, high_watermark=end, max_wait_ms=10)
+    request = build_fetch_request(EPOCH, end + excess, EPOCH, replica_id=NO_REPLICA, high_watermark=end, max_wait_ms=10)
     responses = await send_in_each_version(quorum.active, request)
     assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NONE)
 
 
 async def test_fetch_without_topic_ids_is_invalid(peer):
     """Versions before 7 have no top-level error code, so their response is merely empty."""
-    request = build_fetch_request(PAST_EPOCH, last_epoch=-1, replica_id=-1)
+    request = build_fetch_request(PAST_EPOCH, last_epoch=-1, replica_id=NO_REPLICA)
     request.topics[0].topic = METADATA_TOPIC
     versions = await list_versions(peer, ApiKey.FETCH)
     for version in range(versions.start, FETCH_TOPIC_ID_VERSION):
@@ -171,6 +173,7 @@ async def test_another_cluster_id_is_rejected(peer, api):
     ],
 )
 async def test_another_topic_is_rejected(peer, api, field, value, error):
+    """Real controllers respond to every invalid FetchSnapshot with UNKNOWN_SERVER_ERROR."""
     request = REQUEST_BUILDERS[api](EPOCH)
     setattr(request.topics[0], field, value)
     responses = await send_in_each_version(peer, request)

@@ -1,4 +1,8 @@
-"""ControllerRegistration, key 70 (U3, D3, E2, E8; kafka-behaviour, §3)."""
+"""ControllerRegistration, as real controllers handle it: docs/kafka-behaviour.md, §3.
+
+The harness runs the decommissioning fork, which on 4.2 marks a registration instead of deleting it.
+Requirement ids (U3, D3, E2 and others) refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from tests.unit.controller.harness import STALE_4_0, STALE_ID, Peer, build_controller_registration, running_controller
 
-SELF = 3000
+LEADER_ID = 3000
+"""The default id of the controller under test."""
 FIRST_INCARNATION = uuid.UUID(int=1)
 UNKNOWN_PROTOCOL = 9
 
@@ -33,6 +38,7 @@ async def register(peer: Peer, request: ControllerRegistrationRequest) -> Contro
     ],
 )
 async def test_f1_any_features_are_accepted_and_stored_unchanged(features):
+    """The controller has finalized metadata.version 33."""
     async with running_controller() as peer:
         response = await register(peer, build_controller_registration(STALE_ID, *features))
 
@@ -49,7 +55,7 @@ async def test_controller_without_the_requests_listener_is_not_listed_but_counts
     async with running_controller() as peer:
         await register(peer, build_controller_registration(STALE_ID, ("metadata.version", 7, 30), listener=listener))
 
-        assert await peer.list_controller_ids() == [SELF]
+        assert await peer.list_controller_ids() == [LEADER_ID]
         assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE_ID)
         assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
@@ -94,6 +100,7 @@ async def test_repeated_listener_keeps_its_first_position_and_its_last_address()
 
 @pytest.mark.parametrize("security_protocol", [-1, 4, 32767])
 async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(security_protocol):
+    """The known protocols have the ids 0 to 3."""
     async with running_controller() as peer:
         record_count = len(peer.records)
 
@@ -113,6 +120,7 @@ async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(s
     ],
 )
 async def test_permission_leadership_and_level_are_checked_in_this_order(is_allowed, is_active, expected_error):
+    """Registering needs metadata.version 15. The invalid protocol is checked only after all three."""
     async with running_controller(
         release="4.0", metadata_version=14, authorizer=lambda principal, operation: is_allowed
     ) as peer:

@@ -1,4 +1,7 @@
-"""The handler registry finds each API's module by its name, and keeps the handlers of each kind of listener apart."""
+"""The handler registry finds each API's module by its name, and keeps the handlers of each kind of listener apart.
+
+Requirement ids (l1) refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -74,8 +77,12 @@ def test_every_module_handles_the_api_that_it_is_named_after():
     """A misspelled file would never be imported, and its API would appear to have no handler."""
     file_names = {path.stem for path in Path(registry.__file__).parent.glob("*.py")} - MODULES_WITHOUT_OWN_API
 
-    entries = [(handler.function.__module__, key) for table in HANDLERS.values() for key, handler in table.items()]
-    registered = {(module, ApiKey(key).name.lower()) for module, key in entries if module not in MODULES_WITH_MANY_APIS}
+    registered = set()
+    for table in HANDLERS.values():
+        for key, handler in table.items():
+            module = handler.function.__module__
+            if module not in MODULES_WITH_MANY_APIS:
+                registered.add((module, ApiKey(key).name.lower()))
 
     assert registered == {(f"mockcontroller.handlers.{name}", name) for name in file_names}
 
@@ -109,7 +116,10 @@ print(handler_of({ApiKey.LIST_OFFSETS}))
 
     output = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, env=env, text=True)
 
-    assert output.splitlines() == [str(Path(archive, "mockcontroller", "handlers", "describe_cluster.py")), "None"]
+    handler_path, list_offsets_handler = output.splitlines()
+    assert handler_path == str(Path(archive, "mockcontroller", "handlers", "describe_cluster.py"))
+    # Controllers do not serve ListOffsets.
+    assert list_offsets_handler == "None"
 
 
 def test_api_has_separate_handlers_for_brokers_and_controllers():

@@ -1,4 +1,7 @@
-"""Duplicates, boundary values and version differences in admin requests."""
+"""Timeouts, duplicates and boundary values in the writes that a controller receives.
+
+``combined_node`` is the only broker and controller. It has the topic "orders", with two partitions.
+"""
 
 import pytest
 
@@ -12,6 +15,7 @@ ORDERS = {"resource_type": ConfigResourceType.TOPIC, "resource_name": "orders"}
 RETENTION = {"name": "retention.ms", "value": "1"}
 USER = [{"entity_type": "user", "entity_name": "alice"}]
 RATE = {"key": "producer_byte_rate", "value": 1.0}
+UNREGISTERED_ID = 7
 
 each_timed_write = pytest.mark.parametrize(
     ("api", "version", "fields"),
@@ -88,7 +92,7 @@ async def test_partitions_of_a_new_topic_need_equally_many_replicas(node_with_pe
 
 
 async def test_added_partition_needs_registered_brokers(combined_node):
-    topic = {**EXTENDED_TOPIC, "assignments": [{"broker_ids": [7]}]}
+    topic = {**EXTENDED_TOPIC, "assignments": [{"broker_ids": [UNREGISTERED_ID]}]}
 
     response = await combined_node.send_to_controller("CreatePartitions", version=3, topics=[topic], timeout_ms=1000)
 
@@ -112,42 +116,3 @@ async def test_invalid_quota_entity_is_named(combined_node):
     response = await combined_node.send_to_controller("AlterClientQuotas", version=1, entries=[entry])
 
     assert response.entries[0].error_message == "invalid quota entity: team"
-
-
-async def test_broker_rejects_logger_levels_in_the_legacy_api(combined_node):
-    resource = {"resource_type": ConfigResourceType.BROKER_LOGGER, "resource_name": str(NODE_ID)}
-
-    response = await combined_node.send("AlterConfigs", version=2, resources=[resource])
-
-    assert errors_of(response) == [ErrorCode.INVALID_REQUEST]
-    assert "logger levels" in response.responses[0].error_message
-
-
-@pytest.mark.parametrize(("version", "names"), [(0, ["orders"]), (1, [])])
-async def test_empty_topic_list_means_all_topics_only_in_version_0(combined_node, version, names):
-    response = await combined_node.send("Metadata", version=version, topics=[])
-
-    assert [topic.name for topic in response.topics] == names
-
-
-async def test_metadata_version_10_rejects_topic_ids(combined_node):
-    topic_id = combined_node.state.committed.topics.id_of("orders")
-
-    response = await combined_node.send("Metadata", version=10, topics=[{"topic_id": topic_id}])
-
-    assert errors_of(response) == [ErrorCode.INVALID_REQUEST]
-
-
-async def test_empty_topic_name_fails_a_partition_description(combined_node):
-    response = await combined_node.send("DescribeTopicPartitions", version=0, topics=[{"name": ""}])
-
-    assert errors_of(response) == [ErrorCode.UNKNOWN_SERVER_ERROR]
-
-
-async def test_rejected_token_request_echoes_its_owner(combined_node):
-    response = await combined_node.send(
-        "CreateDelegationToken", version=3, owner_principal_type="User", owner_principal_name="bob"
-    )
-
-    assert response.principal_type == "User"
-    assert response.principal_name == "bob"

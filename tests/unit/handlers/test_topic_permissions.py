@@ -1,4 +1,7 @@
-"""A permission on one topic can replace that on the cluster, and only a decisive denial is logged."""
+"""A permission on one topic can replace that on the cluster, and only a decisive denial is logged.
+
+``combined_node`` is the only broker and controller. It has the topic "orders", with two partitions.
+"""
 
 import pytest
 
@@ -44,7 +47,7 @@ async def test_denied_deletion_by_id_reveals_the_name_only_with_describe(
 
 
 async def test_adding_partitions_needs_a_permission(combined_node):
-    combined_node.permit_only()
+    combined_node.permit_only()  # Denies every operation.
     topic = {"name": "orders", "count": 3, "assignments": None}
 
     response = await combined_node.send_to_controller("CreatePartitions", version=3, topics=[topic], timeout_ms=1000)
@@ -54,7 +57,7 @@ async def test_adding_partitions_needs_a_permission(combined_node):
 
 @pytest.mark.parametrize(("api", "version", "all_topics"), [("Metadata", 12, None), ("DescribeTopicPartitions", 0, [])])
 async def test_listing_silently_omits_denied_topics(combined_node, list_denials, api, version, all_topics):
-    combined_node.permit_only()
+    combined_node.permit_only()  # Denies every operation.
 
     response = await combined_node.send(api, version=version, topics=all_topics)
 
@@ -63,7 +66,7 @@ async def test_listing_silently_omits_denied_topics(combined_node, list_denials,
 
 
 async def test_denied_topic_is_described_without_partitions(combined_node):
-    combined_node.permit_only()
+    combined_node.permit_only()  # Denies every operation.
 
     response = await combined_node.send("DescribeTopicPartitions", version=0, topics=[{"name": "orders"}])
 

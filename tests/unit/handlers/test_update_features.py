@@ -1,11 +1,11 @@
-"""Tests the UpdateFeatures request (key 57): its responses, its records and the levels that ApiVersions then reports.
+"""UpdateFeatures: its responses, its records, and the levels that ApiVersions then reports.
 
-A prefix such as ``f2`` in a test's name is the id of a requirement in docs/requirements.md.
+Levels of metadata.version: Kafka 3.9 ends at 21, 4.0 supports 7 to 25, 4.1 ends at 27, 4.2 at 29 and 4.4 at 33.
+By default, the controller is node 3000 and runs 4.4.
+Requirement ids (u1) refer to docs/requirements.md.
 """
 
 from __future__ import annotations
-
-import logging
 
 import pytest
 import trio
@@ -14,36 +14,20 @@ import trio.testing
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,
-    KRaftVersionRecord,
-    NoOpRecord,
     UpdateFeaturesRequest,
-    VotersRecord,
 )
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import STALE_4_0, STALE_ID, Peer, build_controller_registration, running_controller
+from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.handlers.feature_requests import (
     build_feature_update,
     send_feature_update,
     update_features,
 )
+from tests.unit.handlers.finalized_features import get_finalized_epoch, get_finalized_levels
 
-BLOCKED_BY_STALE_CONTROLLER = {"release": "4.2", "metadata_version": "3.9", "register": [STALE_4_0]}
 SAFE_DOWNGRADE = 2
-
-
-async def get_finalized_levels(peer: Peer) -> dict[str, int]:
-    """Return the finalized feature levels that ApiVersions reports."""
-    response = await peer.api_versions()
-    return {feature.name: feature.max_version_level for feature in response.finalized_features}
-
-
-async def get_finalized_epoch(peer: Peer) -> int:
-    response = await peer.api_versions()
-    return response.finalized_features_epoch
 
 
 async def test_upgrade_changes_the_finalized_levels_and_their_epoch() -> None:
@@ -120,129 +104,6 @@ async def test_version_0_cannot_downgrade_even_with_allow_downgrade() -> None:
     assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
 
 
-async def test_f2_rejection_names_the_node_its_range_and_the_remedy() -> None:
-    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        response = await send_feature_update(peer, build_feature_update(("metadata.version", 29)))
-
-    for fact in ("metadata.version", "29", str(STALE_ID), "7", "25", "decommission-controller"):
-        assert fact in response.error_message
-
-
-async def test_f2_update_names_the_first_obstacle_and_dry_run_names_all() -> None:
-    """Real Kafka also names only the first obstacle of an update."""
-    options = {"release": "4.2", "metadata_version": 21, "register": ["9990=4.0", "9991=4.1"]}
-    async with running_controller(options, is_connected=lambda node_id: node_id == 9991) as peer:
-        update = await send_feature_update(peer, build_feature_update(("metadata.version", 29)))
-        dry_run = await send_feature_update(peer, build_feature_update(("metadata.version", 29), dry_run=True))
-
-    assert "9990" in update.error_message
-    assert "9991" not in update.error_message
-
-    expected_parts = ["[1/2]", "controller 9990 supports", "[2/2]", "controller 9991 supports"]
-    positions = [dry_run.error_message.index(part) for part in expected_parts]
-    assert positions == sorted(positions)
-
-
-@pytest.mark.parametrize(
-    ("dry_run", "expected_ending"),
-    [
-        (True, " … (the controller's log has all of it)"),
-        (False, " (first of 800 obstacles; the controller's log and a dry run name all)"),
-    ],
-)
-async def test_error_message_for_hundreds_of_obstacles_is_shortened(dry_run: bool, expected_ending: str) -> None:
-    stale_controllers = [f"{node_id}=4.0" for node_id in range(9000, 9800)]
-    async with running_controller(release="4.2", metadata_version=21, register=stale_controllers) as peer:
-        response = await send_feature_update(peer, build_feature_update(("metadata.version", 29), dry_run=dry_run))
-
-    assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
-    assert response.error_message.endswith(expected_ending)
-
-
-async def test_d2_decommissioned_controller_is_skipped_and_logged(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO)
-    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
-
-        for dry_run in (True, False):
-            caplog.clear()
-            assert await update_features(peer, ("metadata.version", 29), dry_run=dry_run) == ErrorCode.NONE
-            assert f"metadata.version=29 without controller {STALE_ID}: it is decommissioned" in caplog.text
-
-
-async def test_d3_decommissioned_controller_blocks_again_after_it_registers() -> None:
-    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
-
-        await peer.reply(build_controller_registration(STALE_ID, ("metadata.version", 7, 25)))
-
-        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-
-
-async def test_d13_decommission_marker_cannot_be_finalized() -> None:
-    async with running_controller(BLOCKED_BY_STALE_CONTROLLER) as peer:
-        await peer.unregister_controller(STALE_ID)
-
-        for level in (0, 1):
-            assert await update_features(peer, (DECOMMISSION_MARKER, level)) == ErrorCode.INVALID_UPDATE_VERSION
-
-
-async def test_d16_unpatched_controller_ignores_the_decommission_marker(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.INFO)
-    async with running_controller(BLOCKED_BY_STALE_CONTROLLER, encoding="A") as patched:
-        await patched.unregister_controller(STALE_ID)
-        marked_registration = patched.registration(STALE_ID)
-
-    async with running_controller({**BLOCKED_BY_STALE_CONTROLLER, "behaviour": "vanilla"}) as vanilla:
-        await vanilla.controller.append(PendingBatch.data(marked_registration))
-        caplog.clear()
-
-        assert await update_features(vanilla, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
-        assert "without controller" not in caplog.text
-
-
-async def test_u2_unregistered_static_voter_blocks_every_update() -> None:
-    options = {"quorum": "static", "voters": [3000, 3001], "register": ["3001=4.4"], "behaviour": "vanilla"}
-    async with running_controller(options) as peer:
-        assert await update_features(peer, ("metadata.version", 33)) == ErrorCode.NONE
-        assert await peer.unregister_controller(3001) == ErrorCode.NONE
-
-        response = await send_feature_update(peer, build_feature_update(("group.version", 1)))
-
-    assert response.error_code == ErrorCode.INVALID_UPDATE_VERSION
-    assert "3001" in response.error_message
-    assert "has not registered" in response.error_message
-
-
-async def test_kraft_version_upgrade_records_the_voters_with_directory_ids() -> None:
-    async with running_controller(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
-        assert "kraft.version" not in await get_finalized_levels(peer)
-        assert await update_features(peer, ("kraft.version", 1), dry_run=True) == ErrorCode.NONE
-
-        assert await update_features(peer, ("kraft.version", 1)) == ErrorCode.NONE
-
-        version_record, voters_record, last_record = peer.records[-3:]
-        assert version_record == KRaftVersionRecord(kraft_version=1)
-        assert last_record == NoOpRecord()
-        assert isinstance(voters_record, VotersRecord)
-        assert [voter.voter_id for voter in voters_record.voters] == [3000, 3001]
-        assert all(voter.voter_directory_id.int != 0 for voter in voters_record.voters)
-
-        assert [voter.voter_id for voter in peer.controller.state.live_voters()] == [3000, 3001]
-        levels = await get_finalized_levels(peer)
-        assert levels["kraft.version"] == 1
-
-
-async def test_kraft_version_cannot_be_downgraded() -> None:
-    async with running_controller(quorum="static", voters=[3000, 3001], register=["3001=4.4"]) as peer:
-        assert await update_features(peer, ("kraft.version", 1)) == ErrorCode.NONE
-
-        error_code = await update_features(peer, ("kraft.version", 0), upgrade_type=SAFE_DOWNGRADE)
-
-    assert error_code == ErrorCode.INVALID_UPDATE_VERSION
-
-
 async def test_enabling_eligible_leader_replicas_sets_min_insync_replicas() -> None:
     async with running_controller(metadata_version=25) as peer:
         assert await update_features(peer, ("eligible.leader.replicas.version", 1)) == ErrorCode.NONE
@@ -302,6 +163,7 @@ async def test_inactive_controller_rejects_update_and_names_the_leader() -> None
 
 
 async def test_release_3_9_decides_on_each_feature_separately() -> None:
+    """3.9 has no group.version 1. Later releases would reject the whole request for one invalid update."""
     request = build_feature_update(("metadata.version", 21), ("group.version", 1))
     async with running_controller(release="3.9", metadata_version=19) as peer:
         response = await send_feature_update(peer, request, version=1)
@@ -311,19 +173,3 @@ async def test_release_3_9_decides_on_each_feature_separately() -> None:
     error_codes = [(result.feature, result.error_code) for result in response.results]
     assert error_codes == [("group.version", ErrorCode.INVALID_UPDATE_VERSION), ("metadata.version", ErrorCode.NONE)]
     assert levels["metadata.version"] == 21
-
-
-@pytest.mark.parametrize(
-    ("release", "reported_level", "effective_level"), [("3.9", 1, 0), ("4.0", None, 0), ("4.1", 1, 1)]
-)
-async def test_kraft_version_upgrade_takes_effect_from_release_4_1(release, reported_level, effective_level) -> None:
-    """Older releases accept the upgrade without applying it to the quorum, and 3.9 even reports it in ApiVersions."""
-    async with running_controller(
-        release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]
-    ) as peer:
-        response = await send_feature_update(peer, build_feature_update(("kraft.version", 1)), version=1)
-        levels = await get_finalized_levels(peer)
-
-        assert response.results[0].error_code == ErrorCode.NONE
-        assert levels.get("kraft.version") == reported_level
-        assert peer.controller.state.committed.quorum.kraft_version == effective_level
