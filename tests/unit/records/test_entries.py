@@ -1,4 +1,7 @@
-"""Tests encoding and decoding the messages in control records and metadata records (K3)."""
+"""Tests encoding and decoding the messages in control records and metadata records (K3).
+
+Ids such as K3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +61,7 @@ def test_control_records_round_trip() -> None:
     assert batch.is_control
     assert list(read_entries(batch)) == [
         Entry(offset, timestamp=9, message=message, version=message.version, control=kind)
-        for offset, (message, kind) in enumerate(CONTROL_MESSAGES, 4)
+        for offset, (message, kind) in enumerate(CONTROL_MESSAGES, start=4)
     ]
 
 
@@ -103,6 +106,7 @@ def test_invalid_control_record_is_rejected(record: Record) -> None:
 def test_message_must_match_its_control_type() -> None:
     with pytest.raises(EncodeError):
         encode_control_record(NoOpRecord())
+    # A transaction marker needs its kind, which is COMMIT or ABORT.
     with pytest.raises(EncodeError):
         encode_control_record(EndTxnMarker())
     with pytest.raises(EncodeError):

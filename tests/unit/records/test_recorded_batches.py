@@ -1,4 +1,7 @@
-"""Tests that the batches in real Fetch and FetchSnapshot responses are decoded and re-encoded byte for byte (K3)."""
+"""Tests that the batches in real Fetch and FetchSnapshot responses are decoded and re-encoded byte for byte (K3).
+
+Ids such as K3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,6 @@ import gzip
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -20,18 +22,19 @@ _SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.
 
 
 def _iter_recorded_batches() -> Iterator[bytes]:
+    """Yield each non-empty run of batches in the recorded responses."""
     with gzip.open(_SESSIONS, "rt", encoding="utf-8") as file:
-        for line in file:
-            row: dict[str, Any] = json.loads(line)
-            if row["direction"] != "response" or row.get("api_key") not in {ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT}:
-                continue
-            body = kafkaproto.decode_response(bytes.fromhex(row["hex"]), row["api_key"], row["api_version"]).body
-            if isinstance(body, FetchResponse):
-                parts = [part.records for topic in body.responses for part in topic.partitions]
-            else:
-                assert isinstance(body, FetchSnapshotResponse)
-                parts = [part.unaligned_records for topic in body.topics for part in topic.partitions]
-            yield from filter(None, parts)
+        rows = [json.loads(line) for line in file]
+    for row in rows:
+        if row["direction"] == "response" and row.get("api_key") in {ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT}:
+            response = kafkaproto.decode_response(bytes.fromhex(row["hex"]), row["api_key"], row["api_version"])
+            yield from (data for data in _list_record_fields(response.body) if data)
+
+
+def _list_record_fields(body: FetchResponse | FetchSnapshotResponse) -> list[bytes | None]:
+    if isinstance(body, FetchResponse):
+        return [partition.records for topic in body.responses for partition in topic.partitions]
+    return [partition.unaligned_records for topic in body.topics for partition in topic.partitions]
 
 
 @pytest.fixture(scope="module")
@@ -49,6 +52,7 @@ def encode_from_messages(batch) -> bytes:
 
 
 def test_all_recorded_batches_are_found(batches) -> None:
+    """The count keeps the other tests from passing on an empty or partial selection."""
     assert len(batches) == 682
 
 

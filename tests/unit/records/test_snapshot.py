@@ -1,4 +1,7 @@
-"""Tests writing and reading metadata snapshots, and the checks of their structure (K3, S2, D13)."""
+"""Tests writing and reading metadata snapshots, and the checks of their structure (K3, S2, D13).
+
+Ids such as K3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -79,10 +82,12 @@ def test_large_snapshots_are_several_batches(tmp_path: Path) -> None:
     with SnapshotReader(snapshot.path) as reader:
         assert sum(entry.control is None for entry in reader) == count
     with BatchFile(snapshot.path) as file:
+        # The header, three batches of topics, and the footer.
         assert sum(1 for _ in file) == 5
 
 
 def test_nothing_is_left_after_an_error(tmp_path: Path) -> None:
+    """Appending fails, because a header is a control record and not a metadata record."""
     with (
         pytest.raises(EncodeError),
         SnapshotWriter(tmp_path, end_offset=42, epoch=7, timestamp=9) as snapshot,
@@ -107,14 +112,23 @@ def build_no_op(offset: int) -> bytes:
 @pytest.mark.parametrize(
     ("valid_start", "rest", "reason"),
     [
-        (b"", b"", "without its footer"),
-        (build_header() + build_no_op(1), b"", "without its footer"),
-        (b"", build_no_op(0) + build_footer(1), "its header at the start"),
-        (build_header(), build_header(1) + build_footer(2), "and only there"),
-        (build_header(), build_no_op(2) + build_footer(3), "offset 2, where 1 belongs"),
-        (build_header() + build_footer(1), build_no_op(2), "after the footer"),
-        (build_header(), build_no_op(1)[:-1], "are left"),
-        (build_header(), build_no_op(1)[:-1] + b"x", "checksum"),
+        pytest.param(b"", b"", "without its footer", id="empty"),
+        pytest.param(build_header() + build_no_op(offset=1), b"", "without its footer", id="no footer"),
+        pytest.param(b"", build_no_op(offset=0) + build_footer(offset=1), "its header at the start", id="no header"),
+        pytest.param(
+            build_header(), build_header(offset=1) + build_footer(offset=2), "and only there", id="second header"
+        ),
+        pytest.param(
+            build_header(), build_no_op(offset=2) + build_footer(offset=3), "offset 2, where 1 belongs", id="offset gap"
+        ),
+        pytest.param(
+            build_header() + build_footer(offset=1),
+            build_no_op(offset=2),
+            "after the footer",
+            id="record after the footer",
+        ),
+        pytest.param(build_header(), build_no_op(offset=1)[:-1], "are left", id="truncated batch"),
+        pytest.param(build_header(), build_no_op(offset=1)[:-1] + b"x", "checksum", id="corrupt batch"),
     ],
 )
 def test_invalid_snapshot_reports_position_and_reason(

@@ -1,4 +1,7 @@
-"""Tests reading and writing meta.properties, quorum-state and the other state files of a log (S2, K3)."""
+"""Tests reading and writing meta.properties, quorum-state and the other state files of a log (S2, K3).
+
+Ids such as K3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -25,6 +28,7 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 
+# The contents of files that real controllers wrote.
 REAL_META = """#
 #Mon Nov 30 07:02:23 UTC 2026
 node.id=3000
@@ -48,6 +52,7 @@ def test_meta_properties_round_trip(tmp_path: Path) -> None:
     properties = read_meta_properties(path)
     assert properties == MetaProperties("zbYBjy6jQsecZuWVTQWD4g", node_id=3000, directory_id=DIRECTORY_ID)
     write_meta_properties(path, properties)
+    # Kafka begins the file with two comment lines, which are not written.
     assert path.read_text() == "\n".join(REAL_META.splitlines()[2:]) + "\n"
     assert read_meta_properties(path) == properties
 

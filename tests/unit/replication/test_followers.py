@@ -1,4 +1,7 @@
-"""Tests how a leader tracks the replicas that fetch its log (N3)."""
+"""Tests how a leader tracks the replicas that fetch its log (N3).
+
+Ids such as N3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ def test_follower_was_caught_up_at_its_previous_fetch_once_it_has_that_end_offse
         (20, 20, 500, 500),  # has all that the leader has now
         (20, 21, 600, 500),
     ]:
-        tracker.fetched(REPLICA_ID, directory, end_offset=end_offset, leader_end=leader_end, now_ms=now_ms)
+        tracker.record_fetch(REPLICA_ID, directory, end_offset=end_offset, leader_end=leader_end, now_ms=now_ms)
         follower = tracker.find(REPLICA_ID, directory)
         assert follower is not None
         assert follower.caught_up_ms == caught_up_ms, end_offset
@@ -32,6 +35,8 @@ def test_silent_and_excess_followers_are_forgotten(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(followers, "MOST_FOLLOWERS", 3)
     tracker = followers.Followers()
     for replica_id in range(5):
-        tracker.fetched(replica_id, FOLLOWER_DIRECTORY, end_offset=0, leader_end=0, now_ms=replica_id)
+        tracker.record_fetch(replica_id, FOLLOWER_DIRECTORY, end_offset=0, leader_end=0, now_ms=replica_id)
+    # Only the three latest followers fit.
     assert [follower.replica_id for follower in tracker.alive(now_ms=4)] == [2, 3, 4]
+    # By this time, the sessions of those that fetched at 2 ms and 3 ms have expired.
     assert [follower.replica_id for follower in tracker.alive(now_ms=3 + followers.SESSION_MS)] == [4]

@@ -1,4 +1,4 @@
-"""Tests Kafka's authorization rules one by one (S4). The property tests combine them."""
+"""Tests Kafka's authorization rules one by one (S4 in docs/requirements.md). The property tests combine them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import pytest
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from mockcontroller.metadata.acls import CLUSTER_NAME, Acl, AclPattern, Acls
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import OptionError
 from mockcontroller.security import Decision, Requester, StandardAuthorizer, authorizer_of
 
 ALICE = Requester("User:alice", "10.0.0.1")
@@ -17,6 +16,9 @@ CLUSTER = AclPattern(AclResourceType.CLUSTER, CLUSTER_NAME)
 ORDERS = AclPattern(AclResourceType.TOPIC, "orders")
 ALLOW = AclPermission.ALLOW
 DENY = AclPermission.DENY
+SPECIFIC_OPERATIONS = {operation for operation in AclOperation if operation > AclOperation.ALL}
+"""All operations but UNKNOWN, ANY and ALL, which have the lowest codes."""
+ALLOW_ALL = Acl(ORDERS, ALICE.principal, "*", AclOperation.ALL, ALLOW)
 
 
 def build_acls(*entries: Acl) -> Acls:
@@ -59,10 +61,6 @@ def test_allow_everyone_ends_with_the_first_acl_about_the_resource() -> None:
     assert not authorizer(build_acls(for_bob), ALICE, AclOperation.READ, ORDERS).allowed
     on_a_group = build_acl(AclOperation.WRITE, on=AclPattern(AclResourceType.GROUP, "orders"))
     assert authorizer(build_acls(on_a_group), ALICE, AclOperation.READ, ORDERS).allowed
-
-
-SPECIFIC_OPERATIONS = {operation for operation in AclOperation if operation > AclOperation.ALL}
-ALLOW_ALL = build_acl(AclOperation.ALL)
 
 
 @pytest.mark.parametrize(
@@ -117,6 +115,7 @@ def test_wildcard_skips_names_that_begin_with_a_star() -> None:
 
 def test_acl_applies_only_to_its_principal() -> None:
     assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"))
+    # User:* matches principals of every type, but no other type has a wildcard. Names are case-sensitive.
     group = Requester("Group:x", "1.1.1.1")
     assert is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:*"), requester=group)
     assert not is_allowed(AclOperation.READ, build_acl(AclOperation.READ, principal="User:Alice"))
@@ -142,37 +141,3 @@ def test_decision_names_the_deciding_acl() -> None:
     denial = build_acl(AclOperation.ALL, DENY, on=AclPattern(AclResourceType.TOPIC, "or", PatternType.PREFIXED))
     decision = StandardAuthorizer()(build_acls(denial), ALICE, AclOperation.READ, ORDERS)
     assert decision == Decision(allowed=False, reason="DENY ALL on TOPIC PREFIXED or for User:alice from *")
-
-
-@pytest.mark.parametrize(
-    ("options", "principals"),
-    [
-        ({"super_users": " User:a ; User:b;;"}, {"User:a", "User:b"}),
-        ({"super_users": "User:CN=a,O=b"}, {"User:CN=a,O=b"}),
-        ({"super_users": ["User:a", "Group:b:c"]}, {"User:a", "Group:b:c"}),
-        ({}, set()),
-    ],
-)
-def test_super_users_are_parsed_like_kafkas_setting(options: dict[str, object], principals: set[str]) -> None:
-    config = NodeConfig.of(authorizer="standard", **options)  # type: ignore[arg-type]
-    assert config.authorizer is not None
-    assert config.authorizer.super_users == principals
-
-
-@pytest.mark.parametrize(
-    ("options", "message"),
-    [
-        ({"authorizer": "opa"}, "--authorizer opa"),
-        ({"authorizer": "standard", "super_users": "alice"}, "--super-users alice"),
-        ({"super_users": "User:alice"}, "--authorizer standard"),
-        ({"allow_everyone_if_no_acl_found": True}, "--authorizer standard"),
-    ],
-)
-def test_invalid_authorizer_options_are_rejected(options: dict[str, object], message: str) -> None:
-    with pytest.raises(OptionError, match=message) as raised:
-        NodeConfig.of(**options)  # type: ignore[arg-type]
-    assert "\n" not in str(raised.value)
-
-
-def test_no_authorizer_by_default() -> None:
-    assert authorizer_of(NodeConfig.of()) is None

@@ -1,4 +1,7 @@
-"""Tests the hosts and CIDR ranges of ACLs (S4). The expected results of ranges come from Kafka 4.4.0's own parser."""
+"""Tests the hosts and CIDR ranges of ACLs (S4). The expected results of ranges come from Kafka 4.4.0's own parser.
+
+Ids such as S4 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Tests that TLS settings have the same effect as in the Java client, or cause a warning."""
+"""Tests that TLS settings have the same effect as in the Java client, or cause a warning.
+
+The named stores are samples in ``tests/stores``. In ``three-keys``, only the key of alice is from the trusted CA.
+"""
 
 import ssl
 
@@ -94,6 +97,7 @@ def test_only_differences_from_java_get_a_warning(settings, warned):
 def test_java_only_suite_is_skipped_if_another_remains(suite):
     context = ssl_context({"ssl.cipher.suites": f"{suite},{SUITE}"}, server_side=False)
     enabled = [cipher["name"] for cipher in context.get_ciphers() if cipher["protocol"] != "TLSv1.3"]
+    # This is OpenSSL's name of SUITE. Without a suite for TLS 1.3, that version is disabled.
     assert enabled == ["ECDHE-ECDSA-AES128-GCM-SHA256"]
     assert context.maximum_version == ssl.TLSVersion.TLSv1_2
     assert context.warnings == ()
@@ -107,6 +111,7 @@ def test_java_only_suite_alone_is_an_error(suite):
 
 @pytest.mark.parametrize(("suite", "shown"), [("TLS_TYPO", "TLS_TYPO"), ("ssl.key.password=secret", "entry 2")])
 def test_unknown_suite_is_an_error_that_identifies_it(suite, shown):
+    """An entry that may be a secret, such as a joined line, is identified by its position."""
     with pytest.raises(ConfigError, match=f"doesn't have: {shown}$"):
         ssl_context({"ssl.cipher.suites": f"{SUITE},{suite}"}, server_side=False)
 

@@ -1,4 +1,7 @@
-"""Tests which OAUTHBEARER tokens are accepted (L2)."""
+"""Tests which OAUTHBEARER tokens are accepted (L2).
+
+Ids such as L2 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +27,7 @@ ANY_AUDIENCE_AND_ISSUER = {
     "sasl.oauthbearer.allow.unverified.audience": "true",
     "sasl.oauthbearer.allow.unverified.issuer": "true",
 }
+AUDIENCE_AND_ISSUER = {"aud": ["other", "mock"], "iss": "https://issuer"}
 EXPIRES = int(time.time()) + 24 * 3600
 """Far ahead, because the tests may run long after this module was imported."""
 AN_HOUR_AGO = int(time.time()) - 3600
@@ -48,7 +52,7 @@ def keys_url(tmp_path: Path) -> str:
     return path.as_uri()
 
 
-def get_rejection(rules: TokenRules, token: str) -> str:
+def expect_rejection(rules: TokenRules, token: str) -> str:
     """Return why a token is rejected, and check that the reason does not quote its payload."""
     with pytest.raises(InvalidCredentialsError) as raised:
         rules.verify(token)
@@ -74,9 +78,9 @@ def test_token_not_signed_by_a_key_of_the_set_is_rejected(keys_url: str) -> None
     for token in (
         jwt.encode(build_claims(), unknown_key, "ES256"),
         jwt.encode(build_claims(), EC_KEY, "ES256", {"kid": "new"}),
-        jwt.encode(build_claims(), "", "none"),
+        jwt.encode(build_claims(), key="", algorithm="none"),
     ):
-        assert "none of the keys signed its token" in get_rejection(rules, token)
+        assert "none of the keys signed its token" in expect_rejection(rules, token)
 
 
 def test_public_key_is_not_accepted_as_a_shared_secret(tmp_path: Path) -> None:
@@ -84,23 +88,32 @@ def test_public_key_is_not_accepted_as_a_shared_secret(tmp_path: Path) -> None:
     (tmp_path / "key.pem").write_bytes(pem)
     rules = TokenRules.of({JWKS_URL: (tmp_path / "key.pem").as_uri(), **ANY_AUDIENCE_AND_ISSUER})
     assert rules.verify(jwt.encode(build_claims(), RSA_KEY, "RS512")).user == "alice"
+    # PyJWT rejects a PEM key as an HMAC secret, so the token is signed by hand.
     body = jwt.encode(build_claims(), SHARED_SECRET, "HS256").rpartition(".")[0]
     forged = jwt.get_algorithm_by_name("HS256").sign(body.encode(), pem)
     signature = jwt.utils.base64url_encode(forged).decode()
-    assert "none of the keys signed its token (HS256)" in get_rejection(rules, f"{body}.{signature}")
+    assert "none of the keys signed its token (HS256)" in expect_rejection(rules, f"{body}.{signature}")
 
 
-def test_claims_are_validated(keys_url: str) -> None:
-    rules = TokenRules.of(
-        {
-            JWKS_URL: keys_url,
-            "sasl.oauthbearer.expected.audience": "kafka, mock",
-            "sasl.oauthbearer.expected.issuer": "https://issuer",
-        }
-    )
-    valid_claims = build_claims(aud=["other", "mock"], iss="https://issuer")
-    assert rules.verify(jwt.encode(valid_claims, EC_KEY, "ES256")).user == "alice"
-    for overrides, reason in (
+@pytest.fixture
+def strict_rules(keys_url: str) -> TokenRules:
+    """Rules that check the audience and the issuer."""
+    settings = {
+        JWKS_URL: keys_url,
+        "sasl.oauthbearer.expected.audience": "kafka, mock",
+        "sasl.oauthbearer.expected.issuer": "https://issuer",
+    }
+    return TokenRules.of(settings)
+
+
+def test_token_needs_only_one_of_the_expected_audiences(strict_rules: TokenRules) -> None:
+    token = jwt.encode(build_claims(**AUDIENCE_AND_ISSUER), EC_KEY, "ES256")
+    assert strict_rules.verify(token).user == "alice"
+
+
+@pytest.mark.parametrize(
+    ("overrides", "reason"),
+    [
         ({"aud": "else"}, "InvalidAudienceError"),
         ({"aud": None}, "aud"),
         ({"iss": "else"}, "InvalidIssuerError"),
@@ -108,9 +121,11 @@ def test_claims_are_validated(keys_url: str) -> None:
         ({"exp": None}, '"exp"'),
         ({"nbf": EXPIRES}, "not yet valid"),
         ({"sub": None}, "no string claim sub"),
-    ):
-        token = jwt.encode(build_claims(**(valid_claims | overrides)), EC_KEY, "ES256")
-        assert reason in get_rejection(rules, token)
+    ],
+)
+def test_token_with_an_invalid_or_missing_claim_is_rejected(strict_rules, overrides, reason) -> None:
+    claims = build_claims(**(AUDIENCE_AND_ISSUER | overrides))
+    assert reason in expect_rejection(strict_rules, jwt.encode(claims, EC_KEY, "ES256"))
 
 
 def test_subject_claim_name_is_configurable(keys_url: str) -> None:
@@ -121,11 +136,11 @@ def test_subject_claim_name_is_configurable(keys_url: str) -> None:
 
 def test_unsecured_handler_accepts_only_valid_unsigned_tokens(keys_url: str) -> None:
     rules = TokenRules.of({HANDLER: UNSECURED, JWKS_URL: keys_url})
-    assert rules.verify(jwt.encode(build_claims(), "", "none")) == Authenticated("alice", EXPIRES)
-    assert "expired" in get_rejection(rules, jwt.encode(build_claims(exp=AN_HOUR_AGO), "", "none"))
-    assert '"exp"' in get_rejection(rules, jwt.encode(build_claims(exp=None), "", "none"))
-    assert "its token is signed" in get_rejection(rules, jwt.encode(build_claims(), EC_KEY, "ES256"))
-    assert "DecodeError" in get_rejection(rules, "a.bcdef.c")
+    assert rules.verify(jwt.encode(build_claims(), key="", algorithm="none")) == Authenticated("alice", EXPIRES)
+    assert "expired" in expect_rejection(rules, jwt.encode(build_claims(exp=AN_HOUR_AGO), key="", algorithm="none"))
+    assert '"exp"' in expect_rejection(rules, jwt.encode(build_claims(exp=None), key="", algorithm="none"))
+    assert "its token is signed" in expect_rejection(rules, jwt.encode(build_claims(), EC_KEY, "ES256"))
+    assert "DecodeError" in expect_rejection(rules, "a.bcdef.c")
 
 
 def test_invalid_token_settings_are_rejected(tmp_path: Path, keys_url: str) -> None:

@@ -1,4 +1,7 @@
-"""Tests mapping certificates to principals (L2). The expected values come from Java and Kafka 4.4.0's classes."""
+"""Tests mapping certificates to principals (L2). The expected values come from Java and Kafka 4.4.0's classes.
+
+Ids such as L2 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 

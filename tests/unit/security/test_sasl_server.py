@@ -1,4 +1,7 @@
-"""Tests the SASL authentication of one connection, request by request (L2)."""
+"""Tests the SASL authentication of one connection, request by request (L2).
+
+Ids such as L2 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +47,7 @@ PASSWORD = "secret-of-alice-9b1e"
 ALICE_PLAIN_TOKEN = b"\0alice\0" + PASSWORD.encode()
 BOB_PLAIN_TOKEN = b"\0bob\0b"
 NOW = 1_700_000_000.0
+TOKEN_LIFETIME_S = 100
 
 
 class Rejection(NamedTuple):
@@ -61,7 +65,7 @@ def build_scram_factory(mechanism: str) -> Callable[[], ScramExchange]:
 def verify_bearer_token(token: str) -> Authenticated:
     if token != "good":
         raise InvalidCredentialsError("it is bad")
-    return Authenticated("alice", NOW + 100)
+    return Authenticated("alice", NOW + TOKEN_LIFETIME_S)
 
 
 def build_server(*, session_ms: int = 0, previous_session: Session | None = None) -> SaslServer:
@@ -117,7 +121,7 @@ def expect_rejection(server: SaslServer, data: bytes) -> Rejection:
 def test_only_one_api_versions_may_precede_the_handshake() -> None:
     server = build_server()
     server.check(ApiKey.API_VERSIONS)
-    server.versions_told()
+    server.record_api_versions()
     server.check(ApiKey.SASL_HANDSHAKE)
     for api_key in sorted(set(range(-1, 100)) - {ApiKey.SASL_HANDSHAKE}):
         with pytest.raises(NotAuthenticatedError, match="before authenticating"):
@@ -177,7 +181,7 @@ def test_response_does_not_reveal_whether_a_user_exists() -> None:
 
 def test_version_0_exchanges_raw_tokens() -> None:
     server = begin_authentication(version=0)
-    assert server.takes_token
+    assert server.expects_raw_token
     assert server.answer_token(ALICE_PLAIN_TOKEN) == b""
     assert server.session == Session("User:alice", "PLAIN")
 
@@ -211,15 +215,20 @@ def test_scram_rejects_an_invalid_password() -> None:
     assert "'alice' sent an invalid password" in expect_rejection(server, client.get_client_final().encode()).reason
 
 
-def test_scram_rejects_an_invalid_first_message() -> None:
-    for data, reason in {
-        b"n,,n=nobody,r=abc": "there is no user 'nobody' with a password for this mechanism",
-        b"hello": "its SCRAM message is rejected",
-        b"": "its SCRAM message is rejected",
-        b"\xff": "malformed",
-        b"p=tls-unique,,n=alice,r=abc": "its SCRAM message is rejected",
-    }.items():
-        assert reason in expect_rejection(begin_authentication("SCRAM-SHA-512"), data).reason
+@pytest.mark.parametrize(
+    ("data", "reason"),
+    [
+        pytest.param(
+            b"n,,n=nobody,r=abc", "there is no user 'nobody' with a password for this mechanism", id="unknown user"
+        ),
+        pytest.param(b"hello", "its SCRAM message is rejected", id="not SCRAM"),
+        pytest.param(b"", "its SCRAM message is rejected", id="empty"),
+        pytest.param(b"\xff", "malformed", id="invalid UTF-8"),
+        pytest.param(b"p=tls-unique,,n=alice,r=abc", "its SCRAM message is rejected", id="channel binding"),
+    ],
+)
+def test_scram_rejects_an_invalid_first_message(data: bytes, reason: str) -> None:
+    assert reason in expect_rejection(begin_authentication("SCRAM-SHA-512"), data).reason
 
 
 def test_second_scram_message_alone_proves_nothing() -> None:
@@ -233,8 +242,10 @@ def test_second_scram_message_alone_proves_nothing() -> None:
 @pytest.mark.parametrize("data", [b"n,,\1auth=Bearer good\1\1", b"n,a=alice,\1x=y\1auth=bearer good\1z=\1\1"])
 def test_token_limits_the_session(data: bytes) -> None:
     server = begin_authentication("OAUTHBEARER")
-    assert server.answer(build_authenticate(data)) == SaslAuthenticateResponse(session_lifetime_ms=100_000)
-    assert server.session == Session("User:alice", "OAUTHBEARER", seconds=100)
+    assert server.answer(build_authenticate(data)) == SaslAuthenticateResponse(
+        session_lifetime_ms=TOKEN_LIFETIME_S * 1000
+    )
+    assert server.session == Session("User:alice", "OAUTHBEARER", seconds=TOKEN_LIFETIME_S)
 
 
 def test_invalid_token_is_rejected_after_the_clients_acknowledgement() -> None:

@@ -27,6 +27,7 @@ _FEATURE_RANGES = {
     "group.version": (0, 1),
     "share.version": (0, 1),
 }
+"""The ranges that `Client.register` announces: a subset of the features of Kafka 4.4."""
 
 
 class Client:

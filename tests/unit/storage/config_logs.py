@@ -76,6 +76,7 @@ def upgrade(mock: MockController, level: int, *, dry_run: bool = False) -> tuple
 def add_sample_configs(mock: MockController) -> None:
     """Register two brokers, of which one reports static configs, and set topic, broker and cluster configs."""
     reporting = build_reporting_registration(1, ("num.io.threads", "3"), ("ssl.key.password", None))
+    # Only version 6 of the registration carries static configs.
     assert send_request(mock, reporting, version=6).error_code == ErrorCode.NONE
     assert send_request(mock, build_reporting_registration(2), version=4).error_code == ErrorCode.NONE
     assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET), ("cleanup.policy", "compact", SET)) == ErrorCode.NONE

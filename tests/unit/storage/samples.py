@@ -33,6 +33,8 @@ LEVEL_3_3 = 7
 LEVEL_4_0 = 25
 LOG_EPOCH = 3
 QUORUM_STATE_EPOCH = 5
+"""Above the log's epoch, as after elections that had no winner."""
+BASE_PORT = 9000
 END_OFFSET = 9
 """The end offset of the default sample's log."""
 
@@ -58,7 +60,7 @@ def build_registration(
     return RegisterControllerRecord(
         controller_id=node_id,
         incarnation_id=uuid.UUID(int=node_id + 1, version=4),
-        end_points=[ControllerEndpoint(name=listener, host=host, port=9000 + node_id)],
+        end_points=[ControllerEndpoint(name=listener, host=host, port=BASE_PORT + node_id)],
         features=features,
     )
 
@@ -74,7 +76,7 @@ def build_voters(ids: Iterable[int], listener: str = "CONTROLLER") -> VotersReco
             RecordVoter(
                 voter_id=voter_id,
                 voter_directory_id=build_directory_id(voter_id),
-                endpoints=[Endpoint(name=listener, host="there.example", port=9000 + voter_id)],
+                endpoints=[Endpoint(name=listener, host="there.example", port=BASE_PORT + voter_id)],
                 kraft_version_feature=KRaftVersionFeature(min_supported_version=0, max_supported_version=1),
             )
             for voter_id in ids
@@ -90,6 +92,7 @@ def write_batch(
     log: LogWriter, *messages: Message, epoch: int = LOG_EPOCH, control: bool = False, version: int = 0
 ) -> int:
     """Append one batch, and return its base offset."""
+    # The log assigns the offset and the epoch.
     if control:
         data = control_batch(messages, base_offset=0, leader_epoch=0, timestamp=NOW_MS)
     else:
@@ -136,6 +139,7 @@ def write_cluster_directory(
         quorum_state = QuorumStateData(leader_id=leader_id, leader_epoch=QUORUM_STATE_EPOCH, voted_id=-1)
         if not dynamic:
             quorum_state.current_voters = [StateVoter(voter_id=voter_id) for voter_id in voters]
+        # Only version 0 of the file, which static quorums use, has the voters.
         version = 1 if dynamic else 0
         write_quorum_state(partition / "quorum-state", quorum_state, version)
     return root

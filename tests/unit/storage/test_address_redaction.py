@@ -1,13 +1,18 @@
-"""Tests that no response of a copied cluster leads a client to a node of the original (S3)."""
+"""Tests that no response of a copied cluster leads a client to a node of the original (S3).
+
+`write_cluster_directory` writes the directory of node 1 in a quorum of 1, 2 and 3, last led by 2, at metadata.version
+25. The stale controller 9990 and the decommissioned 9991 are registered too. Each port is 9000 plus the node id.
+`COPIED_HOST` is their host, and that of `Client.register`. A copy stores `LEFT_OUT_HOST` in its place.
+Ids such as S3 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import CONTROLLER_ENDPOINTS, ConfigResourceType
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeConfigsRequest,
@@ -20,7 +25,6 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
-from tests.unit.controller.harness import CONTROLLER_ENDPOINTS
 from tests.unit.storage.broker_sample import BROKER, COPIED_HOST
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import write_cluster_directory
@@ -56,7 +60,7 @@ def test_no_response_has_an_address_of_the_original(tmp_path: Path, dynamic: boo
     """The mock's own address replaces them in memory, in a data directory, and after a restart."""
     root = write_cluster_directory(tmp_path / "source", dynamic=dynamic, extra_records=[BROKER])
     copy = tmp_path / "copy"
-    starts: list[dict[str, Any]] = [{"from_": root}, {"from_": root, "data_dir": copy}, {"data_dir": copy}]
+    starts = [{"from_": root}, {"from_": root, "data_dir": copy}, {"data_dir": copy}]
     for options in starts:
         with running(**options) as mock, Client(mock.port) as client:
             assert client.list_controller_ports() == dict.fromkeys((1, 2, 3, 9990, 9991), mock.port)

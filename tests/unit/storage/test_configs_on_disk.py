@@ -1,9 +1,16 @@
-"""Tests static and dynamic configs in a data directory, in a copy of it, and on several nodes (C2, C4, C5)."""
+"""Tests describing, altering and auditing stored configs, in a copied directory and on several nodes (C4, C5).
+
+From metadata.version 31, the constraints require num.io.threads >= 8 and retention.ms >= 1000. `add_sample_configs`
+registers brokers 1 and 2, and sets these values, of which three are `VIOLATIONS`:
+
+- num.io.threads is 4 by default. Broker 1 has the static value 3, the dynamic value 9, and the password `CANARY`.
+- Topic "t" has retention.ms=7 and cleanup.policy=compact.
+
+Ids such as C4 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
-import gzip
-import json
 from pathlib import Path
 
 import pytest
@@ -17,13 +24,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController, running, running_cluster
-from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loader import load
-from tests.unit.command.process import run_mock_controller
-from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import (
     APPEND,
@@ -36,21 +37,17 @@ from tests.unit.handlers.config_requests import (
 from tests.unit.storage.config_logs import (
     CONSTRAINTS_SOURCE,
     PASSWORD_CONFIG,
-    STATIC_CONFIGS_CODEC,
     VIOLATIONS,
     add_sample_configs,
     alter,
-    exchange,
     send_request,
     upgrade,
 )
 from tests.unit.storage.samples import fingerprint_files
 
-STATIC_CONFIGS = (("num.io.threads", "8"), ("ssl.key.password", None))
-SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
-FROM_TOPIC = ConfigSource.DYNAMIC_TOPIC_CONFIG
-FROM_BROKER = ConfigSource.DYNAMIC_BROKER_CONFIG
-FROM_CLUSTER = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
+TOPIC_SOURCE = ConfigSource.DYNAMIC_TOPIC_CONFIG
+BROKER_SOURCE = ConfigSource.DYNAMIC_BROKER_CONFIG
+CLUSTER_SOURCE = ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
 
 
 def describe_config(mock: MockController, resource_type: int, name: str, config: str) -> tuple[str | None, int]:
@@ -62,7 +59,7 @@ def describe_config(mock: MockController, resource_type: int, name: str, config:
 
 
 @pytest.fixture
-def rules(tmp_path: Path) -> Path:
+def constraints_file(tmp_path: Path) -> Path:
     file = tmp_path / "rules.py"
     file.write_text(CONSTRAINTS_SOURCE)
     return file
@@ -72,43 +69,6 @@ def rules(tmp_path: Path) -> Path:
 def snapshot(request: pytest.FixtureRequest) -> bool:
     """Whether a sample directory has its records in a snapshot too."""
     return request.param
-
-
-@pytest.fixture
-def data_dir(tmp_path: Path, snapshot: bool) -> Path:
-    """A directory in which broker 1 has reported ``STATIC_CONFIGS``."""
-    data_dir = tmp_path / "data"
-    with running(data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID) as mock:
-        response = send_request(mock, build_reporting_registration(1, *STATIC_CONFIGS), version=6)
-        assert response.error_code == ErrorCode.NONE
-        if snapshot:
-            assert mock.snapshot() is not None
-    return data_dir
-
-
-def test_static_configs_survive_a_restart(data_dir: Path) -> None:
-    with running(data_dir=data_dir, static_configs=True):
-        pass
-    loaded = load(MetadataDirectory.find(data_dir), codec=STATIC_CONFIGS_CODEC)
-    assert loaded.image.brokers[1].static_configs == STATIC_CONFIGS
-
-
-def test_static_configs_cannot_be_read_without_the_overlay(data_dir: Path) -> None:
-    """A real node rejects such a log too. The error names the option, and no file changes."""
-    with pytest.raises(DirectoryError, match=r"RegisterBrokerRecord.* not 5: .*--static-configs"):
-        load(MetadataDirectory.find(data_dir))
-    before = fingerprint_files(data_dir)
-    for options in (
-        ("--data-dir", data_dir),
-        ("--from", data_dir),
-        ("--from", data_dir, "--nodes", "3000=4.4,3001=4.4"),
-    ):
-        result = run_mock_controller("--listen", "127.0.0.1:0", *map(str, options))
-        assert result.returncode == 1
-        assert result.stdout == ""
-        assert result.stderr.count("\n") == 1
-        assert "--static-configs" in result.stderr
-    assert fingerprint_files(data_dir) == before
 
 
 def audit_and_fix(mock: MockController) -> None:
@@ -141,18 +101,18 @@ def source(tmp_path: Path, snapshot: bool) -> Path:
 
 
 def check_sample_configs_are_described(mock: MockController) -> None:
-    assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", FROM_TOPIC)
-    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", FROM_TOPIC)
-    assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", FROM_BROKER)
-    assert describe_config(mock, BROKER, "1", PASSWORD_CONFIG) == (None, FROM_BROKER)
-    assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", FROM_CLUSTER)
+    assert describe_config(mock, TOPIC, "t", "retention.ms") == ("7", TOPIC_SOURCE)
+    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact", TOPIC_SOURCE)
+    assert describe_config(mock, BROKER, "1", "num.io.threads") == ("9", BROKER_SOURCE)
+    assert describe_config(mock, BROKER, "1", PASSWORD_CONFIG) == (None, BROKER_SOURCE)
+    assert describe_config(mock, BROKER, "2", "num.io.threads") == ("4", CLUSTER_SOURCE)
 
 
 def check_only_existing_topics_can_be_altered(mock: MockController) -> None:
     # No constraint applies at level 30. APPEND adds to the value from the log.
     changes = [("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)]
     assert alter(mock, TOPIC, "t", *changes) == ErrorCode.NONE
-    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", FROM_TOPIC)
+    assert describe_config(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", TOPIC_SOURCE)
     assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == ErrorCode.NONE
     assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
@@ -172,14 +132,14 @@ def check_upgrade_rehearsal(source: Path, **options) -> None:
     assert fingerprint_files(source) == before
 
 
-def test_s3_upgrade_can_be_rehearsed_on_a_copy_in_memory(source: Path, rules: Path) -> None:
-    check_upgrade_rehearsal(source, config_constraints=rules)
+def test_s3_upgrade_can_be_rehearsed_on_a_copy_in_memory(source: Path, constraints_file: Path) -> None:
+    check_upgrade_rehearsal(source, config_constraints=constraints_file)
 
 
-def test_s3_persistent_copy_keeps_a_rehearsed_upgrade(tmp_path: Path, source: Path, rules: Path) -> None:
-    check_upgrade_rehearsal(source, config_constraints=rules, data_dir=tmp_path / "copy")
-    with running(static_configs=True, config_constraints=rules, data_dir=tmp_path / "copy") as restarted:
-        assert describe_config(restarted, BROKER, "2", "num.io.threads") == ("8", FROM_CLUSTER)
+def test_s3_persistent_copy_keeps_a_rehearsed_upgrade(tmp_path: Path, source: Path, constraints_file: Path) -> None:
+    check_upgrade_rehearsal(source, config_constraints=constraints_file, data_dir=tmp_path / "copy")
+    with running(static_configs=True, config_constraints=constraints_file, data_dir=tmp_path / "copy") as restarted:
+        assert describe_config(restarted, BROKER, "2", "num.io.threads") == ("8", CLUSTER_SOURCE)
         check_constraint_is_enforced(restarted)
 
 
@@ -192,9 +152,13 @@ def assert_only_leader_validates(leader: MockController, follower: MockControlle
     assert all(violation in message for violation in VIOLATIONS)
 
 
-def run_validating_cluster(rules: Path, **options):
+def run_validating_cluster(constraints_file: Path, **options):
     return running_cluster(
-        nodes="3000=4.4,3001=4.4", static_configs=True, config_validation="on", config_constraints=rules, **options
+        nodes="3000=4.4,3001=4.4",
+        static_configs=True,
+        config_validation="on",
+        config_constraints=constraints_file,
+        **options,
     )
 
 
@@ -208,8 +172,8 @@ def check_every_node_serves_configs(cluster) -> None:
         assert describe_config(node, BROKER, "1", "log.dirs") == (None, ConfigSource.DEFAULT_CONFIG)
 
 
-def test_all_nodes_serve_configs_and_each_new_leader_validates_them(rules: Path) -> None:
-    with run_validating_cluster(rules, topic="t", metadata_version=30, cluster_id=CLUSTER_ID) as cluster:
+def test_all_nodes_serve_configs_and_each_new_leader_validates_them(constraints_file: Path) -> None:
+    with run_validating_cluster(constraints_file, topic="t", metadata_version=30, cluster_id=CLUSTER_ID) as cluster:
         add_sample_configs(cluster.active)
         check_every_node_serves_configs(cluster)
         for leader_id, follower_id in ((3001, 3000), (3000, 3001), (3001, 3000)):
@@ -219,35 +183,15 @@ def test_all_nodes_serve_configs_and_each_new_leader_validates_them(rules: Path)
         check_constraint_is_enforced(cluster.active)
 
 
-def test_all_nodes_of_a_copy_serve_configs_and_its_leader_validates_them(tmp_path: Path, rules: Path) -> None:
+def test_all_nodes_of_a_copy_serve_configs_and_its_leader_validates_them(
+    tmp_path: Path, constraints_file: Path
+) -> None:
     """The copied log has a single voter, so its leader cannot change."""
     source = tmp_path / "source"
     with running(data_dir=source, static_configs=True, cluster_id=CLUSTER_ID, topic="t", metadata_version=30):
         pass
-    with run_validating_cluster(rules, from_=source) as cluster:
+    with run_validating_cluster(constraints_file, from_=source) as cluster:
         add_sample_configs(cluster.active)
         check_every_node_serves_configs(cluster)
         audit_and_fix(cluster.active)
         check_constraint_is_enforced(cluster.active)
-
-
-def _load_recorded_registrations() -> list[bytes]:
-    with gzip.open(SESSIONS, "rt", encoding="utf-8") as file:
-        rows = [json.loads(line) for line in file]
-    return [
-        bytes.fromhex(row["hex"])
-        for row in rows
-        if row["scenario"] == "broker-join-44"
-        and row["direction"] == "request"
-        and row["api_key"] == ApiKey.BROKER_REGISTRATION
-    ]
-
-
-@pytest.mark.parametrize("static_configs", [False, True])
-def test_c1_recorded_registration_of_a_real_broker_is_accepted(static_configs: bool) -> None:
-    frames = _load_recorded_registrations()
-    assert frames
-    cluster_id = SchemaSet.bundled().decode_request(frames[0]).body.cluster_id  # type: ignore[attr-defined]
-    with running(static_configs=static_configs, cluster_id=cluster_id) as mock:
-        response = SchemaSet.bundled().decode_response(exchange(mock, frames[0]), ApiKey.BROKER_REGISTRATION, version=4)
-        assert response.body.error_code == ErrorCode.NONE  # type: ignore[attr-defined]

@@ -2,6 +2,7 @@
 
 Controllers of Kafka 4.4.0 and 3.9.1 exit on the records of ``FATAL``, and run with those of ``TOLERATED``. ClearElr and
 UnregisterController records exist only in 4.4.0.
+The helpers such as `change_broker` build records, by default about the broker and topic of ``INITIAL_RECORDS``.
 """
 
 from __future__ import annotations
@@ -89,7 +90,7 @@ INITIAL_RECORDS = [
 # The records that follow INITIAL_RECORDS, and a part of the reason why the last one conflicts.
 FATAL = [
     ([change_broker(epoch=8, fenced=1)], "it changes broker 5 with epoch 8, but its registration has epoch 7"),
-    ([change_broker(6, fenced=1)], "it changes broker 6, which is not registered"),
+    ([change_broker(broker_id=6, fenced=1)], "it changes broker 6, which is not registered"),
     ([change_broker(fenced=2)], "invalid Fenced value 2"),
     ([change_broker(in_controlled_shutdown=-1)], "invalid InControlledShutdown value -1"),
     ([messages.FenceBrokerRecord(id=5, epoch=8)], "it fences broker 5 with epoch 8"),
@@ -191,6 +192,7 @@ def test_only_the_first_ten_conflicts_are_kept(tmp_path: Path) -> None:
 def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
     load_result = load_snapshot(tmp_path, [add_topic("t", ID), BEGIN, add_topic("t", OTHER_ID), END])
     marker = "it is a transaction marker, which a snapshot may not contain"
+    # Offset 0 is the snapshot's header.
     assert load_result.conflicts == (
         Conflict(offset=2, reason=marker, in_snapshot=True),
         Conflict(offset=3, reason="it creates topic 't', which already exists", in_snapshot=True),
@@ -201,9 +203,9 @@ def test_conflicts_in_a_snapshot_have_its_own_offsets(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("records", "level"),
     [
-        ([build_feature("group.version", level=1)], 0),
-        ([build_feature(level=19), build_feature(level=20), build_feature(level=19)], 20),
-        ([build_feature(level=19), BEGIN, build_feature(level=20), ABORT], 20),
+        pytest.param([build_feature("group.version", level=1)], 0, id="no metadata.version"),
+        pytest.param([build_feature(level=19), build_feature(level=20), build_feature(level=19)], 20, id="downgrade"),
+        pytest.param([build_feature(level=19), BEGIN, build_feature(level=20), ABORT], 20, id="aborted upgrade"),
     ],
 )
 def test_highest_level_counts_every_replayed_record(tmp_path: Path, records: list[Message], level: int) -> None:
@@ -235,6 +237,7 @@ def test_only_the_damaged_real_directory_has_a_conflict(real_directories) -> Non
 
 
 def test_highest_level_of_a_real_directory_is_that_before_its_downgrade(real_directories) -> None:
+    """That cluster was downgraded from level 20."""
     assert real_directories["downgraded"].highest_level == 20
 
 

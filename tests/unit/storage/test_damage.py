@@ -1,4 +1,9 @@
-"""Tests that a damaged or incomplete directory is rejected unchanged, with an error that helps to repair it (S2)."""
+"""Tests that a damaged or incomplete directory is rejected unchanged, with an error that helps to repair it (S2).
+
+`write_cluster_directory` writes the directory of node 1 in a quorum of 1, 2 and 3, last led by 2, at metadata.version
+25. The stale controller 9990 and the decommissioned 9991 are registered too. Each port is 9000 plus the node id.
+Ids such as S2 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,10 @@ from tests.unit.storage.samples import (
     write_cluster_directory,
 )
 
+DAMAGED_COPIES = 120
 
-def get_start_error(root: Path) -> str:
+
+def expect_failed_start(root: Path) -> str:
     """Return the error line of a failed start, and check that no file has changed."""
     before = fingerprint_files(root)
     result = run_mock_controller("--listen", "127.0.0.1:0", "--log-level", "error", "--data-dir", str(root))
@@ -47,46 +54,56 @@ def get_start_error(root: Path) -> str:
     return line.removeprefix("mock-controller: ")
 
 
-@pytest.mark.parametrize("segments", [1, 2])
-def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path: Path, segments: int) -> None:
-    """Only the user may decide to give up the records after the damage."""
-    partition = write_cluster_directory(tmp_path / "a b") / PARTITION
-    with LogWriter(partition) as log:
-        if segments == 2:
-            log.roll()
-        write_batch(log, build_registration(7))
-    segment = partition / segment_name(0)
+def corrupt_first_registrations(segment: Path) -> int:
+    """Flip a bit in the sample's first batch of registrations, and return the position of that batch."""
     with BatchFile(segment) as file:
         _election, _features, (position, batch), *_ = file
     data = bytearray(segment.read_bytes())
     data[position + batch.size - 1] ^= 1
     segment.write_bytes(data)
+    return position
+
+
+@pytest.mark.parametrize("has_later_segment", [False, True])
+def test_flipped_bit_is_rejected_with_a_command_that_truncates_the_log(tmp_path: Path, has_later_segment: bool) -> None:
+    """Only the user may decide to give up the records after the damage."""
+    # The space checks that the command quotes its paths.
+    partition = write_cluster_directory(tmp_path / "a b") / PARTITION
+    with LogWriter(partition) as log:
+        if has_later_segment:
+            log.roll()
+        write_batch(log, build_registration(7))
+    segment = partition / segment_name(0)
+    position = corrupt_first_registrations(segment)
 
     with pytest.raises(
         DirectoryError, match="start with a copy of the directory as --data-dir, which prints the command"
     ):
         open_store({}, StorageOptions(source=partition.parent))
-    line = get_start_error(partition.parent)
+    line = expect_failed_start(partition.parent)
     assert line.startswith(f"{segment}: at byte {position}: ")
 
     _, _, command = line.partition("keep a copy of the directory, and run: ")
     subprocess.run(command, shell=True, check=True)
     with running(data_dir=partition.parent) as mock:
         assert mock.cluster_id == CLUSTER_ID
+        # All stored registrations are lost, and the node has registered itself.
         assert set(mock.registrations) == {1}
 
 
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_log_without_meta_properties_is_rejected(tmp_path: Path, dynamic: bool) -> None:
     root = write_cluster_directory(tmp_path, dynamic=dynamic, with_meta_properties=False)
-    assert get_start_error(root).startswith(f"{root / 'meta.properties'}: is missing, so the log's owner is unknown")
+    assert expect_failed_start(root).startswith(
+        f"{root / 'meta.properties'}: is missing, so the log's owner is unknown"
+    )
     assert not (root / ".lock").exists()
 
 
 def test_voter_without_a_directory_id_is_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path)
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=1))
-    assert "has no directory.id, but the voter 1 in the log has " in get_start_error(root)
+    assert "has no directory.id, but the voter 1 in the log has " in expect_failed_start(root)
 
 
 def damage(data: bytes, rng: random.Random) -> bytes:
@@ -135,7 +152,7 @@ def test_any_damaged_file_is_tolerated_or_named_in_one_line(tmp_path: Path, seed
     write_directory_with_every_file(root)
     files = sorted(path.relative_to(root) for path in root.rglob("*") if path.is_file())
 
-    for _ in range(120):
+    for _ in range(DAMAGED_COPIES):
         target = tmp_path / "damaged"
         shutil.copytree(root, target)
         path = target / rng.choice(files)

@@ -1,4 +1,7 @@
-"""Tests that a data directory's files are private to their owner, and can be written on Windows (S2)."""
+"""Tests that a data directory's files are private to their owner, and can be written on Windows (S2).
+
+Ids such as S2 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +46,7 @@ def no_umask() -> Iterator[None]:
 def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
     """Segments and snapshots hold SCRAM credentials. An existing directory keeps its permissions."""
     (tmp_path / "old").mkdir()
+    # Use each writer: a new mock, a copy, a plain log, and formatting.
     with running(data_dir=tmp_path / "new" / "first") as mock:
         mock.snapshot()
     with running(from_=tmp_path / "new" / "first", data_dir=tmp_path / "old"):
@@ -54,7 +58,7 @@ def test_new_files_and_directories_are_private(tmp_path: Path) -> None:
 
     modes = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}
     assert modes.pop(Path("old")) == 0o777
-    assert len(modes) > 20
+    assert len(modes) > 20, "the writers must have created their files"
     assert {mode for path, mode in modes.items() if (tmp_path / path).is_dir()} == {0o700}
     assert {mode for path, mode in modes.items() if not (tmp_path / path).is_dir()} == {0o600}
 
@@ -83,7 +87,7 @@ class WindowsSimulator:
         monkeypatch.setattr(os, "replace", self._wrap_remove(os.replace))
 
     def _wrap_open(self, original: Callable[..., int]) -> Callable[..., int]:
-        def call(path: Any, flags: int, *args: Any, **kwargs: Any) -> int:
+        def call(path: str | Path, flags: int, *args: Any, **kwargs: Any) -> int:
             if Path(path).is_dir():
                 raise PermissionError(errno.EACCES, "Permission denied", str(path))
             handle = original(path, flags, *args, **kwargs)
@@ -103,7 +107,7 @@ class WindowsSimulator:
         return call
 
     def _wrap_remove(self, original: Callable[..., None]) -> Callable[..., None]:
-        def call(*paths: Any) -> None:
+        def call(*paths: str | Path) -> None:
             open_paths = {os.path.realpath(descriptor) for descriptor in Path("/proc/self/fd").iterdir()}
             if open_paths & {str(path) for path in paths}:
                 raise PermissionError(errno.EACCES, "Permission denied", str(paths[0]))
@@ -123,7 +127,8 @@ def exercise_store(data_dir: Path, **storage_options) -> None:
     log.flush()
     image = load(MetadataDirectory.of(data_dir)).image
     write_snapshot(data_dir / PARTITION, image, epoch=9, timestamp=NOW_MS)
-    log.drop_old(1)
+    retention_bytes = 1
+    log.enforce_retention(retention_bytes)
     store.close()
 
 
@@ -135,5 +140,6 @@ def test_store_works_under_the_file_rules_of_windows(tmp_path: Path, monkeypatch
     # Small segments make the reopened log roll.
     exercise_store(tmp_path / "copy", segment_bytes=300)
 
+    # Each opening locks the directory once.
     assert len(windows.locked) == 2
     assert {10, 11} < set(load(MetadataDirectory.of(tmp_path / "copy")).image.registrations)

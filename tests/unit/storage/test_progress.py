@@ -35,6 +35,7 @@ def test_long_times_are_shown_in_minutes() -> None:
 
 
 def test_short_load_shows_nothing() -> None:
+    """The line appears after one second."""
     terminal = Terminal()
     line = ProgressLine("d", terminal)
     line(build_progress(seconds=0.9))
@@ -47,6 +48,7 @@ def test_long_load_updates_the_line_periodically_and_erases_it() -> None:
     line = ProgressLine("d", terminal)
     for seconds in (1.0, 1.1, 1.2, 1.3):
         line(build_progress(seconds))
+    # Updates are rate-limited, so only two of the four reports are drawn.
     assert terminal.getvalue().count("\r") == 2
     line.end()
     *_, blank, last = terminal.getvalue().split("\r")

@@ -1,4 +1,8 @@
-"""Tests reading the metadata of a running cluster over the wire, from a mock in another thread (N6)."""
+"""Tests reading the metadata of a running cluster over the wire, from a mock in another thread (N6).
+
+A single mock is node 3000, and the first node of a cluster leads, in epoch 1.
+Ids such as N6 refer to docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -133,6 +137,7 @@ def test_leader_change_during_the_log_continues_at_the_new_leader(change_leader)
 
 
 def test_only_nodes_that_fetched_recently_count_as_running() -> None:
+    """3001 runs as an observer. The voter 3002 and the stale 9990 are only registered."""
     with running_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002", register=["9990=4.0", "3002=4.4"]) as cluster:
         remote = read_cluster(cluster.bootstrap)
         assert {node_id: remote.runs(node_id) for node_id in (3000, 3001, 3002, 9990)} == {
