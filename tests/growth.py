@@ -1,4 +1,4 @@
-"""K5: checks that work grows linearly, by comparing the CPU time for an input with that for a larger one.
+"""Checks that work grows linearly, by comparing the CPU times for two input sizes (K5 in docs/requirements.md).
 
 Only the ratio counts, so the result depends on neither the machine nor its load.
 """
@@ -18,7 +18,10 @@ MAX_TIME_FACTOR = 3 * SIZE_FACTOR
 
 
 def grows_in_proportion(make: Callable[[int], T], work: Callable[[T], object], size: int) -> bool:
-    """Whether ``work`` is linear in the size of the input that ``make`` builds. It should take a millisecond or so."""
+    """Return whether ``work`` is linear in the size of the input that ``make`` builds.
+
+    Choose ``size`` so that ``work`` takes about a millisecond.
+    """
     small = _measure_cpu_time(make(size), work)
     large = _measure_cpu_time(make(SIZE_FACTOR * size), work)
     print(f"{1000 * small:.1f} ms for {size}, {1000 * large:.1f} ms for {SIZE_FACTOR * size}")

@@ -23,6 +23,12 @@ from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
+LEADER_ID = 3000
+VOTER_IDS = (LEADER_ID, 3001, 3002)
+STALE_CONTROLLER_ID = 9990
+"""A controller that is registered, but is not a voter."""
+DIRECTORY_ID_BASE = 1000
+"""Above the first 100 directory ids, which Kafka reserves."""
 
 PARTITIONS_PER_TOPIC = 10
 REPLICATION_FACTOR = 3
@@ -50,7 +56,7 @@ def _generate_cluster(partition_count, broker_count):
     rng = random.Random(1)
     directory_ids = {broker_id: _build_directory_id(broker_id) for broker_id in range(1, broker_count + 1)}
     yield messages.FeatureLevelRecord(name="metadata.version", feature_level=METADATA_VERSION_4_0)
-    yield messages.RegisterControllerRecord(controller_id=9990)
+    yield messages.RegisterControllerRecord(controller_id=STALE_CONTROLLER_ID)
     for broker_id, directory_id in directory_ids.items():
         yield messages.RegisterBrokerRecord(
             broker_id=broker_id,
@@ -98,17 +104,17 @@ def _generate_topic(topic_index, directory_ids, rng):
 
 
 def _build_directory_id(broker_id):
-    return uuid.UUID(int=1000 + broker_id)
+    return uuid.UUID(int=DIRECTORY_ID_BASE + broker_id)
 
 
 def write_cluster(root, partitions, brokers=30):
-    """Write the metadata directory of controller 3000, and return its path."""
+    """Write the leader's metadata directory with these numbers of partitions and brokers, and return its path."""
     root.mkdir(exist_ok=True)
-    write_meta_properties(
-        root / "meta.properties", MetaProperties(CLUSTER_ID, node_id=3000, directory_id=uuid.UUID(int=3000))
-    )
-    voters = [Voter(voter_id=voter_id) for voter_id in (3000, 3001, 3002)]
-    leader = messages.LeaderChangeMessage(leader_id=3000, voters=voters, granting_voters=voters)
+    properties = MetaProperties(CLUSTER_ID, node_id=LEADER_ID, directory_id=uuid.UUID(int=LEADER_ID))
+    write_meta_properties(root / "meta.properties", properties)
+    voters = [Voter(voter_id=voter_id) for voter_id in VOTER_IDS]
+    leader = messages.LeaderChangeMessage(leader_id=LEADER_ID, voters=voters, granting_voters=voters)
+    # The writer replaces each batch's base offset with the log end offset.
     header = {"base_offset": 0, "leader_epoch": 1, "timestamp": 1_790_000_000_000}
     records = generate_records(partitions, brokers)
     with LogWriter(root / METADATA_PARTITION) as log:

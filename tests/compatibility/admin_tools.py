@@ -6,9 +6,17 @@ from pathlib import Path
 from mockcontroller import running_cluster
 from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
 
+# The cluster's voters are 3000 to 3002.
+RUNNING_VOTER = 3000
+VOTER_TO_REMOVE = 3002
+# Kafka 4.0 controllers that are registered, but no longer run.
+STALE_TO_UNREGISTER = 9990
+STALE_TO_DECOMMISSION = 9991
+UNKNOWN_NODE = 77
+
 SERVER_PROPERTIES = """\
 process.roles=controller
-node.id=3002
+node.id={node_id}
 controller.listener.names=CONTROLLER
 listeners=CONTROLLER://{address}
 controller.quorum.bootstrap.servers={address}
@@ -64,13 +72,12 @@ def run_reads(transcript):
 def run_upgrade(transcript):
     # Blocked by the stale registrations.
     transcript.run("kafka-features $CONTROLLER upgrade --release-version 4.2")
-    # A running voter, and an unknown id.
-    for node_id in (3000, 77):
+    for node_id in (RUNNING_VOTER, UNKNOWN_NODE):
         transcript.run(f"kafka-cluster unregister-controller $CONTROLLER --id {node_id}")
         transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {node_id}")
         transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {node_id} --reregister")
-    transcript.run_text("kafka-cluster unregister-controller $CONTROLLER --id 9990")
-    transcript.run("kafka-cluster decommission-controller $CONTROLLER --id 9991")
+    transcript.run_text(f"kafka-cluster unregister-controller $CONTROLLER --id {STALE_TO_UNREGISTER}")
+    transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {STALE_TO_DECOMMISSION}")
     transcript.run_text("kafka-features $CONTROLLER upgrade --release-version 4.3 --dry-run")
     transcript.run_text("kafka-features $CONTROLLER upgrade --release-version 4.3")
     transcript.run_text("kafka-features $CONTROLLER downgrade --feature transaction.version=1")
@@ -89,18 +96,18 @@ def run_configs(transcript):
 
 def run_membership_changes(transcript):
     replication = transcript.run("kafka-metadata-quorum $BROKER describe --replication")
-    # The directory id is the second column of node 3002's row.
-    transcript.variables["DIRECTORY"] = re.search(r"^3002\s+(\S+)", replication, re.MULTILINE)[1]
+    # The directory id is the second column of the voter's row.
+    transcript.variables["DIRECTORY"] = re.search(rf"^{VOTER_TO_REMOVE}\s+(\S+)", replication, re.MULTILINE)[1]
     add = "kafka-metadata-quorum $CONTROLLER --command-config server.properties add-controller"
     transcript.run_text(f"{add} --dry-run", mask_ids)
     # Rejected, since it is already a voter.
     transcript.run(add)
     remove = "kafka-metadata-quorum $CONTROLLER remove-controller --controller-directory-id=$DIRECTORY"
-    transcript.run(f"{remove} -i 77")
-    transcript.run_text(f"{remove} -i 3002 --dry-run", mask_ids)
-    transcript.run_text(f"{remove} -i 3002", mask_ids)
-    transcript.run("kafka-cluster unregister $CONTROLLER --id 77")
-    transcript.run_text("kafka-cluster unregister $CONTROLLER --id 3002")
+    transcript.run(f"{remove} -i {UNKNOWN_NODE}")
+    transcript.run_text(f"{remove} -i {VOTER_TO_REMOVE} --dry-run", mask_ids)
+    transcript.run_text(f"{remove} -i {VOTER_TO_REMOVE}", mask_ids)
+    transcript.run(f"kafka-cluster unregister $CONTROLLER --id {UNKNOWN_NODE}")
+    transcript.run_text(f"kafka-cluster unregister $CONTROLLER --id {VOTER_TO_REMOVE}")
 
 
 def record_admin_tools():
@@ -111,13 +118,13 @@ def record_admin_tools():
             nodes="3000=4.4,3001=4.4,3002=4.4",
             cluster_id=CLUSTER_ID,
             metadata_version="4.0",
-            register=[f"9990=4.0@{stale_address}", f"9991=4.0@{stale_address}"],
+            register=[f"{STALE_TO_UNREGISTER}=4.0@{stale_address}", f"{STALE_TO_DECOMMISSION}=4.0@{stale_address}"],
             broker_listen="127.0.0.1:0",
             topic=["orders"],
             seed=1,
         ) as cluster,
     ):
-        Path("server.properties").write_text(SERVER_PROPERTIES.format(address=stale_address))
+        Path("server.properties").write_text(SERVER_PROPERTIES.format(node_id=VOTER_TO_REMOVE, address=stale_address))
         transcript = Transcript(
             CONTROLLER=f"--bootstrap-controller {cluster.bootstrap}",
             BROKER=f"--bootstrap-server {cluster.bootstrap_server}",

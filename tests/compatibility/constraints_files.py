@@ -6,6 +6,7 @@ from kafkaproto.config import broker_configs, load_constraints, topic_configs
 
 CONSTRAINTS_DIRECTORY = Path(__file__).with_name("data") / "constraints"
 METADATA_VERSION_LEVELS = range(7, 34)
+"""The levels that Kafka 4.4 supports: 3.3-IV3 to 4.4-IV2."""
 SAMPLE_VALUES = {
     ("broker", "acme.tier"): ("gold", "silver", "bronze", ""),
     ("broker", "broker.rack"): ("a", ""),
@@ -13,6 +14,7 @@ SAMPLE_VALUES = {
     ("topic", "retention.ms"): ("9", "10", "100", "101"),
     ("topic", "cleanup.policy"): ("delete", "delete,compact"),
 }
+"""Values on both sides of each rule in the files, by resource type and config name."""
 
 
 def record_constraints():

@@ -33,7 +33,7 @@ def select_unstable_keys(request, status):
 def record_fault_routes(record_request, cluster_path, *, leader):
     """Inject a fault, trigger it at the address ``leader``, and then read, release and delete it."""
     fault = record_request(f"POST {cluster_path}/faults", {"api": "UnregisterController", "error": "NOT_CONTROLLER"})
-    record_request(f"POST {cluster_path}/faults", {"api": "Unknown"}, "invalid")
+    record_request(f"POST {cluster_path}/faults", {"api": "Unknown"}, note="invalid")
     # The first request triggers the fault, and the second succeeds.
     send_request(leader)
     send_request(leader)
@@ -73,7 +73,7 @@ def record_control_port():
         cluster = record_request("POST /clusters", OPTIONS)
         leader = cluster["bootstrap_controller"].split(",")[0]
         cluster_path = f"/clusters/{cluster['id']}"
-        record_request("POST /clusters", {"unknown": 1}, "invalid")
+        record_request("POST /clusters", {"unknown": 1}, note="invalid")
         record_request("GET /clusters")
         record_request("GET /metadata-versions")
         record_request(f"GET {cluster_path}")

@@ -21,11 +21,14 @@ UPGRADE_PROSE = (
     "lines",
     "sections",
 )
-"""Text for people, and command lines, whose connection options may change."""
+"""The JSON keys whose values may change between releases: text for people, and suggested command lines."""
+
+EXPLAIN = "mock-controller explain-upgrade --release-version 4.2"
+CLUSTER_OPTIONS = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}
 
 CONSTRAINTS = '[[constraint]]\nresource = "topic"\nconfig = "retention.ms"\nfrom = "4.1"\nat_least = 5000\n'
 
-# Unlike our tools this client never retries, so faults make it fail.
+# The client unregisters controller 9990. Unlike our tools it never retries, so faults make it fail.
 # The response's error code is at bytes 13 and 14, after the length, header and throttle time.
 CLIENT_SCRIPT = f"""\
 import socket, sys
@@ -40,8 +43,14 @@ sys.exit(error_code != bytes(2))
 def record_explain_upgrade():
     """Explain the upgrade of running clusters and of their directories, and return the results by command line."""
     transcript = Transcript()
-    explain = "mock-controller explain-upgrade --release-version 4.2"
-    common_options = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}
+    explain_clusters(transcript)
+    explain_violated_constraint(transcript)
+    record_explain_exit_codes(transcript)
+    return transcript.results
+
+
+def explain_clusters(transcript):
+    """Explain each cluster while it runs, and then from the directory that it leaves under its name."""
     with reserve_address() as stale_address:
         clusters = {
             "ready": {},
@@ -52,17 +61,25 @@ def record_explain_upgrade():
             "stale_vanilla": {"register": [f"9990=4.0@{stale_address}"], "behaviour": "vanilla"},
         }
         for name, options in clusters.items():
-            with running(data_dir=name, **common_options | options) as mock:
+            with running(data_dir=name, **CLUSTER_OPTIONS | options) as mock:
                 transcript.variables[name] = mock.bootstrap
-                transcript.run_json(f"{explain} -C ${name} --plan --format json", UPGRADE_PROSE)
-            transcript.run_json(f"{explain} --from {name} --format json", UPGRADE_PROSE)
-    with running(data_dir="configured", broker_listen="127.0.0.1:0", topic=["orders"], **common_options) as mock:
+                transcript.run_json(f"{EXPLAIN} -C ${name} --plan --format json", UPGRADE_PROSE)
+            transcript.run_json(f"{EXPLAIN} --from {name} --format json", UPGRADE_PROSE)
+
+
+def explain_violated_constraint(transcript):
+    """Explain a cluster with a topic whose retention is below the minimum in ``CONSTRAINTS``."""
+    with running(data_dir="configured", broker_listen="127.0.0.1:0", topic=["orders"], **CLUSTER_OPTIONS) as mock:
         transcript.variables["broker"] = mock.bootstrap_server
         transcript.run("kafka-configs --bootstrap-server $broker --topic orders --alter --add-config retention.ms=1")
     Path("constraints.toml").write_text(CONSTRAINTS)
     transcript.run_json(
-        f"{explain} --from configured --config-constraints constraints.toml --format json", UPGRADE_PROSE
+        f"{EXPLAIN} --from configured --config-constraints constraints.toml --format json", UPGRADE_PROSE
     )
+
+
+def record_explain_exit_codes(transcript):
+    """Run the commands that print no JSON. They need the directories of `explain_clusters`."""
     for arguments in (
         "--from ready",
         "--from stale_vanilla --format markdown",
@@ -70,8 +87,7 @@ def record_explain_upgrade():
         "--unknown",
         "--help",
     ):
-        transcript.run(f"{explain} {arguments}")
-    return transcript.results
+        transcript.run(f"{EXPLAIN} {arguments}")
 
 
 def record_every_fault():

@@ -18,6 +18,9 @@ from kafkaproto.constants import CONTROLLER_ENDPOINTS, ConfigOperation, ConfigRe
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataResponse
 from mockcontroller import running
 
+CONTROLLER_ID = 3000
+LEVEL_4_4_IV0 = 31
+
 # Plain integers, as callers may pass them instead of enum members.
 TOPIC_TYPE = 2
 SET_OPERATION = 0
@@ -79,8 +82,8 @@ class AttributeDict(dict):
         return self[name]
 
 
-class KeyedSet:
-    """Has only what the released client used."""
+class MinimalSchemaSet:
+    """Has only the methods of `SchemaSet` that the released client called."""
 
     encode_request = SchemaSet.bundled().encode_request
 
@@ -90,7 +93,7 @@ class KeyedSet:
 
 @pytest.fixture(scope="module")
 def mock():
-    with running(topic="orders", metadata_version="4.3") as mock:
+    with running(node_id=CONTROLLER_ID, topic="orders", metadata_version="4.3") as mock:
         yield mock
 
 
@@ -116,7 +119,7 @@ async def list_node_ids(**arguments):
     ids=["dict", "namedtuple", "iterator", "enum"],
 )
 async def test_any_iterable_of_addresses_is_accepted(mock, wrap):
-    assert await list_node_ids(bootstrap_controllers=wrap(mock.bootstrap)) == [3000]
+    assert await list_node_ids(bootstrap_controllers=wrap(mock.bootstrap)) == [CONTROLLER_ID]
 
 
 @pytest.mark.parametrize(
@@ -134,11 +137,11 @@ async def test_any_iterable_of_addresses_is_accepted(mock, wrap):
         pytest.param("config", AttributeDict(RELEASED_SETTINGS), id="attribute dict as config"),
         pytest.param("config", Mock(wraps=ClientConfig(), **RELEASED_SETTINGS), id="mock config"),
         pytest.param("schema_set", Mock(wraps=SchemaSet.bundled()), id="mock schema set"),
-        pytest.param("schema_set", KeyedSet(), id="minimal schema set"),
+        pytest.param("schema_set", MinimalSchemaSet(), id="minimal schema set"),
     ],
 )
 async def test_constructor_accepts_any_value_that_works(mock, name, value):
-    assert await list_node_ids(bootstrap_controllers=mock.bootstrap, **{name: value}) == [3000]
+    assert await list_node_ids(bootstrap_controllers=mock.bootstrap, **{name: value}) == [CONTROLLER_ID]
 
 
 @pytest.mark.parametrize(
@@ -172,25 +175,26 @@ async def test_changes_are_any_iterable_of_objects_with_their_attributes(admin, 
 
 
 async def test_feature_update_may_have_its_own_constructor(admin):
-    assert await admin.update_features([OwnUpdate(31)], validate_only=True) == {"metadata.version": None}
+    errors = await admin.update_features([OwnUpdate(LEVEL_4_4_IV0)], validate_only=True)
+    assert errors == {"metadata.version": None}
 
 
 async def test_node_is_anything_with_its_attributes(mock, admin):
     (address,) = parse_addresses(mock.bootstrap)
-    lookalike = SimpleNamespace(id=3000, address=address, host=address.host, port=address.port)
-    assert await admin.api_versions(lookalike) == await admin.api_versions(Node(3000, *address))
+    lookalike = SimpleNamespace(id=CONTROLLER_ID, address=address, host=address.host, port=address.port)
+    assert await admin.api_versions(lookalike) == await admin.api_versions(Node(CONTROLLER_ID, *address))
 
 
 async def test_password_may_be_like_a_string(mock, admin):
     assert await admin.set_scram_credential("alice", "SCRAM-SHA-256", UserString("wonderland")) is None
 
 
-async def test_flag_is_any_true_value(admin, monkeypatch):
-    async def run(self, controller_id, *, dry_run, **_):
+async def test_decommission_flags_may_be_any_true_value(admin, monkeypatch):
+    async def return_dry_run(self, controller_id, *, dry_run, **_):
         return dry_run
 
-    monkeypatch.setattr("kafkaproto.client.decommission.Decommissioner.run", run)
-    assert await admin.decommission_controller(9990, reregister="yes", dry_run="1") == "1"
+    monkeypatch.setattr("kafkaproto.client.decommission.Decommissioner.run", return_dry_run)
+    assert await admin.decommission_controller(controller_id=9990, reregister="yes", dry_run="1") == "1"
 
 
 @pytest.mark.parametrize("response_class", [object, Struct, DescribeClusterResponse | MetadataResponse])
@@ -200,7 +204,8 @@ async def test_response_class_is_anything_that_isinstance_accepts(admin, respons
 
 @pytest.mark.parametrize("final", [None, {NOT_CONTROLLER: "NOT_CONTROLLER"}, frozenset({NOT_CONTROLLER})])
 async def test_final_codes_are_not_read_without_an_error(admin, final):
-    assert (await admin.request(DESCRIBE, DescribeClusterResponse, final=final)).controller_id == 3000
+    response = await admin.request(DESCRIBE, DescribeClusterResponse, final=final)
+    assert response.controller_id == CONTROLLER_ID
 
 
 async def test_patch_of_a_connections_request_sees_the_request(admin, monkeypatch):

@@ -1,4 +1,7 @@
-"""Tests that data directories written by each release open with all their records."""
+"""Tests that data directories written by each release open with all their records.
+
+A release's archive has a directory for each variant of the mock's options, and a JSON file with its records as text.
+"""
 
 import json
 import tarfile
@@ -17,18 +20,26 @@ def strip_addresses(records):
     return [record.partition("host=")[0] for record in records]
 
 
+def check_copy_has_records(directory, expected, *, static_configs):
+    """Start a mock on a copy of the directory. A copy does not keep the addresses of nodes."""
+    with running(from_=directory, static_configs=static_configs) as mock:
+        assert strip_addresses(dump_records(mock)) == strip_addresses(expected)
+
+
+def check_original_has_records(directory, expected, *, static_configs):
+    with running(data_dir=directory, static_configs=static_configs) as mock:
+        assert dump_records(mock) == expected
+
+
 @pytest.mark.parametrize("variant", VARIANTS)
 @pytest.mark.parametrize("release", RELEASES)
 def test_released_directory_opens_with_all_records(tmp_path, release, variant):
     with tarfile.open(DATA / f"{release}.tar.gz") as archive:
-        archive.extraction_filter = lambda member, _: member
-        archive.extractall(tmp_path)
+        archive.extractall(tmp_path, filter="data")
     expected = json.loads((tmp_path / f"{variant}.json").read_text())
     # Ten topics, each with two partitions and an ACL.
     assert sum(record.startswith(("Topic", "Partition", "AccessControl")) for record in expected) == 40
+    static_configs = variant == "static"
 
-    with running(from_=tmp_path / variant, static_configs=variant == "static") as copy:
-        # A copy has no addresses of nodes.
-        assert strip_addresses(dump_records(copy)) == strip_addresses(expected)
-    with running(data_dir=tmp_path / variant, static_configs=variant == "static") as mock:
-        assert dump_records(mock) == expected
+    check_copy_has_records(tmp_path / variant, expected, static_configs=static_configs)
+    check_original_has_records(tmp_path / variant, expected, static_configs=static_configs)

@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 import gzip
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-from kafkaproto import Message, Struct, UnknownTag
+import pytest
+
+from kafkaproto import KafkaProtoError, Message, Struct, UnknownTag
 from kafkaproto.schema.model import ArrayType, StructSpec, StructType
 
 Row = dict[str, Any]
@@ -47,6 +49,17 @@ def format_row(row: Row) -> str:
 def format_failures(failures: list[str]) -> str:
     """Format a failure message with the number of differing rows and the first few of them."""
     return "\n".join([f"{len(failures)} rows differ:", *failures[:MAX_SHOWN_FAILURES]])
+
+
+def check_rows(rows: Iterable[Row], check_row: Callable[[Row], None]) -> None:
+    """Check every row, and report the rows that fail together."""
+    failures = []
+    for row in rows:
+        try:
+            check_row(row)
+        except (AssertionError, pytest.fail.Exception, KafkaProtoError) as error:
+            failures.append(f"{error!r:.{_MAX_SHOWN_CHARACTERS}}\n  {format_row(row)}")
+    assert not failures, format_failures(failures)
 
 
 def walk_structs(message: Message) -> Iterator[tuple[str, Struct]]:

@@ -1,7 +1,10 @@
-"""The directories of real controllers that operators have reported."""
+"""The directories of real controllers that operators have reported, and a way to run the planner on them."""
 
+import json
 import tarfile
 from pathlib import Path
+
+from tests.unit.tools.command_lines import run_line
 
 NODE = """\
 process.roles=broker,controller
@@ -17,3 +20,10 @@ def extract_clusters(root):
     with tarfile.open(Path(__file__).with_name("clusters") / "reports.tar.xz") as archive:
         archive.extractall(root, filter="data")
     return root
+
+
+def run_json(line):
+    """Run a command line, and return its exit code and JSON report."""
+    code, out, err = run_line(f"{line} --format json")
+    assert out, err
+    return code, json.loads(out)

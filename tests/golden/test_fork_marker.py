@@ -1,4 +1,8 @@
-"""Tests the tools on a registration as the fork marks it: with test features, and with the marker in the middle."""
+"""Tests the tools on a controller that the fork aiven/kafka has decommissioned (see docs/proposals.md).
+
+The fork rewrites the registration with permissive feature ranges, and with a pseudo-feature as a marker. Unlike the
+mock, it also adds Kafka's test features, and does not put the marker last.
+"""
 
 import json
 import uuid
@@ -6,6 +10,7 @@ import uuid
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import registered_features, release_facts
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect import dump_log
@@ -16,6 +21,10 @@ from tests.unit.tools import in_process
 from tests.unit.tools.command_lines import run_line
 from tests.written_log import write_log
 
+STALE_ID = 9990
+LEVEL_4_2 = 29
+PERMISSIVE_ENCODING = "A+G"
+"""The mock's name for marking a registration and also widening its feature ranges."""
 TEST_FEATURES = ["test.feature.version", *(f"unit.test.feature.version.{number}" for number in range(8))]
 
 
@@ -28,7 +37,9 @@ def build_registration(controller_id, release):
 
 
 def mark_as_the_fork(registration):
-    metadata_version, *other_features, _marker = mark_decommissioned(registration, "A+G", release_facts("4.2")).features
+    """Return the registration with the fork's features, in an arbitrary order that has the marker in the middle."""
+    marked = mark_decommissioned(registration, PERMISSIVE_ENCODING, release_facts("4.2"))
+    metadata_version, *other_features, _marker = marked.features
     test_features = [FeatureRange(name, lowest=0, highest=PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
     features = (*test_features[:4], *other_features, MARKER, *test_features[4:], metadata_version)
     return registration._replace(features=features)
@@ -36,15 +47,17 @@ def mark_as_the_fork(registration):
 
 @pytest.fixture
 def directory(tmp_path):
-    stale = build_registration(controller_id=9990, release="3.7")
-    level = messages.FeatureLevelRecord(name="metadata.version", feature_level=15)
+    """The metadata directory of a 4.2 controller, with a 3.7 controller that registered and was then marked."""
+    stale = build_registration(STALE_ID, release="3.7")
+    level = messages.FeatureLevelRecord(name="metadata.version", feature_level=CONTROLLER_REGISTRATION_LEVEL)
     active = build_registration(controller_id=1, release="4.2")
     write_log(tmp_path, [level, active.record(), stale.record(), mark_as_the_fork(stale).record()])
     return tmp_path
 
 
 def test_record_has_the_same_size_as_in_the_fork():
-    marked = mark_as_the_fork(build_registration(controller_id=9990, release="3.7"))
+    """The expected sizes were measured on the fork."""
+    marked = mark_as_the_fork(build_registration(STALE_ID, release="3.7"))
     assert len(marked.features) == 17
     assert len(SchemaSet.bundled().encode(marked.record(), version=0)) == 536
 
@@ -62,11 +75,11 @@ def test_planner_reports_the_controller_as_decommissioned(directory, behaviour):
     code, out, _ = run_line(line)
     assert code == 0
     states = {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}
-    assert states[9990] == "decommissioned"
+    assert states[STALE_ID] == "decommissioned"
 
 
-def test_mock_upgrades_past_the_controller_and_accepts_a_repeat(directory):
+def test_upgrade_succeeds_after_decommissioning_the_marked_controller_again(directory):
     with running(from_=directory, release="4.2") as mock:
         connection = f"--bootstrap-controller {mock.bootstrap}"
-        assert run_line(f"kafka-cluster decommission-controller {connection} --id 9990").code == 0
-        assert run_line(f"kafka-features {connection} upgrade --feature metadata.version=29").code == 0
+        assert run_line(f"kafka-cluster decommission-controller {connection} --id {STALE_ID}").code == 0
+        assert run_line(f"kafka-features {connection} upgrade --feature metadata.version={LEVEL_4_2}").code == 0

@@ -10,8 +10,8 @@ import pytest
 import kafkaproto
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import prefixes
-from kafkaproto.protocol.frames import with_length
-from tests.golden.corpora import Row, canonicalize, format_failures, format_row, load_rows
+from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from tests.golden.corpora import Row, canonicalize, check_rows, load_rows
 
 ROWS_BY_KIND = {
     "request-header": 309,
@@ -87,10 +87,13 @@ def check_removed_api(row: Row) -> None:
             kafkaproto.decode(request_class, version, b"")
     with pytest.raises(kafkaproto.UnknownMessageError, match="no versions left"):
         BUNDLED.request_header_version(row["api_key"], version=0)
+
+    api_key = row["api_key"].to_bytes(2, "big")
+    rest_of_header = bytes(8)  # version 0, correlation id 0 and an empty client id
     with pytest.raises(kafkaproto.DecodeError) as caught:
-        kafkaproto.decode_request(with_length(row["api_key"].to_bytes(2, "big") + bytes(8)))
+        kafkaproto.decode_request(with_length(api_key + rest_of_header))
     assert caught.value.path == "header.request_api_version"
-    assert caught.value.offset == 6
+    assert caught.value.offset == LENGTH_BYTES + len(api_key)
 
 
 def check_metadata_record(row: Row) -> None:
@@ -132,25 +135,20 @@ def check_control_record_key(row: Row) -> None:
     assert prefixes.encode_control_record_key(prefixes.ControlRecordKey(kind)) == data
 
 
-CHECKS: dict[str, Callable[[Row], None]] = {
-    "request-header": check_request_header,
-    "response-header": check_response_header,
-    "metadata-record": check_metadata_record,
-    "coordinator-value": check_versioned,
-    "coordinator-key": check_coordinator_key,
-    "control-record-key": check_control_record_key,
-    "version-prefixed": check_versioned,
-    "removed-api": check_removed_api,
-}
-
-
-@pytest.mark.parametrize("kind", ROWS_BY_KIND)
-def test_encoding_and_decoding_match_kafka(kind: str) -> None:
-    failures = []
+@pytest.mark.parametrize(
+    ("kind", "check_row"),
+    [
+        ("request-header", check_request_header),
+        ("response-header", check_response_header),
+        ("metadata-record", check_metadata_record),
+        ("coordinator-value", check_versioned),
+        ("coordinator-key", check_coordinator_key),
+        ("control-record-key", check_control_record_key),
+        ("version-prefixed", check_versioned),
+        ("removed-api", check_removed_api),
+    ],
+)
+def test_encoding_and_decoding_match_kafka(kind: str, check_row: Callable[[Row], None]) -> None:
     rows_of_kind = [row for row in load_rows("frames") if row["kind"] == kind]
-    for row in rows_of_kind:
-        try:
-            CHECKS[kind](row)
-        except (AssertionError, kafkaproto.KafkaProtoError) as error:
-            failures.append(f"{error!r}\n  {format_row(row)}")
-    assert not failures, format_failures(failures)
+    assert len(rows_of_kind) == ROWS_BY_KIND[kind]
+    check_rows(rows_of_kind, check_row)

@@ -1,35 +1,40 @@
-"""K1: a field set at a version that lacks it is dropped or rejected as in Kafka 4.4.0 (`corpus/ignorable.jsonl.gz`)."""
+"""Tests that a field set at a version that lacks it is dropped or rejected as in Kafka 4.4.0.
 
-from __future__ import annotations
+Each row of ``corpus/ignorable.jsonl.gz`` has a ``value`` that Kafka read at ``read_version`` and wrote at
+``write_version``, which lacks ``field``. The result is in ``hex`` or ``error``. This covers K1 in docs/requirements.md.
+"""
 
-from collections import Counter
+import pytest
 
 import kafkaproto
-from tests.golden.corpora import Row, format_failures, format_row, load_rows
+from tests.golden.corpora import Row, check_rows, load_rows
 
-DROPPED = "dropped"
-REJECTED = "rejected"
-
-
-def test_field_that_a_version_lacks_is_dropped_or_rejected_as_in_kafka() -> None:
-    outcomes = [(compare_with_kafka(row), row) for row in load_rows("ignorable")]
-    failures = [f"{outcome}\n  {format_row(row)}" for outcome, row in outcomes if outcome not in (DROPPED, REJECTED)]
-    assert not failures, format_failures(failures)
-    assert Counter(outcome for outcome, _ in outcomes) == {DROPPED: 246, REJECTED: 203}
+DROPPED_ROW_COUNT = 246
+REJECTED_ROW_COUNT = 203
 
 
-def compare_with_kafka(row: Row) -> str:
-    """Return the outcome that the codec shares with Kafka, or a description of the difference."""
+def check_field_is_dropped(row: Row) -> None:
     message = kafkaproto.from_json(row["schema"], row["read_version"], row["value"])
-    try:
-        data = kafkaproto.encode(message, row["write_version"]).hex()
-    except kafkaproto.UnsupportedVersionError as error:
-        if "error" not in row:
-            return f"only we reject: {error}"
-        # Our path has the form "a_b[0].c", and the row's "/aB/c". Compare only the letters of each step.
-        reported_path = [step.partition("[")[0].replace("_", "") for step in error.path.split(".")]
-        expected_path = [step.lower() for step in row["field"].split("/")[1:]]
-        return REJECTED if reported_path == expected_path else f"the path is {error.path}"
-    if "error" in row:
-        return f"only Kafka rejects: ours is {data}"
-    return DROPPED if data == row["hex"] else f"ours is {data}"
+    assert kafkaproto.encode(message, row["write_version"]).hex() == row["hex"]
+
+
+def check_field_is_rejected(row: Row) -> None:
+    message = kafkaproto.from_json(row["schema"], row["read_version"], row["value"])
+    with pytest.raises(kafkaproto.UnsupportedVersionError) as raised:
+        kafkaproto.encode(message, row["write_version"])
+    # Our path has the form "a_b[0].c", and the row's "/aB/c". Compare only the letters of each step.
+    reported_path = [step.partition("[")[0].replace("_", "") for step in raised.value.path.split(".")]
+    expected_path = row["field"].lower().removeprefix("/").split("/")
+    assert reported_path == expected_path
+
+
+def test_field_that_kafka_drops_is_dropped() -> None:
+    rows = [row for row in load_rows("ignorable") if "error" not in row]
+    assert len(rows) == DROPPED_ROW_COUNT
+    check_rows(rows, check_field_is_dropped)
+
+
+def test_field_that_kafka_rejects_is_rejected_with_its_path() -> None:
+    rows = [row for row in load_rows("ignorable") if "error" in row]
+    assert len(rows) == REJECTED_ROW_COUNT
+    check_rows(rows, check_field_is_rejected)

@@ -1,6 +1,8 @@
-"""D14: the codec and the mock agree with every byte of the committed fixtures of API key 94.
+"""Tests that the codec and the mock agree with every byte of the fixtures in ``kafkaproto/fixtures/key-94``.
 
-The classes of the overlay `decommission` have the same bytes as those of KIP-1312.
+API key 94 is UnregisterController upstream (KIP-1312), and DecommissionController in the fork aiven/kafka. Both have
+the same bytes. A vector is one encoded message, and an exchange is a sequence of requests with their responses and the
+records that they write. This covers D14 in docs/requirements.md.
 """
 
 import pytest
@@ -106,12 +108,10 @@ class ResponseType(RpcType):
         return self.schemas.encode_response(decoded.body, version=0, correlation_id=decoded.correlation_id)
 
 
-MESSAGE_TYPES = {"request": RequestType, "response": ResponseType, "metadata-record": MetadataRecordType}
-
-
 @pytest.fixture
 def message_type(schemas, document):
-    type_class = MESSAGE_TYPES[document["type"]]
+    type_classes = {"request": RequestType, "response": ResponseType, "metadata-record": MetadataRecordType}
+    type_class = type_classes[document["type"]]
     return type_class(schemas)
 
 

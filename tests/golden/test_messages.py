@@ -1,4 +1,8 @@
-"""Tests the bytes and JSON of every message version against Kafka 4.4.0 (K1, `corpus/messages.jsonl.gz`)."""
+"""Tests the bytes and JSON of every message version against Kafka 4.4.0 (K1 in docs/requirements.md).
+
+Each row of ``corpus/messages.jsonl.gz`` has a message's JSON in ``value`` and its bytes in ``hex``. Its ``style`` says
+how the field values were chosen.
+"""
 
 from __future__ import annotations
 
@@ -12,14 +16,21 @@ from kafkaproto.schema import bundled_index
 from tests.golden.corpora import (
     Row,
     canonicalize,
-    format_failures,
-    format_row,
+    check_rows,
     get_unknown_tags,
     load_rows,
     set_unknown_tags,
 )
 
-STYLES = {"cover": 1762, "unknown-tags": 890, "default": 744, "full": 744, "extreme": 744, "sparse": 744, "mixed": 744}
+BUNDLED = kafkaproto.SchemaSet.bundled()
+MESSAGE_VERSION_COUNT = 744
+"""The number of versions of all messages in Kafka 4.4.0."""
+STYLES_OF_EVERY_VERSION = ("default", "full", "extreme", "sparse", "mixed")
+ROW_COUNTS_BY_STYLE = {
+    "cover": 1762,
+    "unknown-tags": 890,
+    **dict.fromkeys(STYLES_OF_EVERY_VERSION, MESSAGE_VERSION_COUNT),
+}
 
 
 @cache
@@ -30,73 +41,69 @@ def group_rows_by_schema() -> dict[str, list[Row]]:
     return grouped
 
 
-def test_corpus_covers_every_message_version_in_every_style() -> None:
-    assert Counter(row["style"] for row in load_rows("messages")) == STYLES
-    assert sum("unknown_tags" in row for row in load_rows("messages")) == STYLES["unknown-tags"]
-    bundled = kafkaproto.SchemaSet.bundled()
-    pairs = {(name, version) for name in bundled.names for version in bundled.schema(name).valid_versions}
-    assert len(pairs) == 744
-    for style in ("default", "full", "extreme", "sparse", "mixed"):
-        assert {(row["schema"], row["version"]) for row in load_rows("messages") if row["style"] == style} == pairs
+def check_decoded_message(row: Row) -> None:
+    message = kafkaproto.decode(row["schema"], row["version"], bytes.fromhex(row["hex"]))
+    assert type(message).__name__ == row["schema"]
+    assert get_unknown_tags(message) == row.get("unknown_tags", {})
+    check_bytes_and_json(message, row)
+
+
+def check_message_from_json(row: Row) -> None:
+    message = kafkaproto.from_json(row["schema"], row["version"], row["value"])
+    set_unknown_tags(message, row.get("unknown_tags", {}))
+    check_bytes_and_json(message, row)
+
+
+def check_bytes_and_json(message: kafkaproto.Message, row: Row) -> None:
+    assert kafkaproto.encode(message, row["version"]).hex() == row["hex"]
+    assert canonicalize(kafkaproto.to_json(message, row["version"])) == canonicalize(row["value"])
+
+
+def check_surrounding_bytes_are_not_consumed(row: Row) -> None:
+    data = bytes.fromhex(row["hex"])
+    padding = b"\x00"
+    _, consumed = kafkaproto.decode_prefix(row["schema"], row["version"], padding + data + padding, offset=len(padding))
+    assert consumed == len(data)
+
+
+def check_schema(row: Row) -> None:
+    schema = BUNDLED.schema(row["schema"])
+    is_flexible = row["version"] in schema.flexible_versions
+    assert is_flexible == row["flexible"]
+    assert schema.kind.value == row["type"]
+    assert schema.api_key == row.get("api_key")
+    if "header_version" in row:
+        assert get_header_version(row) == row["header_version"]
+
+
+def get_header_version(row: Row) -> int:
+    if row["type"] == "request":
+        return BUNDLED.request_header_version(row["api_key"], row["version"])
+    return BUNDLED.response_header_version(row["api_key"], row["version"])
 
 
 @pytest.mark.parametrize("name", bundled_index.MESSAGES)
 def test_bytes_and_json_match_kafka(name: str) -> None:
-    message_rows = group_rows_by_schema().get(name, [])
-    failures = []
-    for row in message_rows:
-        failures += find_differences(row)
-    assert not failures, format_failures(failures)
+    rows = group_rows_by_schema().get(name, [])
+    check_rows(rows, check_schema)
+    check_rows(rows, check_decoded_message)
+    check_rows(rows, check_message_from_json)
+    check_rows(rows, check_surrounding_bytes_are_not_consumed)
+
+
+def test_corpus_has_all_rows_of_each_style() -> None:
+    assert Counter(row["style"] for row in load_rows("messages")) == ROW_COUNTS_BY_STYLE
+    assert sum("unknown_tags" in row for row in load_rows("messages")) == ROW_COUNTS_BY_STYLE["unknown-tags"]
+
+
+@pytest.mark.parametrize("style", STYLES_OF_EVERY_VERSION)
+def test_corpus_covers_every_message_version(style: str) -> None:
+    defined = {(name, version) for name in BUNDLED.names for version in BUNDLED.schema(name).valid_versions}
+    recorded = {(row["schema"], row["version"]) for row in load_rows("messages") if row["style"] == style}
+    assert len(defined) == MESSAGE_VERSION_COUNT
+    assert recorded == defined
 
 
 def test_corpus_has_rows_for_exactly_the_messages_with_versions() -> None:
-    bundled = kafkaproto.SchemaSet.bundled()
-    versioned_names = {name for name in bundled_index.MESSAGES if bundled.schema(name).valid_versions}
+    versioned_names = {name for name in bundled_index.MESSAGES if BUNDLED.schema(name).valid_versions}
     assert group_rows_by_schema().keys() == versioned_names
-
-
-def find_differences(row: Row) -> list[str]:
-    """Describe each way in which the codec differs from a recorded row."""
-    name = row["schema"]
-    version = row["version"]
-    data = bytes.fromhex(row["hex"])
-    tags = row.get("unknown_tags", {})
-    try:
-        message = kafkaproto.decode(name, version, data)
-        from_json = kafkaproto.from_json(name, version, row["value"])
-        set_unknown_tags(from_json, tags)
-        _, consumed = kafkaproto.decode_prefix(name, version, b"\x00" + data + b"\x00", offset=1)
-        comparisons = {
-            "class": (type(message).__name__, name),
-            "bytes": (kafkaproto.encode(message, version).hex(), row["hex"]),
-            "JSON": (canonicalize(kafkaproto.to_json(message, version)), canonicalize(row["value"])),
-            "unknown tags": (get_unknown_tags(message), tags),
-            "message from JSON": (canonicalize(kafkaproto.to_json(from_json, version)), canonicalize(row["value"])),
-            "bytes from JSON": (kafkaproto.encode(from_json, version).hex(), row["hex"]),
-            "prefix": (consumed, len(data)),
-            "facts": (collect_facts(row), {key: row[key] for key in ("type", "api_key", "flexible") if key in row}),
-        }
-        if "header_version" in row:
-            comparisons["header version"] = get_header_version(row), row["header_version"]
-    except kafkaproto.KafkaProtoError as error:
-        return [f"{error!r}: {error}\n  {format_row(row)}"]
-    return [
-        f"{aspect}: {actual!s:.600} is not {expected!s:.600}\n  {format_row(row)}"
-        for aspect, (actual, expected) in comparisons.items()
-        if actual != expected
-    ]
-
-
-def collect_facts(row: Row) -> Row:
-    schema = kafkaproto.SchemaSet.bundled().schema(row["schema"])
-    facts = {"type": schema.kind.value, "flexible": row["version"] in schema.flexible_versions}
-    if schema.api_key is not None:
-        facts["api_key"] = schema.api_key
-    return facts
-
-
-def get_header_version(row: Row) -> int:
-    bundled = kafkaproto.SchemaSet.bundled()
-    if row["type"] == "request":
-        return bundled.request_header_version(row["api_key"], row["version"])
-    return bundled.response_header_version(row["api_key"], row["version"])

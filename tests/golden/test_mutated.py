@@ -1,49 +1,58 @@
-"""K1, K5: damaged messages are rejected, or read, exactly where Kafka 4.4.0 does (`corpus/mutated.jsonl.gz`)."""
+"""Tests that damaged messages are rejected or decoded exactly as in Kafka 4.4.0.
 
-from __future__ import annotations
+Each row of ``corpus/mutated.jsonl.gz`` has the damaged bytes in ``hex``, and Kafka's ``error`` or decoded ``value``.
+Kafka then encoded that value, which gave the bytes in ``again`` or the error in ``again_error``.
+This covers K1 and K5 in docs/requirements.md.
+"""
 
-from collections import Counter
+import pytest
 
 import kafkaproto
-from tests.golden.corpora import Row, canonicalize, format_failures, format_row, get_unknown_tags, load_rows
-
-REJECTED = "both reject"
-SAME = "same value, remainder and bytes"
-UNWRITABLE = "same value and remainder, and neither can write it"
+from tests.golden.corpora import Row, canonicalize, check_rows, get_unknown_tags, load_rows
 
 
-def test_every_mutant_is_decoded_or_rejected_as_in_kafka() -> None:
-    outcomes = [(compare_with_kafka(row), row) for row in load_rows("mutated")]
-    agreed = (REJECTED, SAME, UNWRITABLE)
-    failures = [f"{outcome}\n  {format_row(row)}" for outcome, row in outcomes if outcome not in agreed]
-    assert not failures, format_failures(failures)
-    assert Counter(outcome for outcome, _ in outcomes) == {REJECTED: 2886, SAME: 2909, UNWRITABLE: 34}
-
-
-def compare_with_kafka(row: Row) -> str:
-    """Return the outcome that the codec shares with Kafka, or a description of the difference."""
-    name = row["schema"]
-    version = row["version"]
+def check_is_rejected(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
-    try:
-        message, consumed = kafkaproto.decode_prefix(name, version, data)
-    except kafkaproto.DecodeError as error:
-        if not 0 <= error.offset <= len(data):
-            return f"the error is reported at {error.offset} of {len(data)} bytes"
-        return REJECTED if "error" in row else f"only we reject: {error}"
-    if "error" in row:
-        return f"only Kafka rejects: {row['error']}"
-    value = canonicalize(kafkaproto.to_json(message, version))
-    if value != canonicalize(row["value"]):
-        return f"the value is {value}"
-    if get_unknown_tags(message) != row.get("unknown_tags", {}):
-        return f"the unknown tags are {get_unknown_tags(message)}"
-    if len(data) - consumed != row["remaining"]:
-        return f"{len(data) - consumed} bytes remain"
-    try:
-        reencoded = kafkaproto.encode(message, version).hex()
-    except kafkaproto.EncodeError as error:
-        return UNWRITABLE if "again_error" in row else f"only we can't write it: {error}"
-    if "again_error" in row:
-        return "only Kafka can't write it"
-    return SAME if reencoded == row["again"] else f"written again: {reencoded}"
+    with pytest.raises(kafkaproto.DecodeError) as raised:
+        kafkaproto.decode_prefix(row["schema"], row["version"], data)
+    assert 0 <= raised.value.offset <= len(data)
+
+
+def decode_and_compare(row: Row) -> kafkaproto.Message:
+    """Decode the row's bytes, check that the result is Kafka's, and return the message."""
+    data = bytes.fromhex(row["hex"])
+    message, consumed = kafkaproto.decode_prefix(row["schema"], row["version"], data)
+    assert canonicalize(kafkaproto.to_json(message, row["version"])) == canonicalize(row["value"])
+    assert get_unknown_tags(message) == row.get("unknown_tags", {})
+    assert len(data) - consumed == row["remaining"]
+    return message
+
+
+def check_decodes_and_encodes(row: Row) -> None:
+    message = decode_and_compare(row)
+    assert kafkaproto.encode(message, row["version"]).hex() == row["again"]
+
+
+def check_decodes_but_does_not_encode(row: Row) -> None:
+    message = decode_and_compare(row)
+    with pytest.raises(kafkaproto.EncodeError):
+        kafkaproto.encode(message, row["version"])
+
+
+def select_rows(*, having: str, expected_count: int) -> list[Row]:
+    """Return the rows that have a key. The count ensures that none is left out unnoticed."""
+    rows = [row for row in load_rows("mutated") if having in row]
+    assert len(rows) == expected_count
+    return rows
+
+
+def test_bytes_that_kafka_rejects_are_rejected() -> None:
+    check_rows(select_rows(having="error", expected_count=2886), check_is_rejected)
+
+
+def test_bytes_that_kafka_accepts_give_its_value_and_encoding() -> None:
+    check_rows(select_rows(having="again", expected_count=2909), check_decodes_and_encodes)
+
+
+def test_value_that_kafka_can_only_decode_fails_to_encode() -> None:
+    check_rows(select_rows(having="again_error", expected_count=34), check_decodes_but_does_not_encode)

@@ -1,21 +1,20 @@
-"""Replays the recorded sessions of real tools and nodes against the mock (S1, U5, D13).
+"""Replays the recorded sessions of real tools and nodes against the mock (S1, U5 and D13 in docs/requirements.md).
 
 The responses, their absence and the state of the connection must match those of the real controllers. Error texts,
 hosts, ports, epochs, offsets, times, UUIDs and the order of features may differ.
+
+A scenario is a list of rows, which ``sessions/README.md`` describes. It has either the traffic of Kafka's own tools and
+nodes, or crafted frames together with whether the server then closed the connection.
 """
 
 from __future__ import annotations
 
-import gzip
-import json
 import random
 import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from fnmatch import fnmatchcase
 from functools import cache
-from pathlib import Path
-from typing import Any
 
 import pytest
 import trio
@@ -35,10 +34,12 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.state.raft import Raft
-from tests.golden.sessions.states import NO_LEADER, SKIPPED_SCENARIOS, State, find_state
+from mockcontroller.state.raft import NO_LEADER, Raft
+from tests.golden.corpora import Row
+from tests.golden.sessions.recordings import find_response, load_recording
+from tests.golden.sessions.states import SKIPPED_SCENARIOS, State, find_state
 
-_FILE = Path(__file__).parent / "sessions" / "sessions.jsonl.gz"
+_LISTENER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 29093))
 _COMPARED_APIS = {
     ApiKey.SASL_HANDSHAKE,
     ApiKey.API_VERSIONS,
@@ -72,7 +73,8 @@ _COMPARED_APIS = {
 _STATEFUL_APIS = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT, ApiKey.ALLOCATE_PRODUCER_IDS}
 """A live node's requests to these APIs contain the epochs and offsets of the real cluster, and cannot be replayed."""
 _SCENARIO_COUNT = 170
-_NO_RESPONSE = b""
+_MIN_REPLAYED_SCENARIOS = 90
+"""Keeps the tests from passing because a filter leaves most scenarios out."""
 _TIMEOUT_S = 1
 """The test clock jumps to this timeout as soon as all tasks are blocked."""
 
@@ -90,7 +92,7 @@ _VARYING = {
 }
 _SORTED_BY_NAME = {"supportedFeatures", "finalizedFeatures"}
 
-_DIFFERING: Mapping[tuple[str, str], str] = {
+_IGNORED_FIELDS: Mapping[tuple[str, str], str] = {
     ("c44-quorum-status-obs", "observers"): "the observer fetched between the sessions, which isn't recorded",
     ("c42-quorum-status", "observers"): "the observer fetched between the sessions, which isn't recorded",
     ("raw44-envelope-client", "responseData"): "the inner response has the mock's own error text",
@@ -99,23 +101,21 @@ _DIFFERING: Mapping[tuple[str, str], str] = {
 
 
 @cache
-def _load_scenarios() -> dict[str, list[dict[str, Any]]]:
-    scenarios: dict[str, list[dict[str, Any]]] = {}
-    with gzip.open(_FILE, "rt", encoding="utf-8") as file:
-        for line in file:
-            row = json.loads(line)
-            scenarios.setdefault(row["scenario"], []).append(row)
+def _load_scenarios() -> dict[str, list[Row]]:
+    scenarios: dict[str, list[Row]] = {}
+    for row in load_recording("sessions"):
+        scenarios.setdefault(row["scenario"], []).append(row)
     return scenarios
 
 
-def _is_raw(rows: list[dict[str, Any]]) -> bool:
+def _is_crafted(rows: list[Row]) -> bool:
     """Return whether a scenario consists of crafted frames. Only those record the state of the connection."""
     return any(row["direction"] == "connection" for row in rows)
 
 
-def _select_compared_apis(rows: list[dict[str, Any]]) -> set[int]:
+def _select_compared_apis(rows: list[Row]) -> set[int]:
     # Neither crafted nor unauthorized requests depend on the real cluster's state.
-    if _is_raw(rows) or "auth-" in rows[0]["scenario"]:
+    if _is_crafted(rows) or "auth-" in rows[0]["scenario"]:
         return _COMPARED_APIS | _STATEFUL_APIS
     return _COMPARED_APIS
 
@@ -124,36 +124,13 @@ def _is_replayable(scenario: str) -> bool:
     rows = _load_scenarios()[scenario]
     if find_state(scenario) is None:
         return False
-    keys = {row.get("api_key") for row in rows if row["direction"] == "request"}
-    # A crafted frame may have no API key. Then only the state of the connection is compared.
-    closed = any(row.get("state") == "closed" for row in rows)
-    return bool(keys & _select_compared_apis(rows)) or closed or (_is_raw(rows) and None in keys)
-
-
-def test_every_scenario_is_accounted_for() -> None:
-    """Each recorded scenario is replayed or skipped for a stated reason, and each reason is in use."""
-    scenarios = list(_load_scenarios())
-    assert len(scenarios) == _SCENARIO_COUNT
-    skipped = {scenario for scenario in scenarios if find_state(scenario) is None}
-    assert skipped
-    for pattern in SKIPPED_SCENARIOS:
-        assert any(fnmatchcase(scenario, pattern) for scenario in skipped), pattern
-    assert sum(_is_replayable(scenario) for scenario in scenarios) >= 90
-
-
-@pytest.mark.parametrize("scenario", [scenario for scenario in _load_scenarios() if _is_replayable(scenario)])
-async def test_recorded_requests_get_the_recorded_responses(
-    scenario: str, autojump_clock: trio.testing.MockClock
-) -> None:
-    state = find_state(scenario)
-    assert state is not None
-    async with _run_mock(state) as peers:
-        for prior_scenario in state.prior:
-            await _send_requests(prior_scenario, peers)
-        await _replay_and_compare(scenario, peers)
-
-
-_LISTENER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 29093))
+    api_keys = {row.get("api_key") for row in rows if row["direction"] == "request"}
+    if api_keys & _select_compared_apis(rows):
+        return True
+    # Without a response to compare, the state of the connection may still be worth comparing.
+    was_closed = any(row.get("state") == "closed" for row in rows)
+    has_frame_without_api_key = _is_crafted(rows) and None in api_keys
+    return was_closed or has_frame_without_api_key
 
 
 class _Peers:
@@ -173,7 +150,7 @@ class _Peers:
             self._streams[name] = client_stream
         return self._streams[name]
 
-    def translate_request(self, row: dict[str, Any]) -> bytes:
+    def translate_request(self, row: Row) -> bytes:
         """Return the recorded frame, with the mock's directory id if it names an initial voter."""
         frame = bytes.fromhex(row["hex"])
         if row.get("api_key") != ApiKey.REMOVE_RAFT_VOTER:
@@ -192,17 +169,18 @@ async def _run_mock(state: State) -> AsyncIterator[_Peers]:
         config,
         clock=lambda: 1_800_000_000.0,
         random=random.Random(1),
-        dial=_dial,
-        raft=Raft(epoch=state.epoch - 1),
+        dial=_dial_reachable_voter,
+        raft=Raft(epoch=state.epoch - 1),  # The controller begins the next epoch when it starts.
     )
     async with trio.open_nursery() as nursery:
         await nursery.start(controller.run)
-        if state.leader != NO_LEADER:
+        has_leader = state.is_leader or state.other_leader_id != NO_LEADER
+        if has_leader:
             await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", port=29093))
         for broker_id, release in state.brokers.items():
             await controller.append(PendingBatch.data(_build_broker_record(broker_id, release)))
-        if state.leader is not None:
-            controller.resign(state.leader)
+        if not state.is_leader:
+            controller.resign(state.other_leader_id)
         yield _Peers(controller, nursery)
         nursery.cancel_scope.cancel()
 
@@ -217,22 +195,22 @@ def _build_broker_record(broker_id: int, release: str) -> RegisterBrokerRecord:
     )
 
 
-async def _dial(host: str, port: int, seconds: float) -> ApiVersionsResponse:
+async def _dial_reachable_voter(host: str, port: int, seconds: float) -> ApiVersionsResponse:
     """Simulate a reachable new voter, as all of those in the recordings were."""
     await trio.lowlevel.checkpoint()
     return ApiVersionsResponse(supported_features=[SupportedFeatureKey(name="kraft.version", max_version=1)])
 
 
-def _list_exchanges(rows: list[dict[str, Any]]) -> list[tuple[dict[str, Any], dict[str, Any] | None]]:
-    """Return the row of each request to replay, with that of its response if it got one."""
+def _list_exchanges(rows: list[Row]) -> list[tuple[Row, bytes | None]]:
+    """Return the row of each request to replay, with its response frame if it got one."""
     exchanges = []
     for index, row in enumerate(rows):
         if row["direction"] != "request":
             continue
-        if not _is_raw(rows) and row["api_key"] not in _select_compared_apis(rows):
+        if not _is_crafted(rows) and row["api_key"] not in _select_compared_apis(rows):
             continue
-        expected = _find_response(row, rows[index + 1 :])
-        if expected is None and not _is_raw(rows):
+        expected = find_response(row, rows[index + 1 :])
+        if expected is None and not _is_crafted(rows):
             continue  # The recording ends, or goes on elsewhere, before the response.
         exchanges.append((row, expected))
     return exchanges
@@ -253,40 +231,34 @@ async def _replay_and_compare(scenario: str, peers: _Peers) -> None:
         stream = peers.get_stream((scenario, request.get("conn")))
         await stream.send_all(peers.translate_request(request))
         response = await _receive_frame(stream)
-        if _is_raw(rows):
+        if _is_crafted(rows):
             assert await _probe_connection(stream) == _get_recorded_connection_state(rows)
         if expected is None:
-            assert response == _NO_RESPONSE
+            assert response is None
         elif request["api_key"] in _select_compared_apis(rows):
-            _check_response(request, actual=response, recorded=bytes.fromhex(expected["hex"]))
+            assert response is not None
+            _check_response(request, actual=response, recorded=expected)
 
 
-def _get_recorded_connection_state(rows: list[dict[str, Any]]) -> str:
+def _get_recorded_connection_state(rows: list[Row]) -> str:
     state = next(row["state"] for row in rows if row["direction"] == "connection")
     return "closed" if state == "closed" else "open"
 
 
-def _check_response(request: dict[str, Any], *, actual: bytes, recorded: bytes) -> None:
-    ignored_fields = {name for scenario, name in _DIFFERING if scenario == request["scenario"]}
+def _check_response(request: Row, *, actual: bytes, recorded: bytes) -> None:
+    ignored_fields = {name for scenario, name in _IGNORED_FIELDS if scenario == request["scenario"]}
     expected = _normalize_response(recorded, request, ignored_fields)
     assert _normalize_response(actual, request, ignored_fields) == expected
     if request["api_key"] == ApiKey.UPDATE_FEATURES:
+        # The wording may differ, but it must name everything that Kafka's does (F2 in docs/requirements.md).
         assert _extract_error_details(actual, request) >= _extract_error_details(recorded, request)
 
 
-def _find_response(request: dict[str, Any], later: list[dict[str, Any]]) -> dict[str, Any] | None:
-    for row in later:
-        is_same_exchange = all(row.get(key) == request.get(key) for key in ("conn", "correlation_id"))
-        if is_same_exchange and row["direction"] == "response":
-            return row
-    return None
-
-
-async def _receive_frame(stream: trio.abc.Stream) -> bytes:
-    """Return the server's next frame, or ``_NO_RESPONSE`` if it sends none."""
+async def _receive_frame(stream: trio.abc.Stream) -> bytes | None:
+    """Return the server's next frame, or ``None`` if it stays silent or closes the connection."""
     with trio.move_on_after(_TIMEOUT_S):
-        return bytes(await stream.receive_some())
-    return _NO_RESPONSE
+        return bytes(await stream.receive_some()) or None
+    return None
 
 
 async def _probe_connection(stream: trio.abc.Stream) -> str:
@@ -296,27 +268,27 @@ async def _probe_connection(stream: trio.abc.Stream) -> str:
     return "open"
 
 
-def _normalize_response(frame: bytes, request: dict[str, Any], ignored_fields: set[str]) -> dict[str, Any]:
+def _normalize_response(frame: bytes, request: Row, ignored_fields: set[str]) -> dict[str, object]:
     key = request["api_key"]
     version = request["api_version"]
     if key == ApiKey.API_VERSIONS:
         error_code = int.from_bytes(frame[8:10], "big")  # after the length and the correlation id
         if error_code == ErrorCode.UNSUPPORTED_VERSION:
-            version = 0
+            version = 0  # Kafka sends this error in the version that every client can read.
     response = kafkaproto.decode_response(frame, key, version)
     assert response.trailing == 0
     value = kafkaproto.to_json(response.body, version)
     return {"correlation": response.correlation_id, "body": _normalize(value, ignored_fields)}
 
 
-def _extract_error_details(frame: bytes, request: dict[str, Any]) -> set[str]:
-    """Return the feature names and the numbers (levels, node ids, ranges) in an error message (F2)."""
+def _extract_error_details(frame: bytes, request: Row) -> set[str]:
+    """Return the feature names and the numbers (levels, node ids, ranges) in an error message."""
     response = kafkaproto.decode_response(frame, request["api_key"], request["api_version"])
     text = response.body.error_message or ""
     return set(re.findall(r"[a-z.]+\.version|[0-9]+", text))
 
 
-def _normalize(value: Any, ignored_fields: set[str], name: str = "") -> Any:
+def _normalize(value: object, ignored_fields: set[str], name: str = "") -> object:
     if isinstance(value, dict):
         return {key: _normalize(item, ignored_fields, key) for key, item in value.items() if key not in ignored_fields}
     if isinstance(value, list):
@@ -327,3 +299,26 @@ def _normalize(value: Any, ignored_fields: set[str], name: str = "") -> Any:
     if name == "errorMessage" and value:
         return "<text>"
     return value
+
+
+def test_every_scenario_is_accounted_for() -> None:
+    """Each recorded scenario is replayed or skipped for a stated reason, and each reason is in use."""
+    scenarios = list(_load_scenarios())
+    assert len(scenarios) == _SCENARIO_COUNT
+    skipped = {scenario for scenario in scenarios if find_state(scenario) is None}
+    assert skipped
+    for pattern in SKIPPED_SCENARIOS:
+        assert any(fnmatchcase(scenario, pattern) for scenario in skipped), pattern
+    assert sum(_is_replayable(scenario) for scenario in scenarios) >= _MIN_REPLAYED_SCENARIOS
+
+
+@pytest.mark.parametrize("scenario", [scenario for scenario in _load_scenarios() if _is_replayable(scenario)])
+async def test_recorded_requests_get_the_recorded_responses(
+    scenario: str, autojump_clock: trio.testing.MockClock
+) -> None:
+    state = find_state(scenario)
+    assert state is not None
+    async with _run_mock(state) as peers:
+        for prior_scenario in state.prior:
+            await _send_requests(prior_scenario, peers)
+        await _replay_and_compare(scenario, peers)

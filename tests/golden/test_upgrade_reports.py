@@ -1,4 +1,15 @@
-"""``explain-upgrade`` and the mock on directories of real controllers."""
+"""Tests the upgrade of metadata directories that real Kafka 3.x controllers wrote.
+
+Each directory belongs to controller 3, the only voter of a static quorum, and has an upgrade hazard:
+
+* ``stale-on-3.9``: controllers 4 and 5 are still registered with Kafka 3.7.
+* ``static-stays-static``: Kafka's ``upgrade --release-version`` would make the quorum dynamic.
+* ``config-stops-broker``: the topic ``tiny`` has a ``segment.bytes`` below the later minimum of 1 MiB.
+* ``level-below-7``: metadata.version is 4, and Kafka 4.0 needs at least 7.
+* ``unfinished-migration``: the migration from ZooKeeper is not finalized. The topic ``legacy`` also has
+  ``message.format.version``, which Kafka 4.0 removed.
+* ``vendor-record``: like ``stale-on-3.9``, with one record of a vendor's own type, whose key is 516.
+"""
 
 import json
 import tarfile
@@ -8,7 +19,13 @@ import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import explain, read_json_report
+from tests.unit.command.explain_upgrade_runs import BLOCKED, explain, read_json_report
+
+LEVEL_3_9 = 21
+
+# The exit codes of kafka-configs and kafka-features.
+ACCEPTED = 0
+REJECTED = 1
 
 
 @pytest.fixture(scope="module")
@@ -19,8 +36,8 @@ def clusters(tmp_path_factory):
     return root
 
 
-def test_stale_registrations_get_the_stock_command(clusters, capsys):
-    assert explain(clusters / "stale-on-3.9", version="3.9") == 1
+def test_stale_registrations_block_and_reregistering_is_advised(clusters, capsys):
+    assert explain(clusters / "stale-on-3.9", version="3.9") == BLOCKED
     out = capsys.readouterr().out
     assert "Controllers 4, 5 support only metadata.version 1 (3.0-IV1) to 19 (3.7-IV4)" in out
     assert "--controller-id 5 --reregister" in out
@@ -28,8 +45,14 @@ def test_stale_registrations_get_the_stock_command(clusters, capsys):
 
 def test_static_quorum_stays_static(clusters, capsys):
     report = read_json_report(capsys, clusters / "static-stays-static", version="3.9")
-    assert [step["updates"] for step in report["plan"]] == [[{"feature": "metadata.version", "level": 21}]]
+    (step,) = report["plan"]
+    assert step["updates"] == [{"feature": "metadata.version", "level": LEVEL_3_9}]
     assert "Keep controller.quorum.voters" in report["warnings"][0]
+
+
+def get_instruction(step):
+    """Return the command of a plan's step, or its description if it has no command."""
+    return step["command"] or step["about"]
 
 
 @pytest.mark.parametrize(
@@ -40,12 +63,12 @@ def test_static_quorum_stays_static(clusters, capsys):
         ("unfinished-migration", "3.9", "migration", "remove zookeeper.metadata.migration.enable"),
     ],
 )
-def test_hazards_come_first(clusters, capsys, name, version, cause, action):
-    """Each cluster's hazard is the first obstacle, and the step with ``action`` removes it during preparation."""
+def test_hazard_is_the_first_obstacle_and_is_removed_during_preparation(clusters, capsys, name, version, cause, action):
     report = read_json_report(capsys, clusters / name, version=version)
     assert report["obstacles"][0]["cause"] == cause
-    assert [step["phase"] for step in report["plan"] if action in (step["command"] or step["about"])] == ["prepare"]
-    assert all(step["done"] for step in report["plan"])
+    (remedy,) = [step for step in report["plan"] if action in get_instruction(step)]
+    assert remedy["phase"] == "prepare"
+    assert all(step["done"] for step in report["plan"]), "a step would fail"
 
 
 def test_vendors_record_is_skipped_without_its_definition(clusters, capsys):
@@ -78,17 +101,18 @@ def test_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_pat
 
 
 @pytest.mark.parametrize(
-    ("release", "alter_code", "upgrade_code"),
-    [
-        pytest.param("3.9", 0, 1, id="3.9 rejects an upgrade during a migration"),
-        pytest.param("4.0", 1, 0, id="4.0 rejects altering a topic with a removed config"),
-        pytest.param("4.1", 1, 0, id="4.1 rejects altering a topic with a removed config"),
-        pytest.param("4.2", 0, 0, id="4.2 accepts both"),
-    ],
+    ("release", "exit_code"), [("3.9", ACCEPTED), ("4.0", REJECTED), ("4.1", REJECTED), ("4.2", ACCEPTED)]
 )
-def test_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter_code, upgrade_code):
+def test_only_4_0_and_4_1_reject_altering_a_topic_with_a_removed_config(clusters, release, exit_code):
     with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:
-        connection = ["--bootstrap-controller", mock.bootstrap]
         alter = ["--alter", "--topic", "legacy", "--add-config", "retention.ms=1"]
-        assert kafka_configs.main([*connection, *alter]) == alter_code
-        assert kafka_features.main([*connection, "upgrade", "--feature", "metadata.version=21"]) == upgrade_code
+        assert kafka_configs.main(["--bootstrap-controller", mock.bootstrap, *alter]) == exit_code
+
+
+@pytest.mark.parametrize(
+    ("release", "exit_code"), [("3.9", REJECTED), ("4.0", ACCEPTED), ("4.1", ACCEPTED), ("4.2", ACCEPTED)]
+)
+def test_only_3_9_rejects_an_upgrade_during_a_migration(clusters, release, exit_code):
+    with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:
+        upgrade = ["upgrade", "--feature", f"metadata.version={LEVEL_3_9}"]
+        assert kafka_features.main(["--bootstrap-controller", mock.bootstrap, *upgrade]) == exit_code

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
+import uuid
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
-from mockcontroller.metadata.acls import Acl, AclPattern
+from kafkaproto.messages import RemoveAccessControlEntryRecord
+from mockcontroller.metadata.acls import Acl, AclPattern, Acls
 
 _PRINCIPALS = ("User:a", "User:b", "User:*", "User:", "Group:a", "User:a:b", "User:A")
 _HOSTS = ("10.0.0.1", "10.0.0.2", "192.168.7.9", "0:0:0:0:0:0:0:1", "2001:db8:0:0:0:0:0:5")
@@ -42,8 +44,20 @@ def random_acl(rng: random.Random) -> Acl:
 def random_question(rng: random.Random) -> Question:
     """Draw a question. Only ACLs can have the operation ALL or the wildcard principal."""
     return Question(
-        rng.choice([principal for principal in _PRINCIPALS if principal != "User:*"]),
-        rng.choice(_HOSTS),
-        rng.choice([operation for operation in _OPERATIONS if operation != AclOperation.ALL]),
-        AclPattern(rng.choice(_TYPES), rng.choice(_NAMES)),
+        principal=rng.choice([principal for principal in _PRINCIPALS if principal != "User:*"]),
+        host=rng.choice(_HOSTS),
+        operation=rng.choice([operation for operation in _OPERATIONS if operation != AclOperation.ALL]),
+        resource=AclPattern(rng.choice(_TYPES), rng.choice(_NAMES)),
     )
+
+
+def replay_acls(acls: list[Acl], rng: random.Random) -> Acls:
+    """Add the ACLs one by one as a log does, and add and remove a few others."""
+    image = Acls()
+    for acl in acls:
+        image.add(acl.record(uuid.UUID(int=rng.getrandbits(128))))
+    for _ in range(3):
+        other = random_acl(rng).record(uuid.UUID(int=rng.getrandbits(128)))
+        image.add(other)
+        image.remove(RemoveAccessControlEntryRecord(id=other.id))
+    return image

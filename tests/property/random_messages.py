@@ -13,7 +13,6 @@ import struct
 import uuid
 from collections.abc import Mapping
 from functools import cache
-from typing import Any
 
 from kafkaproto import Message, SchemaSet, Struct, UnknownTag
 from kafkaproto.layout import nodes
@@ -21,6 +20,7 @@ from kafkaproto.layout.resolve import resolve
 
 BUNDLED = SchemaSet.bundled()
 PAIRS = [(name, version) for name in BUNDLED.names for version in BUNDLED.schema(name).valid_versions]
+"""The name and version of every bundled message version."""
 
 ROUNDS = int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
 """The factor by which property tests multiply their number of cases."""
@@ -30,18 +30,19 @@ _TEXTS = ("", "a", "é", "日本", "😀", "\0", "\x7f", "\u2028", '"\\/', "a" *
 _TAGS = (0, 1, 2, 3, 5, 127, 128, 16383, 16384, 2**21, 2**28, 2**31 - 2)
 _MAX_DEPTH = 4
 _BOUNDARY_BYTES = (
-    b"\x80",
-    b"\x81\x00",
-    b"\x7f\xff\xff\xff",
-    b"\xff\xff\xff\xff",
-    b"\xff\xff\xff\xff\x0f",
-    b"\xff\xff\xff\xff\x07",
-    b"\x80\x80\x80\x80\x10",
-    b"\x80\x80\x80\x80\x80",
-    b"\x02\x00\x00\x00\x00",
-    b"\xed\xa0\x80\xed\xb0",
+    b"\x80",  # an unfinished varint
+    b"\x81\x00",  # an overlong varint
+    b"\x7f\xff\xff\xff",  # the largest int32
+    b"\xff\xff\xff\xff",  # the int32 -1, the length of null
+    b"\xff\xff\xff\xff\x0f",  # the varint 2**32 - 1
+    b"\xff\xff\xff\xff\x07",  # the varint 2**31 - 1
+    b"\x80\x80\x80\x80\x10",  # the varint 2**32
+    b"\x80\x80\x80\x80\x80",  # a varint of more than five bytes
+    b"\x02\x00\x00\x00\x00",  # a tag section with a duplicate tag
+    b"\xed\xa0\x80\xed\xb0",  # surrogates, which are invalid in UTF-8
 )
-"""Overlong varints, extreme lengths, duplicate tags and invalid UTF-8."""
+_DAMAGE_KINDS = ("truncate", "extend", "delete", "duplicate", "replace", "overwrite bytes", "overwrite bytes")
+"""A repeated entry is drawn more often, here and in the other choices of this module."""
 
 
 @cache
@@ -62,20 +63,20 @@ def random_damage(rng: random.Random, data: bytes) -> bytes:
     """Return the bytes truncated, extended, or with a piece deleted, duplicated or replaced."""
     damaged = bytearray(data)
     position = rng.randrange(len(damaged) + 1)
-    match rng.randrange(7):
-        case 0:  # truncate
+    match rng.choice(_DAMAGE_KINDS):
+        case "truncate":
             del damaged[position:]
-        case 1:  # extend
+        case "extend":
             damaged += random_bytes(rng, rng.randrange(1, 4))
-        case 2:  # delete a piece
+        case "delete":
             del damaged[position : position + rng.randrange(1, 4)]
-        case 3:  # duplicate a piece
+        case "duplicate":
             start = rng.randrange(len(damaged) + 1)
             length = rng.randrange(1, 12)
             damaged[position:position] = damaged[start : start + length]
-        case 4:  # replace a piece
+        case "replace":
             damaged[position : position + rng.randrange(5)] = rng.choice(_BOUNDARY_BYTES)
-        case _ if damaged:  # overwrite single bytes, twice as often as each other kind of damage
+        case "overwrite bytes" if damaged:
             for _ in range(rng.choice((1, 1, 2, 4))):
                 byte = rng.choice((0, 1, 2, 127, 128, 255, rng.randrange(256)))
                 damaged[rng.randrange(len(damaged))] = byte
@@ -112,7 +113,7 @@ class _MessageGenerator:
             unknown_tags.append(UnknownTag(tag, random_bytes(self.rng, size)))
         return tuple(unknown_tags)
 
-    def draw_value(self, node: nodes.Node, depth: int) -> Any:
+    def draw_value(self, node: nodes.Node, depth: int) -> object:
         if isinstance(node, nodes.NullableStruct):
             return None if self.chance(0.3) else self.draw_struct(node.struct, depth)
         if not isinstance(node, nodes.Fixed | nodes.Struct) and node.nullable and self.chance(0.2):

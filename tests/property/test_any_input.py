@@ -1,4 +1,7 @@
-"""Tests that any bytes, frame, JSON or definition either parses or raises its parser's own error (K5)."""
+"""Tests that any bytes, frame, JSON or definition either parses or raises its parser's own error.
+
+This covers K2 and K5 in docs/requirements.md. ``PAIRS`` has the name and version of every bundled message version.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +27,19 @@ from tests.seeding import SEED
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_bytes, random_damage, random_message
 
 CASES_PER_VERSION = 3
+MIN_CASES_PER_OUTCOME = 100
+"""Random damage must leave many inputs valid, and make many invalid."""
+MAX_RESOLVED_VERSIONS = 20
+"""A damaged version range can have thousands of versions."""
+
+# Both ranges extend beyond the valid values at either end.
+API_KEYS = st.integers(-1, 96)
+API_VERSIONS = st.integers(-1, 20)
+JSON = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=8),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=8), inner, max_size=3),
+    max_leaves=8,
+)
 
 UNENCODABLE_REASONS = ("unknown tag", "a string of")
 """Why a decoded message may not encode: duplicate, descending or colliding tags, or invalid UTF-8 that grew."""
@@ -81,7 +97,7 @@ def test_damaged_message_decodes_or_raises_decode_error() -> None:
             with note_input(name, version, data):
                 is_decoded = check_decode(name, version, data)
             outcomes["decoded" if is_decoded else "rejected"] += 1
-    assert min(outcomes.values()) > 100, outcomes
+    assert min(outcomes.values()) > MIN_CASES_PER_OUTCOME, outcomes
 
 
 def test_random_bytes_decode_or_raise_decode_error_in_every_version() -> None:
@@ -100,11 +116,21 @@ def test_any_bytes_decode_or_raise_decode_error(pair: tuple[str, int], data: byt
     check_decode(*pair, data)
 
 
-@settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
-@given(data=st.binary(max_size=60), api_key=st.integers(-1, 96), version=st.integers(-1, 20), framed=st.booleans())
-def test_any_frame_decodes_or_raises_a_codec_error(data: bytes, api_key: int, version: int, framed: bool) -> None:
+@st.composite
+def frames(draw: st.DrawFn) -> tuple[bytes, int, int]:
+    """Draw bytes, an API key and a version. The bytes may start with a valid length, that key and that version."""
+    data = draw(st.binary(max_size=60))
+    api_key = draw(API_KEYS)
+    version = draw(API_VERSIONS)
     head = api_key.to_bytes(2, signed=True) + version.to_bytes(2, signed=True)
-    frame = with_length(head + data) if framed else data
+    frame = draw(st.sampled_from([data, with_length(head + data)]))
+    return frame, api_key, version
+
+
+@settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
+@given(frames())
+def test_any_request_frame_decodes_or_raises_decode_error(case: tuple[bytes, int, int]) -> None:
+    frame, api_key, version = case
     try:
         request = kafkaproto.decode_request(frame)
     except DecodeError as error:
@@ -112,6 +138,12 @@ def test_any_frame_decodes_or_raises_a_codec_error(data: bytes, api_key: int, ve
     else:
         assert request.api_key == api_key
         assert request.api_version == version
+
+
+@settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
+@given(frames())
+def test_any_response_frame_decodes_or_raises_a_codec_error(case: tuple[bytes, int, int]) -> None:
+    frame, api_key, version = case
     with contextlib.suppress(DecodeError, UnsupportedVersionError, kafkaproto.UnknownMessageError):
         kafkaproto.decode_response(frame, api_key, version)
 
@@ -127,13 +159,6 @@ def test_any_metadata_record_decodes_or_raises_decode_error(data: bytes, start: 
             assert_error_has_offset(error, len(frame))
         else:
             assert record.trailing == 0
-
-
-JSON = st.recursive(
-    st.none() | st.booleans() | st.integers() | st.floats() | st.text(max_size=8),
-    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=8), inner, max_size=3),
-    max_leaves=8,
-)
 
 
 def replace_random_value(rng: random.Random, container: object, *, replacement: object) -> None:
@@ -170,13 +195,13 @@ def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
 def damage_definition(rng: random.Random, text: str) -> str:
     """Damage some bytes, delete or duplicate a line, or replace a version range or type."""
     lines = text.splitlines()
-    match rng.randrange(4):
-        case 0:
+    match rng.choice(("damage bytes", "delete line", "duplicate line", "replace token")):
+        case "damage bytes":
             return random_damage(rng, text.encode()).decode("utf-8", "replace")
-        case 1:
+        case "delete line":
             del lines[rng.randrange(len(lines))]
             return "\n".join(lines)
-        case 2:
+        case "duplicate line":
             lines.insert(rng.randrange(len(lines)), rng.choice(lines))
             return "\n".join(lines)
         case _:
@@ -189,32 +214,36 @@ def load_definition(text: str, *, file_name: str) -> None:
     schema = parse_message(text, file_name)
     message_class = class_of(schema)
     message_class()
-    # A damaged range can have thousands of versions.
-    for version in list(schema.valid_versions)[:20]:
+    for version in list(schema.valid_versions)[:MAX_RESOLVED_VERSIONS]:
         resolve(schema, version)
 
 
-def test_damaged_definition_parses_or_its_error_names_the_file() -> None:
-    """K2: a definition that parses also has classes and layouts."""
+def try_load_definition(text: str, *, file_name: str) -> bool:
+    """Return whether a definition loads. A `SchemaError` that does not name the file is raised."""
+    try:
+        load_definition(text, file_name=file_name)
+    except SchemaError as error:
+        if not str(error).startswith(file_name):
+            raise
+        return False
+    except UnsupportedVersionError:
+        # A field exists in a version that its struct type lacks.
+        return False
+    return True
+
+
+def test_damaged_definition_loads_or_its_error_names_the_file() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     files: list[Path] = sorted(bundled_directory().rglob("*.json"))
     rng = random.Random(f"{SEED} definitions")
-    rejected_count = 0
-    parsed_count = 0
+    outcomes = {"loaded": 0, "rejected": 0}
     for round_number in range(1000 * ROUNDS):
         path = rng.choice(files)
         text = damage_definition(rng, path.read_text(encoding="utf-8"))
         try:
-            load_definition(text, file_name=path.name)
-        except SchemaError as error:
-            assert str(error).startswith(path.name)  # noqa: PT017 - only some definitions are invalid
-            rejected_count += 1
-        except UnsupportedVersionError:
-            # A field exists in a version that its struct type lacks.
-            rejected_count += 1
+            is_loaded = try_load_definition(text, file_name=path.name)
         except Exception as error:
             error.add_note(f"KAFKAPROTO_SEED={SEED}, number {round_number}: {path.name}\n{text:.3000}")
             raise
-        else:
-            parsed_count += 1
-    assert min(rejected_count, parsed_count) > 100
+        outcomes["loaded" if is_loaded else "rejected"] += 1
+    assert min(outcomes.values()) > MIN_CASES_PER_OUTCOME, outcomes

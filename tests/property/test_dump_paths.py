@@ -1,4 +1,4 @@
-"""Tests that the fast paths of dump-log and of capture summaries give the results of the general ones."""
+"""Tests that the fast path of dump-log prints the same as the general one."""
 
 import random
 
@@ -6,27 +6,40 @@ import pytest
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
-from kafkaproto.records import backend
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect.dump_records import Renderer
 from tests.bench.loading import generate_history
-from tests.bench.traffic import build_batch
 from tests.seeding import SEED
 
-from .random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
+from .random_messages import BUNDLED, PAIRS, ROUNDS, random_message
+
+MESSAGES_PER_VERSION = 4
+UNUSUAL_CONFIG_NAMES = ("a", '"', "\\", "\x7f", "\n", "é")
+"""Names that may need escaping, and a plain one for comparison."""
+
+
+def draw_batches_of_every_record_version(rng):
+    record_versions = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
+    batches = []
+    for name, version in record_versions * MESSAGES_PER_VERSION * ROUNDS:
+        record = random_message(rng, name, version)
+        batches.append([(record, version)])
+    return batches
+
+
+def build_batches_with_a_secret():
+    secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
+    record_version = 0
+    return [[(secret, record_version), (ConfigRecord(name=name), record_version)] for name in UNUSUAL_CONFIG_NAMES]
 
 
 def build_metadata_batches(rng):
-    """Encode every record version, a realistic history, and secrets beside names that need escaping."""
-    kinds = [(name, version) for name, version in PAIRS if BUNDLED.schema(name).kind is MessageKind.METADATA]
-    batches = [[(random_message(rng, name, version), version)] for name, version in kinds * 4 * ROUNDS]
-    batches += [list(generate_history(count=50, rng=rng))] * 2
-    secret = ConfigRecord(resource_type=ConfigResourceType.BROKER, name="ssl.key.password", value="secret")
-    record_version = 0
-    unusual_names = 'a"\\\x7f\né'  # each character is one name; most need escaping
-    batches += [[(secret, record_version), (ConfigRecord(name=name), record_version)] for name in unusual_names]
+    """Encode random, realistic and secret records. Each batch is built as a list of records with their versions."""
+    random_batches = draw_batches_of_every_record_version(rng)
+    realistic_batch = list(generate_history(count=50, rng=rng))
+    batches = [*random_batches, realistic_batch, realistic_batch, *build_batches_with_a_secret()]
     return b"".join(metadata_batch(records, base_offset=0, leader_epoch=1, timestamp=5) for records in batches)
 
 
@@ -37,24 +50,10 @@ def test_dump_log_prints_the_same_without_its_fast_path(option, tmp_path, capsys
 
     fast_code = dump_log.main([option, str(path)])
     fast_output = capsys.readouterr()
+    # With no payloads from the fast path, every record takes the general one.
     monkeypatch.setattr(Renderer, "plain_payloads", lambda *_: [])
     general_code = dump_log.main([option, str(path)])
     general_output = capsys.readouterr()
 
     assert fast_code == general_code, SEED
     assert fast_output == general_output, SEED
-
-
-def test_record_count_covers_all_intact_batches():
-    data = build_batch(records=2, size=1) * 3
-    count, end = backend.count_records(data, 0)
-    assert count == 6
-    assert end == len(data)
-
-
-def test_fast_record_count_matches_the_general_one_on_damaged_batches():
-    rng = random.Random(SEED)
-    data = build_batch(records=2, size=1) * 3
-    for _ in range(2000 * ROUNDS):
-        damaged = random_damage(rng, data)
-        assert backend.count_records(damaged, 0) == backend._count_records(damaged, 0), SEED

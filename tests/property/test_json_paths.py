@@ -3,6 +3,8 @@
 import json
 import random
 from collections import Counter
+from collections.abc import Callable
+from typing import NamedTuple
 
 from kafkaproto import Struct
 from kafkaproto.compiler.json_functions import json_converter
@@ -40,6 +42,14 @@ MIN_ACCEPTED_SHARE = 0.97
 """Without a minimum, a converter could pass by leaving every value to the interpreter."""
 
 
+class Converters(NamedTuple):
+    """The converters of one message version in one direction."""
+
+    interpret: Callable
+    fast: dict[str, Callable]
+    """By name. The default one is in C if the extension is built."""
+
+
 def iter_containers(value):
     """Yield every dict and struct in a value, at any depth."""
     if isinstance(value, list):
@@ -51,7 +61,7 @@ def iter_containers(value):
         yield from iter_containers(list(items))
 
 
-def damage(rng, value):
+def damage_in_place(rng, value):
     """Replace, add or delete one random field, in place."""
     target = rng.choice(list(iter_containers(value)))
     if isinstance(target, dict):
@@ -69,27 +79,27 @@ class ConverterChecker:
     def __init__(self, is_equal):
         self._is_equal = is_equal
         self._tried = Counter()
-        self._rejected = Counter()
+        self._accepted = Counter()
 
-    def check_intact_and_damaged(self, value, *, converters, interpret, rng, case):
-        self._tried.update(converters.keys())
-        self._check(value, converters, interpret, case=case, rejections=self._rejected)
-        damage(rng, value)
-        self._check(value, converters, interpret, case=case, rejections=Counter())
+    def check_intact(self, value, converters, *, case):
+        self._tried.update(converters.fast.keys())
+        self._accepted.update(self.check(value, converters, case=case))
 
-    def check_most_intact_values_were_accepted(self):
-        for converter_name, tried_count in self._tried.items():
-            accepted_count = tried_count - self._rejected[converter_name]
-            assert accepted_count > MIN_ACCEPTED_SHARE * tried_count, converter_name
-
-    def _check(self, value, converters, interpret, *, case, rejections):
-        for converter_name, convert in converters.items():
+    def check(self, value, converters, *, case):
+        """Check the result of each fast converter that accepts the value, and return the names of those."""
+        accepting = []
+        for name, convert in converters.fast.items():
             try:
                 result = convert(value)
             except Exception:  # A fast converter may raise any error to leave a value to the interpreter.
-                rejections[converter_name] += 1
-            else:
-                assert self._is_equal(result, interpret(value)), f"{converter_name} converter, {case}"
+                continue
+            assert self._is_equal(result, converters.interpret(value)), f"{name} converter, {case}"
+            accepting.append(name)
+        return accepting
+
+    def check_most_intact_values_were_accepted(self):
+        for name, tried_count in self._tried.items():
+            assert self._accepted[name] > MIN_ACCEPTED_SHARE * tried_count, name
 
 
 def is_same_json(left, right):
@@ -97,12 +107,16 @@ def is_same_json(left, right):
     return repr(left) == repr(right)
 
 
-def build_converters(codec, *, to_json):
-    """Return the fast converters of one direction by name. The default one is in C if the extension is built."""
-    return {
-        "default": codec.to_json if to_json else codec.from_json,
-        "compiled Python": json_converter(codec.layout, codec.classes, to_json=to_json),
-    }
+def build_json_writers(codec):
+    compiled = json_converter(codec.layout, codec.classes, to_json=True)
+    interpreter = JsonForm(codec.layout, codec.message)
+    return Converters(interpreter.to_json, fast={"default": codec.to_json, "compiled Python": compiled})
+
+
+def build_json_readers(codec):
+    compiled = json_converter(codec.layout, codec.classes, to_json=False)
+    interpreter = JsonForm(codec.layout, codec.message)
+    return Converters(interpreter.from_json, fast={"default": codec.from_json, "compiled Python": compiled})
 
 
 def draw_message(rng, name, version):
@@ -118,18 +132,18 @@ def check_message_version(name, version, *, to_json_checker, from_json_checker):
     rng = random.Random(f"{SEED} {name} {version}")
     case = f"KAFKAPROTO_SEED={SEED}: {name} version {version}"
     codec = get_codec(name, version)
-    interpreter = JsonForm(codec.layout, codec.message)
-    writers = build_converters(codec, to_json=True)
-    readers = build_converters(codec, to_json=False)
+    writers = build_json_writers(codec)
+    readers = build_json_readers(codec)
     for _ in range(ROUNDS):
         message = draw_message(rng, name, version)
-        document = json.loads(json.dumps(interpreter.to_json(message)))
-        to_json_checker.check_intact_and_damaged(
-            message, converters=writers, interpret=interpreter.to_json, rng=rng, case=case
-        )
-        from_json_checker.check_intact_and_damaged(
-            document, converters=readers, interpret=interpreter.from_json, rng=rng, case=case
-        )
+        document = json.loads(json.dumps(writers.interpret(message)))
+        to_json_checker.check_intact(message, writers, case=case)
+        from_json_checker.check_intact(document, readers, case=case)
+
+        damage_in_place(rng, message)
+        damage_in_place(rng, document)
+        to_json_checker.check(message, writers, case=case)
+        from_json_checker.check(document, readers, case=case)
 
 
 def test_fast_converters_agree_with_the_interpreter_for_every_message_version():

@@ -1,26 +1,16 @@
-"""Tests that bare batches, compression framing and producer files are read or reported, however they are damaged."""
+"""Tests that record batches and their compression framing are read or reported, however they are damaged."""
 
 import random
 
-import pytest
-
 from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.records import BatchError, decode_batch, iter_batches
+from kafkaproto.records.batch import MAGIC_AT
 from kafkaproto.records.compression_support import describe_unsupported_compression
-from kafkaproto.records.errors import LogError
-from kafkaproto.records.producer_files import read_producer_snapshot, read_transaction_index
 from tests.seeding import SEED
 from tests.unit.records.compression_samples import BATCHES, draw_framing, wrap
-from tests.unit.records.producer_samples import build_aborted_transaction, build_snapshot, draw_producer
 from tests.unit.records.samples import RECORDS_AT
 
 from .random_messages import BUNDLED, ROUNDS, random_damage
-
-MAGIC_OFFSET = 16
-
-
-def get_field_values(struct):
-    return tuple(getattr(struct, name) for name in struct.FIELDS)
 
 
 def is_readable(data):
@@ -43,21 +33,29 @@ def check_explanation(data):
     assert has_no_error == is_readable(data), (SEED, data.hex())
 
 
-def check_recognition(*, intact, damaged):
-    """Check that both detectors accept intact batches, and agree on a batch whose first bytes are intact."""
-    assert starts_with_batch(intact)
-    assert resembles_batch(intact)
-    if starts_with_batch(damaged) and damaged[:MAGIC_OFFSET] == intact[:MAGIC_OFFSET]:
-        assert resembles_batch(damaged), (SEED, damaged.hex())
-
-
-def test_damaged_batches_are_recognized_and_explained():
+def iter_damaged_batches():
+    """Yield one or two intact batches, together with a damaged copy of their bytes."""
     rng = random.Random(SEED)
     samples = [data for data, _ in BATCHES.values()]
     for _ in range(600 * ROUNDS):
         intact = b"".join(rng.choices(samples, k=rng.randrange(1, 3)))
-        damaged = random_damage(rng, intact)
-        check_recognition(intact=intact, damaged=damaged)
+        yield intact, random_damage(rng, intact)
+
+
+def test_both_detectors_recognize_intact_batches():
+    for intact, _ in iter_damaged_batches():
+        assert starts_with_batch(intact)
+        assert resembles_batch(intact)
+
+
+def test_detected_batch_also_resembles_one_if_it_is_intact_before_the_magic_byte():
+    for intact, damaged in iter_damaged_batches():
+        if starts_with_batch(damaged) and damaged[:MAGIC_AT] == intact[:MAGIC_AT]:
+            assert resembles_batch(damaged), (SEED, damaged.hex())
+
+
+def test_explanation_of_damaged_batches_covers_every_byte_and_reports_any_error():
+    for _, damaged in iter_damaged_batches():
         check_explanation(damaged)
 
 
@@ -67,43 +65,7 @@ def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():
         batch = decode_batch(draw_framing(rng))
         data = wrap(batch.compression, random_damage(rng, batch.raw[RECORDS_AT:]))
         reason = describe_unsupported_compression(decode_batch(data))
+        # A reason describes what Kafka does, as in "Kafka rejects an LZ4 frame with linked blocks".
         assert not reason or reason.startswith("Kafka "), (SEED, data.hex())
-        assert (explain_batches(BUNDLED, data).fault is None) == is_readable(data), (SEED, data.hex())
-
-
-def test_producer_snapshot_is_read_exactly_or_rejected(tmp_path):
-    rng = random.Random(SEED)
-    path = tmp_path / "snapshot"
-    for _ in range(300 * ROUNDS):
-        producers = [draw_producer(rng) for _ in range(rng.randrange(4))]
-        data = build_snapshot(producers)
-        path.write_bytes(data)
-        entries = read_producer_snapshot(path).producers
-        assert [get_field_values(entry) for entry in entries] == producers, SEED
-        damaged = random_damage(rng, data)
-        if damaged != data:
-            path.write_bytes(damaged)
-            with pytest.raises(LogError):
-                read_producer_snapshot(path)
-
-
-def rebuild_transaction_index(path):
-    """Return the readable entries, encoded again, and the position at which reading ended."""
-    rebuilt = b""
-    try:
-        for version, entry in read_transaction_index(path):
-            rebuilt += build_aborted_transaction(*get_field_values(entry), version)
-    except LogError as error:
-        return rebuilt, error.position
-    return rebuilt, path.stat().st_size
-
-
-def test_transaction_index_accounts_for_every_byte(tmp_path):
-    rng = random.Random(SEED)
-    path = tmp_path / "index"
-    for _ in range(300 * ROUNDS):
-        entries = [build_aborted_transaction(*rng.sample(range(2**40), 4)) for _ in range(rng.randrange(4))]
-        data = random_damage(rng, b"".join(entries))
-        path.write_bytes(data)
-        rebuilt, valid_bytes = rebuild_transaction_index(path)
-        assert rebuilt == data[:valid_bytes], SEED
+        has_no_error = explain_batches(BUNDLED, data).fault is None
+        assert has_no_error == is_readable(data), (SEED, data.hex())

@@ -1,4 +1,4 @@
-"""Tests that random patterns accept the same texts as ``re`` does (K5, C3)."""
+"""Tests that random config patterns accept the same texts as ``re`` does (K5 and C3 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -16,22 +16,29 @@ ATOMS = (
     r"\Z", "(?i:A)", "(?s:.)", r"(?a:\w)", "(?m:^)", "(?m:$)",
 )  # fmt: skip
 QUANTIFIERS = ("*", "+", "?", "*?", "+?", "??", "{2}", "{1,3}", "{,2}", "{2,}", "{0}")
+# A repeated entry is drawn more often.
+LEAF_KINDS = ("atom", "atom", "atom")
+ALL_KINDS = (*LEAF_KINDS, "sequence", "sequence", "alternation", "group", "repetition", "repetition", "lookahead")
+MAX_DEPTH = 4
+MIN_CASES_PER_OUTCOME = 1000
+"""The comparison means little unless many texts match, and many do not."""
 
 
 def random_pattern(rng: random.Random, depth: int = 0) -> str:
     def draw_part() -> str:
         return random_pattern(rng, depth + 1)
 
-    match rng.randrange(3 if depth > 3 else 10):
-        case 0 | 1 | 2:
+    kinds = ALL_KINDS if depth < MAX_DEPTH else LEAF_KINDS
+    match rng.choice(kinds):
+        case "atom":
             return rng.choice(ATOMS)
-        case 3 | 4:
+        case "sequence":
             return draw_part() + draw_part()
-        case 5:
+        case "alternation":
             return f"{draw_part()}|{draw_part()}"
-        case 6:
+        case "group":
             return f"({draw_part()})"
-        case 7 | 8:
+        case "repetition":
             return f"(?:{draw_part()}){rng.choice(QUANTIFIERS)}"
         case _:
             lookahead = rng.choice(("(?=", "(?!"))
@@ -51,7 +58,7 @@ def compile_unless_unsupported(pattern: str) -> Pattern | None:
 def test_random_patterns_match_like_re() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} patterns")
-    verdict_counts = {True: 0, False: 0}
+    outcomes = {"match": 0, "no match": 0}
     for _ in range(3000 * ROUNDS):
         pattern = rng.choice(("", "", "(?i)", "(?m)", "(?s)")) + random_pattern(rng)
         with warnings.catch_warnings():
@@ -64,5 +71,5 @@ def test_random_patterns_match_like_re() -> None:
             text = "".join(rng.choices("ab1-\nAé ", k=rng.randrange(7)))
             expected = reference.fullmatch(text) is not None
             assert compiled.matches(text) is expected, f"{pattern!r} and {text!r}"
-            verdict_counts[expected] += 1
-    assert min(verdict_counts.values()) > 1000
+            outcomes["match" if expected else "no match"] += 1
+    assert min(outcomes.values()) > MIN_CASES_PER_OUTCOME

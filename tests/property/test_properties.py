@@ -1,4 +1,4 @@
-"""Tests that random ``.properties`` files have the entries that ``javaproperties`` finds in them (K5)."""
+"""Tests that random ``.properties`` files parse as with ``javaproperties`` (K5 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -11,8 +11,16 @@ from tests.seeding import SEED
 
 from .random_messages import ROUNDS
 
+ALPHABET = (
+    "abu0é"  # text, which can also form Unicode escapes
+    "=: \t\f"  # separators
+    "#!"  # comment markers
+    "\\\\\\\n\n\r"  # backslashes and line ends, repeated so that continuation lines are frequent
+)
+
 
 def parse_with_javaproperties(text: str) -> list[tuple[str, str]] | None:
+    """Return the keys and values, or ``None`` if the text has an invalid Unicode escape."""
     try:
         return javaproperties.loads(text, object_pairs_hook=list)
     except javaproperties.InvalidUEscapeError:
@@ -20,6 +28,7 @@ def parse_with_javaproperties(text: str) -> list[tuple[str, str]] | None:
 
 
 def parse_with_kafkaproto(text: str) -> list[tuple[str, str]] | None:
+    """Return the keys and values, or ``None`` if the text has an invalid Unicode escape."""
     try:
         return [(entry.key, entry.value) for entry in entries(text)]
     except EscapeError:
@@ -30,5 +39,5 @@ def test_random_files_parse_like_javaproperties() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     rng = random.Random(f"{SEED} properties")
     for _ in range(20_000 * ROUNDS):
-        text = "".join(rng.choices("abu0é=: \t\f#!\\\\\\\n\n\r", k=rng.randrange(16)))
+        text = "".join(rng.choices(ALPHABET, k=rng.randrange(16)))
         assert parse_with_kafkaproto(text) == parse_with_javaproperties(text), repr(text)

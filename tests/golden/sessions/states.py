@@ -1,7 +1,7 @@
 """The initial server state of each recorded scenario, and the scenarios that are not replayed.
 
-A state consists of the server's options and the sessions that ran on it earlier (``prior``). Their requests are sent
-first, without comparing the responses.
+A scenario's name starts with a label for the recorded cluster, which the comments in ``STATES`` describe. A label with
+``raw`` means that the frames were crafted, and not sent by Kafka's tools or nodes.
 """
 
 from __future__ import annotations
@@ -9,108 +9,121 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
-from typing import Any
 
-CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-NO_LEADER = -1
+from mockcontroller.state.raft import NO_LEADER
+from tests.golden.sessions.recordings import CLUSTER_ID
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, kw_only=True)
 class State:
     """The state of the server at the start of a scenario."""
 
-    options: Mapping[str, Any] = field(default_factory=dict)
+    options: Mapping[str, object]
+    """The options of the mock."""
     prior: tuple[str, ...] = ()
-    """The scenarios that ran on the server earlier."""
-    leader: int | None = None
-    """``None`` if the node itself leads, and otherwise ``NO_LEADER`` or the id of another node."""
+    """The scenarios that ran on the server earlier. Their requests are sent first, without comparing the responses."""
+    is_leader: bool = True
+    other_leader_id: int = NO_LEADER
+    """The leader that the server knows of, if it does not lead itself."""
     epoch: int = 1
     brokers: Mapping[int, str] = field(default_factory=dict)
     """The release of each registered broker, by id."""
 
+    def after(self, *scenarios: str) -> State:
+        return replace(self, prior=scenarios)
 
-def _build_state(*prior: str, leader: int | None = None, epoch: int = 1, **options: Any) -> State:
-    return State({"behaviour": "vanilla", "cluster_id": CLUSTER_ID, **options}, prior, leader, epoch)
+    def with_options(self, **options: object) -> State:
+        return replace(self, options={**self.options, **options})
 
 
-_THREE_VOTERS: dict[str, Any] = {"voters": (3000, 3001, 3002)}
-_THREE_STATIC: dict[str, Any] = {**_THREE_VOTERS, "quorum": "static"}
-_LED_BY_3002: dict[str, Any] = {
-    **_THREE_STATIC,
-    "cluster_id": "StaticStaticStaticStat",
-    "node_id": 3002,
-    "register": ("3000=4.4", "3001=4.4"),
-}
-# The clients are ANONYMOUS; the nodes' own principal is the only one with permissions.
-_NO_PERMISSIONS: dict[str, Any] = {"authorizer": "standard", "super_users": "User:kafka"}
-_MIXED_42: dict[str, Any] = {"release": "4.2", "metadata_version": 21}
-_MIXED_42_WITH_BROKER = replace(_build_state(register=("9990=4.0",), **_MIXED_42), brokers={5: "4.0"})
+# Levels of metadata.version.
+_LEVEL_3_9 = 21
+_LEVEL_4_0 = 25
+_LEVEL_4_3 = 30
 
-# The first matching pattern applies.
-STATES: tuple[tuple[str, State], ...] = (
-    ("c44-quorum-status-obs", _build_state("observer-join-44")),
-    ("c44-list-endpoints-stale", _build_state("observer-join-44")),
-    ("c44-api-versions-stale", _build_state("observer-join-44")),
-    ("c44-unreg-ctrl-stale", _build_state("observer-join-44")),
-    ("c44-unreg-ctrl-second", _build_state("observer-join-44", "c44-unreg-ctrl-stale")),
-    ("c44-list-endpoints-after", _build_state("observer-join-44", "c44-unreg-ctrl-stale")),
-    ("c44-add-ctrl", _build_state("observer-rejoin")),
-    ("c44-remove-ctrl", _build_state("observer-rejoin", "c44-add-ctrl")),
-    ("c44-unreg-9991", _build_state("voter-restart-newport")),
-    ("c44-features-upgrade-4242-gv", _build_state("raw44-ctrlreg-noinc")),
-    ("c44-configs-alter-b1", replace(_build_state(), brokers={1: "4.4"})),
-    ("c44-*", _build_state()),
-    ("c42-*", _build_state()),
-    ("observer-*", _build_state()),
-    # A voter that restarts reports the epoch that it knows.
-    ("voter-restart-newport", _build_state("observer-snapshot-autojoin-44", epoch=4)),
-    ("voter-*", _build_state()),
-    ("a44snap-boot", _build_state()),
-    ("raw44-dc-with-4242", _build_state("raw44-ctrlreg-noinc")),
-    ("raw44-dc-with-4243", _build_state("raw44-reg-4243-badrange-neg")),
-    ("raw44-*", _build_state()),
-    # Its finalized features show kraft.version 1: the session before it upgraded the quorum.
-    ("st44-api-versions", _build_state(**_LED_BY_3002 | {"quorum": "dynamic", "static_voters": (3000, 3001, 3002)})),
-    ("st44-*", _build_state(**_LED_BY_3002)),
-    (
-        "rawstatic-*",
-        _build_state(**_LED_BY_3002 | {"node_id": 3000, "register": ("3001=4.4", "3002=4.4")}, leader=3002),
-    ),
-    ("lowmv43-upgrade", _build_state("raw44-reg-4243-badrange", metadata_version=30)),
-    ("lowmv43-*", _build_state(metadata_version=30)),
-    ("rawlowmv43-*", _build_state(metadata_version=30)),
-    ("auth-*", _build_state(**_NO_PERMISSIONS)),
-    ("rawauth-*", _build_state(**_NO_PERMISSIONS)),
-    ("a42-upgrade-40-actual", _build_state(**_MIXED_42)),
-    ("a42-upgrade-42-broker-and-ctrl", _MIXED_42_WITH_BROKER),
-    ("raw42-57-*", _MIXED_42_WITH_BROKER),
-    ("a42-*", _build_state(register=("9990=4.0",), **_MIXED_42)),
-    ("raw42-*", _build_state(register=("9990=4.0",), **_MIXED_42)),
-    # The recorded responses show metadata.version 25 on these nodes.
-    (
-        "notreg42-*",
-        _build_state(node_id=3001, release="4.2", metadata_version=25, register=("3000=4.2",), **_THREE_STATIC),
-    ),
-    ("notreg44-*", _build_state(node_id=3001, metadata_version=25, register=("3000=4.4",), **_THREE_STATIC)),
-    ("rawnoleader-*", _build_state(leader=NO_LEADER, **_THREE_STATIC)),
-    ("rawfetch-*", _build_state(epoch=4)),
-    ("x3-upgrade-after2", _build_state(register=("3002=4.4",), **_THREE_STATIC)),
-    ("y3-*", _build_state(register=("3002=4.4",), voters=(3000, 3002))),
-    ("y2-endpoints-after", _build_state(register=("3002=4.4",))),
-    ("y2-*", _build_state(node_id=3002, voters=(3000, 3002), register=("3000=4.4",))),
-    ("z2-active-*", _build_state(metadata_version=30, register=("3001=4.4",))),
+_DEFAULT = State(options={"behaviour": "vanilla", "cluster_id": CLUSTER_ID})
+"""By the mock's defaults, this is controller 3000 of Kafka 4.4, the only voter of a dynamic quorum."""
+_AT_LEVEL_4_3 = _DEFAULT.with_options(metadata_version=_LEVEL_4_3)
+_NO_PERMISSIONS = _DEFAULT.with_options(authorizer="standard", super_users="User:kafka")
+
+_STATIC_QUORUM = _DEFAULT.with_options(voters=(3000, 3001, 3002), quorum="static")
+_STATIC_LEADER = _STATIC_QUORUM.with_options(
+    cluster_id="StaticStaticStaticStat", node_id=3002, register=("3000=4.4", "3001=4.4")
 )
+_STATIC_FOLLOWER = replace(
+    _STATIC_LEADER.with_options(node_id=3000, register=("3001=4.4", "3002=4.4")), is_leader=False, other_leader_id=3002
+)
+_STATIC_AT_LEVEL_4_0 = _STATIC_QUORUM.with_options(node_id=3001, metadata_version=_LEVEL_4_0)
+
+_KAFKA_4_2 = _DEFAULT.with_options(release="4.2", metadata_version=_LEVEL_3_9)
+_WITH_OLD_CONTROLLER = _KAFKA_4_2.with_options(register=("9990=4.0",))
+_WITH_OLD_CONTROLLER_AND_BROKER = replace(_WITH_OLD_CONTROLLER, brokers={5: "4.0"})
+
+STATES: Mapping[str, State] = {
+    # The tools of Kafka 4.4 (c44) and 4.2 (c42) at a single voter.
+    "c44-quorum-status-obs": _DEFAULT.after("observer-join-44"),
+    "c44-list-endpoints-stale": _DEFAULT.after("observer-join-44"),
+    "c44-api-versions-stale": _DEFAULT.after("observer-join-44"),
+    "c44-unreg-ctrl-stale": _DEFAULT.after("observer-join-44"),
+    "c44-unreg-ctrl-second": _DEFAULT.after("observer-join-44", "c44-unreg-ctrl-stale"),
+    "c44-list-endpoints-after": _DEFAULT.after("observer-join-44", "c44-unreg-ctrl-stale"),
+    "c44-add-ctrl": _DEFAULT.after("observer-rejoin"),
+    "c44-remove-ctrl": _DEFAULT.after("observer-rejoin", "c44-add-ctrl"),
+    "c44-unreg-9991": _DEFAULT.after("voter-restart-newport"),
+    "c44-features-upgrade-4242-gv": _DEFAULT.after("raw44-ctrlreg-noinc"),
+    "c44-configs-alter-b1": replace(_DEFAULT, brokers={1: "4.4"}),
+    "c44-*": _DEFAULT,
+    "c42-*": _DEFAULT,
+    # Controllers that start or join. A voter that restarts reports the epoch that it knows.
+    "observer-*": _DEFAULT,
+    "voter-restart-newport": replace(_DEFAULT.after("observer-snapshot-autojoin-44"), epoch=4),
+    "voter-*": _DEFAULT,
+    "a44snap-boot": _DEFAULT,
+    # Crafted frames at a single voter.
+    "raw44-dc-with-4242": _DEFAULT.after("raw44-ctrlreg-noinc"),
+    "raw44-dc-with-4243": _DEFAULT.after("raw44-reg-4243-badrange-neg"),
+    "raw44-*": _DEFAULT,
+    "rawfetch-*": replace(_DEFAULT, epoch=4),
+    # Three static voters. The scenario before st44-api-versions upgraded them to kraft.version 1.
+    "st44-api-versions": _STATIC_LEADER.with_options(quorum="dynamic", static_voters=(3000, 3001, 3002)),
+    "st44-*": _STATIC_LEADER,
+    "rawstatic-*": _STATIC_FOLLOWER,
+    "rawnoleader-*": replace(_STATIC_QUORUM, is_leader=False),
+    "x3-upgrade-after2": _STATIC_QUORUM.with_options(register=("3002=4.4",)),
+    # Three static voters, of which 3002 never registered.
+    "notreg42-*": _STATIC_AT_LEVEL_4_0.with_options(release="4.2", register=("3000=4.2",)),
+    "notreg44-*": _STATIC_AT_LEVEL_4_0.with_options(register=("3000=4.4",)),
+    # A metadata.version that is too low to unregister controllers.
+    "lowmv43-upgrade": _AT_LEVEL_4_3.after("raw44-reg-4243-badrange"),
+    "lowmv43-*": _AT_LEVEL_4_3,
+    "rawlowmv43-*": _AT_LEVEL_4_3,
+    # The clients are ANONYMOUS, and only the nodes' own principal has permissions.
+    "auth-*": _NO_PERMISSIONS,
+    "rawauth-*": _NO_PERMISSIONS,
+    # Upgrades at a Kafka 4.2 controller.
+    "a42-upgrade-40-actual": _KAFKA_4_2,
+    "a42-upgrade-42-broker-and-ctrl": _WITH_OLD_CONTROLLER_AND_BROKER,
+    "raw42-57-*": _WITH_OLD_CONTROLLER_AND_BROKER,
+    "a42-*": _WITH_OLD_CONTROLLER,
+    "raw42-*": _WITH_OLD_CONTROLLER,
+    # Dynamic quorums with several controllers.
+    "y3-*": _DEFAULT.with_options(register=("3002=4.4",), voters=(3000, 3002)),
+    "y2-endpoints-after": _DEFAULT.with_options(register=("3002=4.4",)),
+    "y2-*": _DEFAULT.with_options(node_id=3002, voters=(3000, 3002), register=("3000=4.4",)),
+    "z2-active-*": _AT_LEVEL_4_3.with_options(register=("3001=4.4",)),
+}
+"""The states by pattern of scenario names. The first matching pattern applies."""
 
 SKIPPED_SCENARIOS: Mapping[str, str] = {
-    "s44-*": "a broker's listener responds",
-    "broker-*": "a broker joins by FETCH; its own APIs are replayed in tests/unit/controller, with the epoch it got",
-    "raw44broker-*": "a broker's listener responds",
-    "rawbroker-*": "a broker's APIs",
-    "notreg44-boot": "nodes before they have a leader",
-    "x3-boot": "nodes before they have a leader",
-    "z2-boot": "nodes before they have a leader",
-    "y-boot2": "nodes before they have a leader",
-    "c44-conn-refused-srv": "the client asks a broker's listener",
+    "s44-*": "recorded at a broker listener",
+    "broker-*": "a broker's requests contain its real epoch; tests/unit/controller replays them with the mock's",
+    "raw44broker-*": "recorded at a broker listener",
+    "rawbroker-*": "uses the APIs of a broker",
+    "notreg44-boot": "recorded before the nodes had a leader",
+    "x3-boot": "recorded before the nodes had a leader",
+    "z2-boot": "recorded before the nodes had a leader",
+    "y-boot2": "recorded before the nodes had a leader",
+    "c44-conn-refused-srv": "the client's requests are for a broker listener",
 }
 """Patterns of the scenarios that are not replayed, with the reasons. They take precedence over ``STATES``."""
 
@@ -119,7 +132,7 @@ def find_state(scenario: str) -> State | None:
     """Return the state of a scenario, or ``None`` if it is not replayed. Raise ``KeyError`` if it is unknown."""
     if any(fnmatchcase(scenario, pattern) for pattern in SKIPPED_SCENARIOS):
         return None
-    for pattern, state in STATES:
+    for pattern, state in STATES.items():
         if fnmatchcase(scenario, pattern):
             return state
     raise KeyError(scenario)
