@@ -17,6 +17,7 @@ UNREGISTER_COMMAND = (
     "--id",
     "9990",
 )
+"""Unregisters the controller that ``--register 9990=4.0`` creates. every-fault fills in the placeholder."""
 
 
 def run_every_fault(*arguments: str) -> subprocess.CompletedProcess[str]:

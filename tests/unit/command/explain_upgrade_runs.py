@@ -23,11 +23,11 @@ def explain(source: Path | str, *arguments: str, version: str = "4.2") -> int:
     try:
         return main(["explain-upgrade", source_option, str(source), "--release-version", version, *arguments])
     except SystemExit as exit_request:
-        return int(str(exit_request.code))
+        return exit_request.code
 
 
 def read_json_report(capsys, source, *arguments, version="4.2"):
-    """Return the JSON report with a plan, after checking that the exit code agrees with it."""
+    """Run ``explain`` with ``--plan``, check that its exit code agrees with its JSON report, and return the report."""
     code = explain(source, "--plan", "--format", "json", *arguments, version=version)
     report = json.loads(capsys.readouterr().out)
     assert code == (BLOCKED if report["blocked"] else NOT_BLOCKED)

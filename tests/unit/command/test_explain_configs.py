@@ -1,4 +1,15 @@
-"""Tests the config audit of ``mock-controller explain-upgrade`` (C5, C8, F2)."""
+"""Tests the config audit of ``mock-controller explain-upgrade``.
+
+``add_sample_configs`` writes four values that violate the constraints of level 31 (4.4-IV0):
+
+- ``num.io.threads`` must be at least 8, but is 3 in broker 1's static configs and 4 in the default of all brokers.
+- ``retention.ms`` must be at least 1000, but is 7 for topic t.
+- ``SECRET_RULE`` rejects the dynamic password of broker 1, whose value is ``CANARY``.
+
+Broker 1 reports its static ``ssl.key.password`` without a value. Broker 2 reports no static configs.
+
+Covers C5, C8, F2 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +34,7 @@ from tests.unit.storage.config_logs import (
 )
 from tests.unit.storage.samples import fingerprint_files
 
+VIOLATION_COUNT = 4
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
 SECRETS_NOTE = (
     "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"
@@ -31,13 +43,13 @@ NO_CONFIGS_NOTE = "broker 2 reported no static configs: they are not audited for
 
 
 @pytest.fixture
-def rules(tmp_path: Path) -> tuple[str, str]:
+def constraint_options(tmp_path: Path) -> tuple[str, str]:
     file = tmp_path / "rules.py"
     file.write_text(CONSTRAINTS_SOURCE + SECRET_RULE)
     return "--config-constraints", str(file)
 
 
-@pytest.fixture(params=[False, True], ids=["log", "snapshot"])
+@pytest.fixture(params=["log", "snapshot"])
 def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
     """The data directory of a node at 4.3, with RegisterBrokerRecord v5 in its log or in a snapshot."""
     data_dir = tmp_path / "data"
@@ -45,15 +57,15 @@ def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
         data_dir=data_dir, static_configs=True, cluster_id=CLUSTER_ID, metadata_version="4.3", topic="t"
     ) as mock:
         add_sample_configs(mock)
-        if request.param:
+        if request.param == "snapshot":
             assert mock.snapshot() is not None
     return data_dir
 
 
-def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tuple[str, str], capsys: Capture) -> None:
-    """The report also lists what could not be audited. Auditing shows no secret and changes no file."""
-    before = fingerprint_files(directory)
-    assert explain(directory, *rules, version="4.4-IV0") == BLOCKED
+def test_report_lists_every_violation_with_its_remedy(
+    directory: Path, constraint_options: tuple[str, str], capsys: Capture
+) -> None:
+    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
     out, err = capsys.readouterr()
     lines = out.replace(":\n", ": ").lower().splitlines()
     assert err == ""
@@ -62,7 +74,7 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tu
     assert verdict == "blocked by 4 obstacles"
 
     static_violation, default_violation, topic_violation = VIOLATIONS
-    for facts in (
+    for phrases in (
         (static_violation, "must be at least 8", "server.properties of broker 1", "--id 1"),
         (
             default_violation,
@@ -72,16 +84,26 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, rules: tu
         (topic_violation, "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
         (f"broker 1, dynamic {PASSWORD_CONFIG}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD_CONFIG}"),
     ):
-        assert any(all(fact in line for fact in facts) for line in lines), facts
+        assert any(all(phrase in line for phrase in phrases) for line in lines), phrases
+
+
+def test_report_lists_unaudited_configs_and_shows_no_secret(directory, constraint_options, capsys):
+    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
+    out = capsys.readouterr().out
     assert f"  - {SECRETS_NOTE} 31\n  - {NO_CONFIGS_NOTE} 31\n" in out
     assert CANARY not in out
+
+
+def test_audit_changes_no_file(directory, constraint_options):
+    before = fingerprint_files(directory)
+    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
     assert fingerprint_files(directory) == before
 
 
 def test_json_report_lists_violations_and_unaudited_brokers(
-    directory: Path, rules: tuple[str, str], capsys: Capture
+    directory: Path, constraint_options: tuple[str, str], capsys: Capture
 ) -> None:
-    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == BLOCKED
+    assert explain(directory, *constraint_options, "--format", "json", version="4.4-IV0") == BLOCKED
     out = capsys.readouterr().out
     report = json.loads(out)
     assert {obstacle["cause"] for obstacle in report["obstacles"]} == {"config"}
@@ -98,31 +120,34 @@ def test_json_report_lists_violations_and_unaudited_brokers(
     assert CANARY not in out
 
 
-def test_audit_runs_only_with_validation_and_a_level_change(
-    directory: Path, rules: tuple[str, str], capsys: Capture
-) -> None:
-    """Without constraints, validation applies Kafka's own rules, which these configs satisfy."""
-    for options in ((), ("--config-validation", "off")):
-        assert explain(directory, *options, version="4.4-IV0") == NOT_BLOCKED
-        assert NO_CONFIGS_NOTE not in capsys.readouterr().out
+@pytest.mark.parametrize("options", [(), ("--config-validation", "off")], ids=["by default", "explicitly"])
+def test_audit_is_skipped_when_validation_is_off(directory, options, capsys):
+    assert explain(directory, *options, version="4.4-IV0") == NOT_BLOCKED
+    assert NO_CONFIGS_NOTE not in capsys.readouterr().out
 
+
+def test_audit_runs_when_validation_is_on(directory, capsys):
+    """Without constraints, validation applies Kafka's own rules, which these configs satisfy."""
     assert explain(directory, "--config-validation", "on", version="4.4-IV0") == NOT_BLOCKED
     assert NO_CONFIGS_NOTE in capsys.readouterr().out
 
-    assert explain(directory, *rules, version="4.3") == NOT_BLOCKED
+
+def test_audit_is_skipped_when_the_level_stays_the_same(directory, constraint_options, capsys):
+    assert explain(directory, *constraint_options, version="4.3") == NOT_BLOCKED
     assert NO_CONFIGS_NOTE not in capsys.readouterr().out
 
 
 def test_validation_blocks_on_a_value_that_vanilla_kafka_accepted(tmp_path: Path, capsys: Capture) -> None:
+    all_brokers = ""
     with running(data_dir=tmp_path / "data", metadata_version="4.3") as mock:
-        assert alter(mock, BROKER, "", ("log.cleaner.threads", "abc", SET)) == ErrorCode.NONE
+        assert alter(mock, BROKER, all_brokers, ("log.cleaner.threads", "abc", SET)) == ErrorCode.NONE
     assert explain(tmp_path / "data", version="4.4-IV0") == NOT_BLOCKED
     assert explain(tmp_path / "data", "--config-validation", "on", version="4.4-IV0") == BLOCKED
     assert "log.cleaner.threads=abc: must be a whole number of 32 bits" in capsys.readouterr().out
 
 
 def test_config_obstacles_are_listed_after_node_obstacles(
-    tmp_path: Path, rules: tuple[str, str], capsys: Capture
+    tmp_path: Path, constraint_options: tuple[str, str], capsys: Capture
 ) -> None:
     data_dir = tmp_path / "data"
     with running(
@@ -134,24 +159,24 @@ def test_config_obstacles_are_listed_after_node_obstacles(
         register=["9990=4.0"],
     ) as mock:
         add_sample_configs(mock)
-    assert explain(data_dir, *rules, "--format", "json", version="4.4") == BLOCKED
+    assert explain(data_dir, *constraint_options, "--format", "json", version="4.4") == BLOCKED
     obstacles = json.loads(capsys.readouterr().out)["obstacles"]
     causes = [obstacle["cause"] for obstacle in obstacles]
-    assert causes == sorted(causes, key=lambda cause: cause == "config")
-    assert causes.count("config") == 4
+    first_config_index = causes.index("config")
+    assert causes[first_config_index:] == ["config"] * VIOLATION_COUNT
     assert {obstacle["nodeId"] for obstacle in obstacles if obstacle["cause"] == "controller"} == {9990}
 
 
 def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
-    directory: Path, rules: tuple[str, str], capsys: Capture
+    directory: Path, constraint_options: tuple[str, str], capsys: Capture
 ) -> None:
-    assert explain(directory, *rules, "--format", "json", version="4.4-IV0") == BLOCKED
+    assert explain(directory, *constraint_options, "--format", "json", version="4.4-IV0") == BLOCKED
     report = json.loads(capsys.readouterr().out)
     reasons = [(obstacle["reason"], obstacle["remedy"]) for obstacle in report["obstacles"]]
-    _, rules_path = rules
+    _, rules_path = constraint_options
     with running(from_=directory, static_configs=True, config_constraints=rules_path) as mock:
         _, text = upgrade(mock, level=31, dry_run=True)
-    assert len(reasons) == 4
+    assert len(reasons) == VIOLATION_COUNT
     for reason, remedy in reasons:
         remedy_without_address = re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy)
         assert reason in text
@@ -161,10 +186,18 @@ def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (("--config-validation", "maybe"), "--config-validation maybe: must be on or off"),
-        (("--config-validation", "off", "--config-constraints", "rules.py"), "has no effect"),
-        (("--config-constraints", "no.such.toml"), "--config-constraints no.such.toml: "),
-        (("--config-constraints", "."), "--config-constraints .: "),
+        pytest.param(
+            ("--config-validation", "maybe"), "--config-validation maybe: must be on or off", id="invalid choice"
+        ),
+        pytest.param(
+            ("--config-validation", "off", "--config-constraints", "rules.py"),
+            "has no effect",
+            id="constraints without validation",
+        ),
+        pytest.param(
+            ("--config-constraints", "no.such.toml"), "--config-constraints no.such.toml: ", id="missing file"
+        ),
+        pytest.param(("--config-constraints", "."), "--config-constraints .: ", id="directory instead of a file"),
     ],
 )
 def test_invalid_options_are_reported_in_one_line(

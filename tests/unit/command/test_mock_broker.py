@@ -1,9 +1,12 @@
-"""Tests ``mock-broker`` as a process, against a mock controller (C1, C8)."""
+"""Tests the lifecycle and options of the ``mock-broker`` process, against a mock controller.
+
+``process.ready()`` waits for the ready line. ``process.end()`` sends a signal and waits for the exit.
+
+Covers C1, L3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
-import contextlib
-import io
 import signal
 from pathlib import Path
 
@@ -11,7 +14,6 @@ import pytest
 
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationChangeRecord, RegisterBrokerRecord
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
 from mockcontroller.state.raft import NO_LEADER
@@ -19,8 +21,11 @@ from tests.compatibility.commands import reserve_address
 from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
 CANARY = "canary-5f2e"
+"""A secret value that must appear in no output."""
+DEFAULT_REGISTRATION_VERSION = 4
+"""The version of BrokerRegistration that the broker negotiates with a default mock controller."""
 FENCING_EVENTS = {1: "fenced", -1: "unfenced"}
-"""By the value of ``fenced`` in a BrokerRegistrationChangeRecord."""
+"""The meaning of ``fenced`` in a BrokerRegistrationChangeRecord, where 0 means no change."""
 
 
 def list_broker_events(mock: MockController) -> list[str]:
@@ -45,7 +50,7 @@ def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: sig
             "broker_id": 5,
             "broker_epoch": epoch,
             "cluster_id": mock.cluster_id,
-            "registration_version": 4,
+            "registration_version": DEFAULT_REGISTRATION_VERSION,
             "static_configs": None,
         }
 
@@ -99,12 +104,12 @@ def test_rejected_registration_is_reported_in_one_line() -> None:
 @pytest.mark.parametrize(
     "options",
     [
-        ("--id", "x"),
-        ("--id", "-1"),
-        ("--id", "5"),
-        ("-C", "h:1", "--id", "5", "--shutdown-timeout", "nan"),
-        ("-C", "h:1", "--id", "5", "--override", CANARY),
-        ("-C", "h:1", "--id", "5", "--max-version", "9"),
+        pytest.param(("--id", "x"), id="non-numeric id"),
+        pytest.param(("--id", "-1"), id="negative id"),
+        pytest.param(("--id", "5"), id="no controller address"),
+        pytest.param(("-C", "h:1", "--id", "5", "--shutdown-timeout", "nan"), id="timeout that is not a number"),
+        pytest.param(("-C", "h:1", "--id", "5", "--override", CANARY), id="override without a name"),
+        pytest.param(("-C", "h:1", "--id", "5", "--max-version", "9"), id="unknown registration version"),
     ],
 )
 def test_invalid_broker_options_are_reported_in_one_line(
@@ -121,67 +126,6 @@ def test_invalid_broker_options_are_reported_in_one_line(
     assert CANARY not in err
 
 
-def test_c8_secret_appears_in_no_output_or_record(tmp_path: Path) -> None:
-    path = tmp_path / "server.properties"
-    path.write_text(f"node.id=5\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n")
-    with (
-        running() as mock,
-        running_broker_process("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process,
-    ):
-        assert CANARY not in str(process.ready())
-        assert process.end().code == 0
-        assert CANARY not in process.log()
-        for record in mock.records:
-            assert CANARY not in repr(getattr(record, "__dict__", record))
-
-
-def dump_directory(directory: Path) -> str:
-    with contextlib.redirect_stdout(io.StringIO()) as out:
-        assert dump_log.main([str(directory)]) == 0
-    return out.getvalue()
-
-
-def test_static_configs_reach_the_log(tmp_path: Path) -> None:
-    """C1, C2, C7, C8: BrokerRegistration v6 becomes RegisterBrokerRecord v5, without the values of secrets."""
-    path = tmp_path / "server.properties"
-    path.write_text(
-        f"node.id=5\nlog.segment.bytes=20000000\nssl.keystore.password={CANARY}\nlistener.name.x.ssl.key.password={CANARY}\n"
-    )
-    with running(static_configs=True, data_dir=tmp_path / "data") as mock:
-        with running_broker_process("-C", mock.bootstrap, "--config", str(path), "--log-level", "debug") as process:
-            ready = process.ready()
-            assert ready["state"] == "unfenced"
-            assert ready["registration_version"] == 6
-            assert process.end().code == 0
-            assert CANARY not in process.log()
-
-        (registration,) = (request.body for request in mock.received if request.api_key == ApiKey.BROKER_REGISTRATION)
-        reported = {config.name: config.value for config in registration.static_configs}  # type: ignore[attr-defined]
-        assert len(reported) == ready["static_configs"]
-        (record,) = (record for record in mock.records if record.NAME == "RegisterBrokerRecord")
-        stored = {config.name: config.value for config in record.static_configs}  # type: ignore[attr-defined]
-        assert stored == reported
-        assert stored["log.segment.bytes"] == "20000000"
-        assert stored["ssl.keystore.password"] is None
-
-    dump = dump_directory(next((tmp_path / "data").rglob("__cluster_metadata-0")))
-    assert '"log.segment.bytes"' in dump
-    assert "20000000" in dump
-    assert CANARY not in dump
-    assert not any(CANARY.encode() in file.read_bytes() for file in (tmp_path / "data").rglob("*") if file.is_file())
-
-
-def test_c1_version_4_broker_registers_without_static_configs() -> None:
-    with (
-        running(static_configs=True) as mock,
-        running_broker_process("-C", mock.bootstrap, "--id", "5", "--max-version", "4") as process,
-    ):
-        ready = process.ready()
-        assert ready["registration_version"] == 4
-        assert ready["static_configs"] is None
-        assert process.end().code == 0
-
-
 def kill_leader(cluster) -> None:
     cluster.kill(cluster.active_id)
 
@@ -196,6 +140,7 @@ def test_broker_follows_a_new_leader_without_registering_again(depose_leader) ->
         options = ("--id", "5", "--override", "broker.heartbeat.interval.ms=50")
         with running_broker_process("-C", cluster.bootstrap, *options) as process:
             process.ready()
+            # By default, ``received`` omits heartbeats.
             for node in cluster.nodes.values():
                 node.received.with_polling = True
 
@@ -235,7 +180,7 @@ def test_broker_authenticates_with_client_properties() -> None:
 
 
 def test_invalid_client_properties_are_reported_without_the_password(tmp_path: Path) -> None:
-    """L3: an unknown setting is a warning, and failed authentication ends the broker at once."""
+    """An unknown setting is a warning, and failed authentication ends the broker at once."""
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
         options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
         invalid_file = tmp_path / "wrong.properties"

@@ -1,4 +1,7 @@
-"""Tests `mock-controller --nodes`, which runs several nodes of one quorum in one process."""
+"""Tests `mock-controller --nodes`, which runs several nodes of one quorum in one process.
+
+The first node is the initial leader. Covers D16 and S4 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.state.raft import NO_LEADER
+from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS
 from tests.unit.command.process import MockProcess, run_mock_controller
 from tests.unit.command.socket_client import describe_cluster, send_request
 
@@ -22,7 +25,8 @@ NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
 
 
 def _parse_port(address: str) -> int:
-    return int(address.rpartition(":")[2])
+    _host, _, port = address.rpartition(":")
+    return int(port)
 
 
 def test_ready_line_and_every_node_list_all_addresses() -> None:
@@ -38,7 +42,7 @@ def test_ready_line_and_every_node_list_all_addresses() -> None:
         for address in nodes.values():
             response = describe_cluster(_parse_port(address))
             listed = [(node.broker_id, node.host, node.port) for node in response.brokers]
-            assert listed == [*endpoints, (9990, "127.0.0.1", 1)]
+            assert listed == [*endpoints, (9990, *UNKNOWN_ADDRESS)]
             assert response.controller_id == 3000
         result = mock.end()
     assert result.returncode == 0
@@ -46,7 +50,7 @@ def test_ready_line_and_every_node_list_all_addresses() -> None:
 
 
 def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
-    """D16: key 94 is listed by the patched 4.2 and by 4.4, not by the vanilla 4.2."""
+    """Kafka 4.4 has UnregisterController. The patched 4.2 uses the same API key for decommissioning."""
     with MockProcess("--nodes", NODES) as mock:
         has_unregister_api = {}
         for node_id, address in mock.ready["nodes"].items():
@@ -84,15 +88,16 @@ def test_advertised_host_applies_to_all_nodes() -> None:
         assert [(node.host, node.port) for node in response.brokers] == expected
 
 
-@pytest.mark.parametrize("nodes", [["--nodes", "3000=4.4"], []])
+@pytest.mark.parametrize("nodes", [["--nodes", "3000=4.4"], []], ids=["with --nodes", "default node 3000"])
 def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> None:
-    """S4: the mock still serves requests, like a real node that has never had a leader."""
+    """The mock still serves requests, like a real node that has never had a leader."""
     with MockProcess(*nodes, "--voters", "3000,3001", "--absent-voters", "down") as mock:
         assert mock.ready["node_id"] == NO_LEADER
         port = _parse_port(mock.ready["bootstrap_controller"])
         versions = send_request(port, ApiVersionsRequest(), version=0)
         assert isinstance(versions, ApiVersionsResponse)
         assert versions.error_code == ErrorCode.NONE
+        # DescribeCluster requires a finalized metadata.version, and no leader has committed one.
         assert describe_cluster(port).error_code == ErrorCode.UNSUPPORTED_VERSION
         response = send_request(port, UnregisterControllerRequest(controller_id=9990), version=0)
         assert isinstance(response, UnregisterControllerResponse)
@@ -117,13 +122,23 @@ def test_seed_determines_the_cluster_id() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (["--nodes", "3000"], "expected ID=RELEASE"),
-        (["--nodes", "3000=4.2,3000=4.3"], "duplicate"),
-        (["--nodes", "3000=4.2", "--release", "4.3"], "--release: with --nodes, set it for each node"),
-        (["--nodes", "3000=4.2", "--node-id", "1"], "--node-id: with --nodes"),
-        (["--nodes", "3000=4.2", "--voters", "5"], "must lead"),
-        (["--absent-voters", "away"], "--absent-voters away: must be up or down"),
-        (["--nodes", "3000=4.2", "--advertise", "x:5"], "give only the host, as in x:0"),
+        pytest.param(["--nodes", "3000"], "expected ID=RELEASE", id="no release"),
+        pytest.param(["--nodes", "3000=4.2,3000=4.3"], "duplicate", id="duplicate id"),
+        pytest.param(
+            ["--nodes", "3000=4.2", "--release", "4.3"],
+            "--release: with --nodes, set it for each node",
+            id="global release",
+        ),
+        pytest.param(["--nodes", "3000=4.2", "--node-id", "1"], "--node-id: with --nodes", id="global node id"),
+        pytest.param(["--nodes", "3000=4.2", "--voters", "5"], "must lead", id="no node is a voter"),
+        pytest.param(
+            ["--absent-voters", "away"], "--absent-voters away: must be up or down", id="unknown state of absent voters"
+        ),
+        pytest.param(
+            ["--nodes", "3000=4.2", "--advertise", "x:5"],
+            "give only the host, as in x:0",
+            id="one advertised port for all nodes",
+        ),
     ],
 )
 def test_invalid_options_are_reported_in_one_line(options: list[str], message: str) -> None:

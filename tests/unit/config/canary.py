@@ -1,4 +1,7 @@
-"""Builds messages with a canary as the value of a secret config, and detects the canary in output (C8)."""
+"""Builds messages with a canary as the value of a secret config, and detects the canary in output.
+
+Covers C8 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +34,7 @@ from kafkaproto.messages.static_configs.register_broker_record import BrokerStat
 CANARY = "canary-9b1d"
 CODEC = SchemaSet.bundled("static-configs")
 SECRET_NAMES = ["ssl.key.password", "listener.name.x.ssl.key.password", "my.own"]
+"""A password, a listener's password, and an unknown config, which is hidden because it might be a password."""
 BROKER = ConfigResourceType.BROKER
 
 _CANARY_BYTES = CANARY.encode()
@@ -78,6 +82,14 @@ def _build_create_topics_response(name: str) -> Message:
     return CreateTopicsResponse(topics=[CreatableTopicResult(name="t", configs=configs)])
 
 
+def get_latest_version(message: Message) -> int:
+    return message.schema().valid_versions.highest
+
+
+def encode_latest(message: Message) -> bytes:
+    return CODEC.encode(message, get_latest_version(message))
+
+
 MESSAGES: dict[str, Callable[[str], Message]] = {
     "alter": _build_alter,
     "alter incrementally": build_incremental_alter,
@@ -90,11 +102,4 @@ MESSAGES: dict[str, Callable[[str], Message]] = {
         static_configs=[BrokerStaticConfig(name=name, value=CANARY)]
     ),
 }
-
-
-def get_latest_version(message: Message) -> int:
-    return message.schema().valid_versions.highest
-
-
-def encode_latest(message: Message) -> bytes:
-    return CODEC.encode(message, get_latest_version(message))
+"""The builder of each kind of message. It takes the name of the config whose value is the canary."""

@@ -1,4 +1,9 @@
-"""Tests the built-in config definitions against the facts recorded from Kafka 4.4.0 (C3)."""
+"""Tests the built-in config definitions against the facts recorded from Kafka 4.4.0.
+
+A fact is the recorded description of one config. "my.own" stands for a config that Kafka does not define.
+
+Covers C3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +27,71 @@ from kafkaproto.config.definitions import NO_DEFAULT, ConfigType, Violation
 from kafkaproto.schema.directories import data_directory
 
 FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
-LATEST_LEVEL = 33
+LATEST_LEVEL = 33  # metadata.version 4.4-IV2
 RESOURCES = [
     ("broker", broker_configs),
     ("topic", topic_configs),
     ("group", partial(definitions, "group")),
     ("client_metrics", partial(definitions, "client_metrics")),
+]
+
+# Samples for each class of validator in Kafka 4.4.0. Lists are given as text.
+ACCEPTED = [
+    pytest.param("compression.gzip.level", "-1", id="default level outside the range"),
+    pytest.param("controller.quorum.voters", "", id="no voters"),
+    pytest.param("cordoned.log.dirs", "", id="no cordoned directories"),
+    pytest.param("group.consumer.migration.policy", "Upgrade", id="case-insensitive choice"),
+    pytest.param("log.cleanup.policy", "compact, delete", id="list of choices"),
+    pytest.param("log.cleanup.policy", "", id="empty list of choices"),
+    pytest.param("remote.log.manager.task.retry.jitter", "0.5", id="maximum of a double"),
+    pytest.param("ssl.cipher.suites", "", id="empty list"),
+]
+REJECTED = [
+    pytest.param("advertised.listeners", "", id="no advertised listener"),
+    pytest.param("compression.gzip.level", "0", id="level neither 1 to 9 nor -1"),
+    pytest.param("compression.type", "GZIP", id="upper-case choice"),
+    pytest.param("controller.listener.names", "", id="no controller listener"),
+    pytest.param("group.consumer.migration.policy", "sideways", id="unknown choice"),
+    pytest.param("group.coordinator.rebalance.protocols", "", id="no protocol"),
+    pytest.param("log.cleanup.policy", "compact,,compact", id="empty list entry"),
+    pytest.param("log.dirs", "", id="no log directory"),
+    pytest.param("log.segment.bytes", "1048575", id="one below the minimum"),
+    pytest.param("max.decompressed.message.bytes", "2147483640", id="one above the maximum"),
+    pytest.param("process.roles", "broker,observer", id="unknown list entry"),
+    pytest.param("remote.log.manager.task.retry.jitter", "0.51", id="double above 0.5"),
+    pytest.param("remote.log.metadata.manager.listener.name", "", id="empty string"),
+    pytest.param("ssl.client.auth", "None", id="capitalized choice"),
+]
+
+# A real 4.4.0 controller accepted or rejected each of these group configs.
+VALID_GROUP_VALUES = [
+    pytest.param("share.auto.offset.reset", "by_duration:PT0S", id="zero duration"),
+    pytest.param("share.auto.offset.reset", "by_duration:-PT-1S", id="two signs cancel"),
+    pytest.param("share.auto.offset.reset", "by_duration:p1dt1,5s", id="lower case and decimal comma"),
+    pytest.param("share.auto.offset.reset", "by_duration:PT1M-0.5S", id="negative part of a positive duration"),
+    pytest.param("streams.num.standby.replicas", "2", id="maximum"),
+    pytest.param("errors.deadletterqueue.topic.name", "", id="empty topic name"),
+]
+INVALID_DURATIONS = {
+    "negative seconds": "PT-0.5S",
+    "negative duration": "-PT0.5S",
+    "days and empty time": "P1DT",
+    "empty time": "PT",
+    "empty duration": "P",
+    "units out of order": "PT1H1S1M",
+    "below a nanosecond": "PT0.0000000001S",
+    "overflow": "PT999999999999999999H",
+}
+INVALID_GROUP_VALUES = [
+    *(
+        pytest.param("share.auto.offset.reset", f"by_duration:{duration}", id=defect)
+        for defect, duration in INVALID_DURATIONS.items()
+    ),
+    pytest.param("share.auto.offset.reset", "PT1H", id="duration without prefix"),
+    pytest.param("share.auto.offset.reset", "LATEST", id="upper-case strategy"),
+    pytest.param("streams.num.standby.replicas", "3", id="one above the maximum"),
+    pytest.param("streams.task.offset.interval.ms", "14999", id="one below the minimum"),
+    pytest.param("errors.deadletterqueue.topic.name", " __x", id="internal topic name"),
 ]
 
 
@@ -69,35 +133,6 @@ def test_defaults_are_valid_except_for_required_configs(resource: str, load_defi
     assert all(violation.rule == "must be given: it has no default" for violation in violations)
 
 
-# Samples for each class of validator in Kafka 4.4.0. Lists are given as text.
-ACCEPTED = [
-    ("compression.gzip.level", "-1"),
-    ("controller.quorum.voters", ""),
-    ("cordoned.log.dirs", ""),
-    ("group.consumer.migration.policy", "Upgrade"),
-    ("log.cleanup.policy", "compact, delete"),
-    ("log.cleanup.policy", ""),
-    ("remote.log.manager.task.retry.jitter", "0.5"),
-    ("ssl.cipher.suites", ""),
-]
-REJECTED = [
-    ("advertised.listeners", ""),
-    ("compression.gzip.level", "0"),
-    ("compression.type", "GZIP"),
-    ("controller.listener.names", ""),
-    ("group.consumer.migration.policy", "sideways"),
-    ("group.coordinator.rebalance.protocols", ""),
-    ("log.cleanup.policy", "compact,,compact"),
-    ("log.dirs", ""),
-    ("log.segment.bytes", "1048575"),
-    ("max.decompressed.message.bytes", "2147483640"),
-    ("process.roles", "broker,observer"),
-    ("remote.log.manager.task.retry.jitter", "0.51"),
-    ("remote.log.metadata.manager.listener.name", ""),
-    ("ssl.client.auth", "None"),
-]
-
-
 @pytest.mark.parametrize(("name", "text"), ACCEPTED)
 def test_valid_value_is_accepted(name: str, text: str) -> None:
     assert broker_configs().violations(name, text, metadata_version=None) == []
@@ -113,15 +148,19 @@ def test_invalid_value_is_reported_with_its_config(name: str, text: str) -> None
 @pytest.mark.parametrize(
     ("name", "text", "value"),
     [
-        ("listeners", "A://:1,A://:1", ("A://:1",)),
-        ("log.cleanup.policy", "compact, delete,compact", ("compact", "delete")),
-        ("controller.quorum.bootstrap.servers", "h:1,h:1", ("h:1", "h:1")),
+        pytest.param("listeners", "A://:1,A://:1", ("A://:1",), id="listeners drop duplicates"),
+        pytest.param(
+            "log.cleanup.policy", "compact, delete,compact", ("compact", "delete"), id="policies drop duplicates"
+        ),
+        pytest.param(
+            "controller.quorum.bootstrap.servers", "h:1,h:1", ("h:1", "h:1"), id="bootstrap servers keep duplicates"
+        ),
     ],
 )
 def test_duplicate_list_entries_are_dropped_where_kafka_drops_them(
     name: str, text: str, value: tuple[str, ...]
 ) -> None:
-    """As Kafka does where the config's entries must differ, before it validates."""
+    """If the entries of a list must be unique, Kafka drops duplicates before it validates the list."""
     assert broker_configs().parse(name, text) == value
     assert broker_configs().violations(name, text, metadata_version=None) == []
 
@@ -162,6 +201,10 @@ def test_listener_prefixed_config_uses_the_definition_of_its_suffix() -> None:
     name = "listener.name.x.max.connections"
     assert configs.violations(name, "-1", metadata_version=None) == [Violation(name, "-1", ("must be at least 0",))]
     assert configs.key_of("listener.name.x.plain.sasl.jaas.config") is configs.keys["sasl.jaas.config"]
+
+
+def test_listener_prefix_needs_a_known_broker_config_after_it() -> None:
+    configs = broker_configs()
     for unknown in ("listener.name.x", "listener.name.x.", "listener.name.x.my.own", "x.max.connections"):
         assert configs.key_of(unknown) is None
     assert topic_configs().key_of("listener.name.x.segment.bytes") is None
@@ -190,6 +233,9 @@ def test_configs_that_differ_only_in_unit_are_synonyms() -> None:
     assert {synonyms(name) for name in family} == {family}
     assert synonyms("node.id") == ("node.id",)
     assert synonyms("my.own") == ("my.own",)
+
+
+def test_broker_fallbacks_give_their_unit_in_milliseconds() -> None:
     assert broker_fallbacks("retention.ms") == {"log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
     assert broker_fallbacks("segment.bytes") == broker_fallbacks("my.own") == {}
 
@@ -200,26 +246,6 @@ def test_listener_scope_of_configs_matches_kafka() -> None:
     assert not only_at_listeners("my.own")
     assert cluster_wide_at_listeners("max.connections")
     assert not cluster_wide_at_listeners("ssl.key.password")
-
-
-# Both lists were recorded from a real 4.4.0 controller.
-VALID_GROUP_VALUES = [
-    ("share.auto.offset.reset", "by_duration:PT0S"),
-    ("share.auto.offset.reset", "by_duration:-PT-1S"),
-    ("share.auto.offset.reset", "by_duration:p1dt1,5s"),
-    ("share.auto.offset.reset", "by_duration:PT1M-0.5S"),
-    ("streams.num.standby.replicas", "2"),
-    ("errors.deadletterqueue.topic.name", ""),
-]
-INVALID_DURATIONS = ["PT-0.5S", "-PT0.5S", "P1DT", "PT", "P", "PT1H1S1M", "PT0.0000000001S", "PT999999999999999999H"]
-INVALID_GROUP_VALUES = [
-    *(("share.auto.offset.reset", f"by_duration:{duration}") for duration in INVALID_DURATIONS),
-    ("share.auto.offset.reset", "PT1H"),
-    ("share.auto.offset.reset", "LATEST"),
-    ("streams.num.standby.replicas", "3"),
-    ("streams.task.offset.interval.ms", "14999"),
-    ("errors.deadletterqueue.topic.name", " __x"),
-]
 
 
 @pytest.mark.parametrize(("name", "text"), VALID_GROUP_VALUES)

@@ -1,4 +1,9 @@
-"""Tests config constraints by metadata.version: the bundled examples, and those from TOML and Python files (C3)."""
+"""Tests config constraints by metadata.version: the bundled examples, and those from TOML and Python files.
+
+A level is the number of a metadata.version: 30 is 4.3-IV0, and 33 is the latest of Kafka 4.4.
+
+Covers C3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -17,54 +22,12 @@ BROKER_EXAMPLES = EXAMPLES.broker(broker_configs())
 TOPIC_EXAMPLES = EXAMPLES.topic(topic_configs())
 LEVELS = [version.level for version in release_facts("4.4").metadata_versions]
 
-
-@pytest.mark.parametrize("configs", [BROKER_EXAMPLES, TOPIC_EXAMPLES])
-def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> None:
-    constrained_keys = [key for key in configs.keys.values() if key.mv_validators]
-    for level in LEVELS:
-        for key in constrained_keys:
-            assert configs.violations(key.name, key.default_text, level) == []
-
-
-def test_every_example_has_a_source() -> None:
-    for constraint in EXAMPLES.constraints:
-        assert constraint.source == "illustrative" or constraint.source.startswith("Kafka 4.4: ")
-    lines = describe(EXAMPLES.constraints)
-    assert "broker log.segment.bytes from metadata.version 30: must be at least 16777216 (illustrative)" in lines
-
-
-@pytest.mark.parametrize(
-    ("configs", "name", "text", "valid_level", "invalid_level"),
-    [
-        (BROKER_EXAMPLES, "cordoned.log.dirs", "/d1", 30, 29),
-        (BROKER_EXAMPLES, "log.segment.bytes", "1048576", 29, 30),
-        (TOPIC_EXAMPLES, "segment.bytes", "1048576", 29, 33),
-        (BROKER_EXAMPLES, "min.insync.replicas", "4", 25, 26),
-    ],
-)
-def test_validity_of_a_value_depends_on_the_level(
-    configs: ConfigDef, name: str, text: str, valid_level: int, invalid_level: int
-) -> None:
-    assert configs.violations(name, text, valid_level) == []
-    (violation,) = configs.violations(name, text, invalid_level)
-    assert violation.config == name
-    assert violation.value == text
-    assert configs.violations(name, text, metadata_version=None) == []
-
-
-def test_applying_constraints_leaves_the_original_definitions_unchanged() -> None:
-    original = broker_configs()
-    EXAMPLES.broker(original)
-    assert not any(key.mv_validators for key in original.keys.values())
-    assert not any(key.mv_validators for key in broker_configs().keys.values())
-
-
-TOML = """
+TOML_SOURCE = """
 [[config]]
 name = "acme.tier"
 type = "STRING"
 default = "gold"
-documentation = "Where segments lie."
+documentation = "The storage tier."
 one_of = ["gold", "silver"]
 
 [[config]]
@@ -98,12 +61,76 @@ at_least = 2
 at_most = 64
 """
 
+PYTHON_SOURCE = """
+from kafkaproto.config import validators
+from kafkaproto.config.constraints import Constraint
+from kafkaproto.config.definitions import ConfigType
+
+CONSTRAINTS = [
+    Constraint("acme.size", level=30, validator=validators.at_least(5), resource="topic", source="illustrative"),
+]
+
+def topic(configs):
+    configs.define("acme.size", ConfigType.LONG, 9)
+"""
+
+_IMPORTS = """
+from kafkaproto.config.constraints import Constraint
+from kafkaproto.config.validators import at_least
+"""
+
+
+@pytest.mark.parametrize("configs", [BROKER_EXAMPLES, TOPIC_EXAMPLES])
+def test_defaults_satisfy_the_examples_at_every_level(configs: ConfigDef) -> None:
+    constrained_keys = [key for key in configs.keys.values() if key.mv_validators]
+    for level in LEVELS:
+        for key in constrained_keys:
+            assert configs.violations(key.name, key.default_text, level) == []
+
+
+def test_every_example_has_a_source() -> None:
+    for constraint in EXAMPLES.constraints:
+        assert constraint.source == "illustrative" or constraint.source.startswith("Kafka 4.4: ")
+
+
+def test_description_gives_the_level_rule_and_source() -> None:
+    lines = describe(EXAMPLES.constraints)
+    assert "broker log.segment.bytes from metadata.version 30: must be at least 16777216 (illustrative)" in lines
+
+
+@pytest.mark.parametrize(
+    ("configs", "name", "text", "valid_level", "invalid_level"),
+    [
+        pytest.param(BROKER_EXAMPLES, "cordoned.log.dirs", "/d1", 30, 29, id="must be empty below level 30"),
+        pytest.param(
+            BROKER_EXAMPLES, "log.segment.bytes", "1048576", 29, 30, id="broker: at least 16 MiB from level 30"
+        ),
+        pytest.param(TOPIC_EXAMPLES, "segment.bytes", "1048576", 29, 33, id="topic: at least 16 MiB from level 30"),
+        pytest.param(BROKER_EXAMPLES, "min.insync.replicas", "4", 25, 26, id="at most 3 from level 26"),
+    ],
+)
+def test_validity_of_a_value_depends_on_the_level(
+    configs: ConfigDef, name: str, text: str, valid_level: int, invalid_level: int
+) -> None:
+    assert configs.violations(name, text, valid_level) == []
+    (violation,) = configs.violations(name, text, invalid_level)
+    assert violation.config == name
+    assert violation.value == text
+    assert configs.violations(name, text, metadata_version=None) == []
+
+
+def test_applying_constraints_leaves_the_original_definitions_unchanged() -> None:
+    original = broker_configs()
+    EXAMPLES.broker(original)
+    assert not any(key.mv_validators for key in original.keys.values())
+    assert not any(key.mv_validators for key in broker_configs().keys.values())
+
 
 @pytest.fixture
 def rules(tmp_path: Path) -> Constraints:
-    """The constraints loaded from ``TOML``."""
+    """The constraints loaded from ``TOML_SOURCE``."""
     path = tmp_path / "constraints.toml"
-    path.write_text(TOML, "utf-8")
+    path.write_text(TOML_SOURCE, "utf-8")
     return load_constraints(str(path))
 
 
@@ -120,7 +147,7 @@ def test_toml_file_adds_configs(rules: Constraints) -> None:
     broker = rules.broker(broker_configs())
     topic = rules.topic(topic_configs())
     assert broker.keys["acme.tier"].default_value == "gold"
-    assert broker.keys["acme.tier"].documentation == "Where segments lie."
+    assert broker.keys["acme.tier"].documentation == "The storage tier."
     assert broker.keys["acme.ratio"].default_text == "1.0"
     assert "acme.tier" not in topic.keys
     assert not topic.keys["acme.secret"].has_default
@@ -146,28 +173,72 @@ def test_toml_range_includes_its_bounds(rules: Constraints, text: str, violation
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("[[", "invalid TOML: "),
-        ("[[rule]]\n", "rule: expected [[config]] or [[constraint]]"),
-        ("constraint = 1\n", "constraint: expected"),
-        ("constraint = [1]\n", "constraint 1: must be a table"),
-        ("[[constraint]]\nfrom = 7\nempty = true", "constraint 1: config is missing"),
-        ("[[constraint]]\nconfig = 'node.id'\nempty = true", "constraint 1: from is missing"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7", "constraint 1: has no rule"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = '9.9'\nempty = true", "constraint 1: from: "),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = true\nempty = true", "constraint 1: from has an invalid type"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = false", "can only be true"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\nat_least = '1'", "at_least has an invalid type"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\nat_least = 2\nat_most = 1", "a range from 2 to 1 is empty"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\none_of = [1]", "lists of strings"),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\npattern = '('", "pattern: "),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\npattern = 1", "pattern: "),
-        ("[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = true\nto = 8", "constraint 1: unknown: to"),
-        ("[[constraint]]\nconfig = 'no.such'\nfrom = 7\nempty = true", "no.such: no definition has this name"),
-        ("[[constraint]]\nconfig = 'node.id'\nresource = 'x'\nfrom = 7\nempty = true", "must be broker or topic"),
-        (2 * "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = true\n", "constrained twice at metadata.version 7"),
-        ("[[config]]\nname = 'node.id'\ntype = 'INT'", "node.id: is defined twice"),
-        ("[[config]]\nname = 'a'\ntype = 'int'", "config 1: type must be one of BOOLEAN"),
-        ("[[config]]\nname = 'a'\ntype = 'INT'\ndefault = 1.5", "a: must be a whole number"),
+        pytest.param("[[", "invalid TOML: ", id="syntax error"),
+        pytest.param("[[rule]]\n", "rule: expected [[config]] or [[constraint]]", id="unknown table"),
+        pytest.param("constraint = 1\n", "constraint: expected", id="not an array"),
+        pytest.param("constraint = [1]\n", "constraint 1: must be a table", id="not a table"),
+        pytest.param("[[constraint]]\nfrom = 7\nempty = true", "constraint 1: config is missing", id="no config"),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nempty = true", "constraint 1: from is missing", id="no level"
+        ),
+        pytest.param("[[constraint]]\nconfig = 'node.id'\nfrom = 7", "constraint 1: has no rule", id="no rule"),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = '9.9'\nempty = true",
+            "constraint 1: from: ",
+            id="unknown release",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = true\nempty = true",
+            "constraint 1: from has an invalid type",
+            id="boolean level",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = false", "can only be true", id="negated rule"
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nat_least = '1'",
+            "at_least has an invalid type",
+            id="string bound",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nat_least = 2\nat_most = 1",
+            "a range from 2 to 1 is empty",
+            id="empty range",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = 7\none_of = [1]", "lists of strings", id="numeric choice"
+        ),
+        pytest.param("[[constraint]]\nconfig = 'node.id'\nfrom = 7\npattern = '('", "pattern: ", id="invalid pattern"),
+        pytest.param("[[constraint]]\nconfig = 'node.id'\nfrom = 7\npattern = 1", "pattern: ", id="numeric pattern"),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = true\nto = 8",
+            "constraint 1: unknown: to",
+            id="unknown key",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'no.such'\nfrom = 7\nempty = true",
+            "no.such: no definition has this name",
+            id="unknown config",
+        ),
+        pytest.param(
+            "[[constraint]]\nconfig = 'node.id'\nresource = 'x'\nfrom = 7\nempty = true",
+            "must be broker or topic",
+            id="unknown resource",
+        ),
+        pytest.param(
+            2 * "[[constraint]]\nconfig = 'node.id'\nfrom = 7\nempty = true\n",
+            "constrained twice at metadata.version 7",
+            id="duplicate constraint",
+        ),
+        pytest.param("[[config]]\nname = 'node.id'\ntype = 'INT'", "node.id: is defined twice", id="duplicate config"),
+        pytest.param(
+            "[[config]]\nname = 'a'\ntype = 'int'", "config 1: type must be one of BOOLEAN", id="lower-case type"
+        ),
+        pytest.param(
+            "[[config]]\nname = 'a'\ntype = 'INT'\ndefault = 1.5",
+            "a: must be a whole number",
+            id="default of another type",
+        ),
     ],
 )
 def test_invalid_toml_file_reports_reason_in_one_line(tmp_path: Path, text: str, reason: str) -> None:
@@ -179,31 +250,14 @@ def test_invalid_toml_file_reports_reason_in_one_line(tmp_path: Path, text: str,
     assert "\n" not in str(error.value)
 
 
-PYTHON = """
-from kafkaproto.config import validators
-from kafkaproto.config.constraints import Constraint
-from kafkaproto.config.definitions import ConfigType
-
-CONSTRAINTS = [Constraint("acme.size", 30, validators.at_least(5), "topic", "illustrative")]
-
-def topic(configs):
-    configs.define("acme.size", ConfigType.LONG, 9)
-"""
-
-
 def test_python_file_adds_configs_and_constraints(tmp_path: Path) -> None:
     path = tmp_path / "rules.py"
-    path.write_text(PYTHON, "utf-8")
+    path.write_text(PYTHON_SOURCE, "utf-8")
     rules = load_constraints(path)
     topic = rules.topic(topic_configs())
-    assert [len(topic.violations("acme.size", "4", level)) for level in (29, 30)] == [0, 1]
+    assert topic.violations("acme.size", "4", metadata_version=29) == []
+    assert len(topic.violations("acme.size", "4", metadata_version=30)) == 1
     assert "acme.size" not in rules.broker(broker_configs()).keys
-
-
-_IMPORTS = """
-from kafkaproto.config.constraints import Constraint
-from kafkaproto.config.validators import at_least
-"""
 
 
 @pytest.mark.parametrize(
@@ -237,5 +291,6 @@ def test_missing_file_raises_file_not_found(tmp_path: Path, name: str) -> None:
 def test_constraint_object_applies_from_its_level() -> None:
     rules = Constraints((Constraint("node.id", level=8, validator=validators.at_least(5)),))
     configs = rules.broker(broker_configs())
-    assert [len(configs.violations("node.id", "4", level)) for level in (7, 8)] == [0, 1]
+    assert configs.violations("node.id", "4", metadata_version=7) == []
+    assert len(configs.violations("node.id", "4", metadata_version=8)) == 1
     assert describe(rules.constraints) == ["broker node.id from metadata.version 8: must be at least 5"]

@@ -1,4 +1,10 @@
-"""Tests config definitions, and which validator applies at each metadata.version (C3)."""
+"""Tests config definitions, and which validator applies at each metadata.version.
+
+A config's base validator always applies. Of its ``mv_validators``, only the floor validator applies: the one with the
+highest level that does not exceed the current metadata.version.
+
+Covers C3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +32,8 @@ from kafkaproto.config.definitions import (
 from kafkaproto.config.validators import Check, Validator
 
 LEVELS = st.integers(min_value=0, max_value=40)
+NUMBERS = st.integers(min_value=-9, max_value=9)
+RANGES = st.tuples(NUMBERS, NUMBERS).map(sorted)
 
 
 def make_rejecting_validator(name: object) -> Validator:
@@ -47,13 +55,17 @@ def build_expected_violations(*rejecting: Validator | None) -> list[Violation]:
     return [Violation("a", "1", rules)] if rules else []
 
 
-def list_broken_range_rules(ranges: dict[int, list[int]], *, value: int, current_level: int) -> list[str]:
-    """Return the rule of the range that applies at the current level, if the value is outside that range."""
+def list_broken_rules(value: int, *, base_minimum: int, ranges: dict[int, list[int]], current_level: int) -> list[str]:
+    """Return the rules that the value breaks, by comparing it with the base minimum and the range that applies."""
+    rules = []
+    if value < base_minimum:
+        rules.append(f"must be at least {base_minimum}")
     reached_levels = [level for level in ranges if level <= current_level]
-    if not reached_levels:
-        return []
-    minimum, maximum = ranges[max(reached_levels)]
-    return [] if minimum <= value <= maximum else [f"must be between {minimum} and {maximum}"]
+    if reached_levels:
+        minimum, maximum = ranges[max(reached_levels)]
+        if not minimum <= value <= maximum:
+            rules.append(f"must be between {minimum} and {maximum}")
+    return rules
 
 
 @given(
@@ -77,24 +89,18 @@ def test_floor_validator_applies_beside_the_base_one(
     assert configs.violations("a", "1", metadata_version=None) == build_expected_violations(base)
 
 
-@given(
-    st.dictionaries(LEVELS, st.tuples(st.integers(-9, 9), st.integers(-9, 9)).map(sorted)),
-    st.integers(-9, 9),
-    st.integers(-9, 9),
-    LEVELS,
-)
+@given(ranges=st.dictionaries(LEVELS, RANGES), base_minimum=NUMBERS, value=NUMBERS, current_level=LEVELS)
 def test_violations_are_those_of_a_brute_force_check(
-    ranges: dict[int, list[int]], low: int, value: int, current_level: int
+    ranges: dict[int, list[int]], base_minimum: int, value: int, current_level: int
 ) -> None:
     by_level = {level: validators.range_of(*bounds) for level, bounds in ranges.items()}
-    configs = ConfigDef().define("a", ConfigType.LONG, NO_DEFAULT, validators.at_least(low), by_level)
-    expected = [] if value >= low else [f"must be at least {low}"]
-    expected += list_broken_range_rules(ranges, value=value, current_level=current_level)
+    configs = ConfigDef().define("a", ConfigType.LONG, NO_DEFAULT, validators.at_least(base_minimum), by_level)
+    expected = list_broken_rules(value, base_minimum=base_minimum, ranges=ranges, current_level=current_level)
     violations = configs.violations("a", f" {value} ", current_level)
     assert [rule for violation in violations for rule in violation.rules] == expected
 
 
-def test_config_key_and_config_type_match_kafka() -> None:
+def test_config_key_has_the_fields_of_kafka_and_mv_validators() -> None:
     assert [field.name for field in dataclasses.fields(ConfigKey)] == [
         "name",
         "type",
@@ -112,6 +118,9 @@ def test_config_key_and_config_type_match_kafka() -> None:
         "alternative_string",
         "mv_validators",
     ]
+
+
+def test_config_types_match_kafka() -> None:
     assert {config_type.name for config_type in ConfigType} == {
         "BOOLEAN",
         "STRING",
@@ -198,16 +207,33 @@ def test_copy_is_independent() -> None:
     assert list(copy.keys["a"].mv_validators) == [3]
 
 
-def test_invalid_definition_or_unknown_name_is_rejected() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, default_value=1)
+@pytest.fixture
+def configs() -> ConfigDef:
+    """Definitions with the single config "a"."""
+    return ConfigDef().define("a", ConfigType.INT, default_value=1)
+
+
+def test_duplicate_definition_is_rejected(configs):
     with pytest.raises(ConfigError, match=r"^a: is defined twice$"):
         configs.define("a", ConfigType.INT, default_value=1)
+
+
+def test_unparsable_default_is_rejected(configs):
     with pytest.raises(ConfigError, match=r"^b: must be a whole number of 32 bits$"):
-        configs.define("b", ConfigType.INT, "one")
+        configs.define("b", ConfigType.INT, default_value="one")
+
+
+def test_default_that_breaks_its_rule_is_rejected(configs):
     with pytest.raises(ConfigError, match=r"^b: the default value breaks the rule: must be at least 2$"):
-        configs.define("b", ConfigType.INT, 1, validators.at_least(2))
+        configs.define("b", ConfigType.INT, default_value=1, validator=validators.at_least(2))
+
+
+def test_unknown_config_cannot_be_constrained(configs):
     with pytest.raises(ConfigError, match=r"^b: no definition has this name$"):
         configs.constrain("b", {})
+
+
+def test_unknown_config_cannot_be_parsed(configs):
     with pytest.raises(ConfigError, match=r"^b: no definition has this name$"):
         configs.parse("b", "1")
 
@@ -243,21 +269,27 @@ def test_default_of_another_type_is_rejected(kind: ConfigType, default: ConfigVa
 def test_null_is_a_violation_for_required_and_ranged_configs() -> None:
     configs = (
         ConfigDef()
-        .define("must", ConfigType.STRING)
-        .define("may", ConfigType.STRING, None)
-        .define("ranged", ConfigType.INT, 1, validators.at_least(1))
+        .define("required", ConfigType.STRING)
+        .define("optional", ConfigType.STRING, default_value=None)
+        .define("ranged", ConfigType.INT, default_value=1, validator=validators.at_least(1))
     )
-    assert configs.violations("must", None, metadata_version=None) == [
-        Violation("must", "null", ("must be given: it has no default",))
+    assert configs.violations("required", None, metadata_version=None) == [
+        Violation("required", "null", ("must be given: it has no default",))
     ]
-    assert configs.violations("may", None, metadata_version=None) == []
+    assert configs.violations("optional", None, metadata_version=None) == []
     assert configs.violations("ranged", None, metadata_version=None) == [
         Violation("ranged", "null", ("must be at least 1",))
     ]
 
 
 def test_value_that_breaks_both_rules_is_named_once() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, 5, validators.at_least(5), {7: validators.in_list(["x"])})
+    configs = ConfigDef().define(
+        "a",
+        ConfigType.INT,
+        default_value=5,
+        validator=validators.at_least(5),
+        mv_validators={7: validators.in_list(["x"])},
+    )
     (violation,) = configs.violations("a", "3", metadata_version=7)
     assert violation.rules == ("must be at least 5", "must be one of x")
     assert str(violation) == "a=3: must be at least 5 and must be one of x"
@@ -278,6 +310,7 @@ def test_unknown_config_has_no_violations() -> None:
 
 
 def test_validator_that_raises_rejects_the_value() -> None:
-    configs = ConfigDef().define("a", ConfigType.INT, mv_validators={1: Check("rule", lambda value: bool(1 // value))})  # type: ignore[operator]
+    raises_for_zero = Check("rule", lambda value: bool(1 // value))
+    configs = ConfigDef().define("a", ConfigType.INT, mv_validators={1: raises_for_zero})
     assert [violation.rule for violation in configs.violations("a", "0", metadata_version=1)] == ["rule"]
     assert configs.violations("a", "1", metadata_version=1) == []

@@ -1,4 +1,7 @@
-"""Tests which release rejects a node's configs, and the proposed repairs. tests/differential compares with Kafka."""
+"""Tests which release rejects a node's configs, and the proposed repairs. tests/differential compares with Kafka.
+
+``REGISTERING_RELEASES`` lists the releases from 3.7, oldest first. In a repair, None removes the config.
+"""
 
 import pytest
 
@@ -6,14 +9,14 @@ from kafkaproto.config.node_rules import validate_node
 from kafkaproto.config.repairs import repair_node_config
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 
-COMBINED = {
+COMBINED_NODE = {
     "process.roles": "broker,controller",
     "node.id": "1",
     "listeners": "CONTROLLER://:9093,PLAINTEXT://:9092",
     "controller.listener.names": "CONTROLLER",
     "controller.quorum.voters": "1@a:9093",
 }
-CONTROLLER = {"process.roles": "controller", "listeners": "CONTROLLER://:9093"}
+CONTROLLER_ONLY = {"process.roles": "controller", "listeners": "CONTROLLER://:9093"}
 LIST_CONFIGS = (
     "log.dirs",
     "log.dir",
@@ -28,69 +31,101 @@ LIST_CONFIGS = (
 )
 
 
-@pytest.mark.parametrize(
-    ("changes", "first_release", "repair"),
-    [
-        *(({name: "a,"}, "4.2", {name: "a"}) for name in LIST_CONFIGS),
-        ({"listeners": f"{COMBINED['listeners']},"}, "4.2", {"listeners": COMBINED["listeners"]}),
-        ({"group.consumer.assignors": ""}, "4.2", {"group.consumer.assignors": None}),
-        ({"log.segment.bytes": "1048575"}, "4.0", {"log.segment.bytes": "1048576"}),
-        ({"group.share.max.size": "1001"}, "3.9", {"group.share.max.size": "1000"}),
-        ({"controller.quorum.fetch.timeout.ms": "-1"}, "4.1", {"controller.quorum.fetch.timeout.ms": "2000"}),
-        ({"group.streams.session.timeout.ms": "1000"}, "4.1", {}),
-        ({"controller.quorum.voters": "1@0.0.0.0:9093"}, "3.8", {}),
-        ({"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "3.7", {}),
-        ({"inter.broker.listener.name": "CONTROLLER", **CONTROLLER}, "4.0", {"inter.broker.listener.name": None}),
-    ],
-)
-def test_value_is_rejected_from_the_release_of_its_rule_with_a_repair(changes, first_release, repair):
-    """The first key of ``changes`` is the invalid config.
-
-    ``repair`` has the proposed values, where None removes a config. It is empty if no repair is known.
-    """
-    values = COMBINED | changes
-    name = next(iter(changes))
+def check_rejected_since(first_release, *, values, name):
+    """Check that earlier releases accept the values, and that all others reject exactly the config ``name``."""
     first_index = REGISTERING_RELEASES.index(first_release)
     for release in REGISTERING_RELEASES[:first_index]:
         assert not validate_node(values, release).violations, release
     for release in REGISTERING_RELEASES[first_index:]:
         violations = validate_node(values, release).violations
         assert [violation.config for violation in violations] == [name], release
-    assert repair_node_config(values, name, "4.4") == repair
+
+
+@pytest.mark.parametrize("name", LIST_CONFIGS)
+def test_empty_list_entry_is_rejected_since_4_2_and_repaired_by_removal(name):
+    values = COMBINED_NODE | {name: "a,"}
+    check_rejected_since("4.2", values=values, name=name)
+    assert repair_node_config(values, name, "4.4") == {name: "a"}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "first_release", "repaired_value"),
+    [
+        pytest.param(
+            "listeners", f"{COMBINED_NODE['listeners']},", "4.2", COMBINED_NODE["listeners"], id="trailing comma"
+        ),
+        pytest.param("group.consumer.assignors", "", "4.2", None, id="empty list is removed"),
+        pytest.param("log.segment.bytes", "1048575", "4.0", "1048576", id="raised to the minimum"),
+        pytest.param("group.share.max.size", "1001", "3.9", "1000", id="lowered to the maximum"),
+        pytest.param("controller.quorum.fetch.timeout.ms", "-1", "4.1", "2000", id="negative timeout gets the default"),
+    ],
+)
+def test_invalid_value_is_rejected_with_a_repair(name, value, first_release, repaired_value):
+    values = COMBINED_NODE | {name: value}
+    check_rejected_since(first_release, values=values, name=name)
+    assert repair_node_config(values, name, "4.4") == {name: repaired_value}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "first_release"),
+    [
+        pytest.param("group.streams.session.timeout.ms", "1000", "4.1", id="below the minimum session timeout"),
+        pytest.param("controller.quorum.voters", "1@0.0.0.0:9093", "3.8", id="unroutable voter"),
+        pytest.param("advertised.listeners", "PLAINTEXT://0.0.0.0:9092", "3.7", id="unroutable advertised listener"),
+    ],
+)
+def test_invalid_value_is_rejected_without_a_known_repair(name, value, first_release):
+    values = COMBINED_NODE | {name: value}
+    check_rejected_since(first_release, values=values, name=name)
+    assert repair_node_config(values, name, "4.4") == {}
+
+
+def test_controller_listener_is_rejected_as_inter_broker_listener_since_4_0():
+    name = "inter.broker.listener.name"
+    values = COMBINED_NODE | CONTROLLER_ONLY | {name: "CONTROLLER"}
+    check_rejected_since("4.0", values=values, name=name)
+    assert repair_node_config(values, name, "4.4") == {name: None}
 
 
 @pytest.mark.parametrize(
     "changes",
     [
-        {"metric.reporters": "", "ssl.cipher.suites": ""},
-        {"log.dirs": "/a,/a"},
-        {
-            "listeners": "CONTROLLER://:9093,A.B://:9092",
-            "inter.broker.listener.name": "A.B",
-            "listener.security.protocol.map": "A.B:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-            "listener.name.a.b.sasl.enabled.mechanisms": "PLAIN",
-            "sasl.mechanism.inter.broker.protocol": "PLAIN",
-        },
-        {
-            "listeners": "CONTROLLER://0.0.0.0:9093,PLAINTEXT://0.0.0.0:9092",
-            "advertised.listeners": "PLAINTEXT://a:9092",
-        },
-        {"listener.name.unused.ssl.client.auth": "perhaps"},
+        pytest.param({"metric.reporters": "", "ssl.cipher.suites": ""}, id="empty optional lists"),
+        pytest.param({"log.dirs": "/a,/a"}, id="duplicate list entry"),
+        pytest.param(
+            {
+                "listeners": "CONTROLLER://:9093,A.B://:9092",
+                "inter.broker.listener.name": "A.B",
+                "listener.security.protocol.map": "A.B:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                "listener.name.a.b.sasl.enabled.mechanisms": "PLAIN",
+                "sasl.mechanism.inter.broker.protocol": "PLAIN",
+            },
+            id="dot in a listener name",
+        ),
+        pytest.param(
+            {
+                "listeners": "CONTROLLER://0.0.0.0:9093,PLAINTEXT://0.0.0.0:9092",
+                "advertised.listeners": "PLAINTEXT://a:9092",
+            },
+            id="wildcard that is not advertised",
+        ),
+        pytest.param({"listener.name.unused.ssl.client.auth": "perhaps"}, id="invalid value for an unused listener"),
     ],
 )
 def test_valid_config_is_accepted_by_every_release(changes):
     for release in REGISTERING_RELEASES:
-        assert not validate_node(COMBINED | changes, release).violations, release
+        assert not validate_node(COMBINED_NODE | changes, release).violations, release
 
 
 def test_node_without_roles_may_have_any_inter_broker_listener():
-    values = COMBINED | {"process.roles": "", "inter.broker.listener.name": "CONTROLLER"}
+    values = COMBINED_NODE | {"process.roles": "", "inter.broker.listener.name": "CONTROLLER"}
     assert validate_node(values, "4.0").violations == ()
 
 
 def test_unknown_value_is_undecided_only_if_a_rule_needs_it():
+    """``validate_node`` takes None for a config that is set, but whose value is unknown."""
     unknown = dict.fromkeys(["listeners", "num.io.threads", "broker.rack", "ssl.key.password", "acme.token"])
-    violations, undecided_names = validate_node(COMBINED | unknown, "4.4")
+    violations, undecided_names = validate_node(COMBINED_NODE | unknown, "4.4")
     assert violations == ()
     assert undecided_names == {"listeners", "num.io.threads"}
 

@@ -16,6 +16,9 @@ def test_every_export_resolves_to_its_module() -> None:
         exported = getattr(config, name)
         module = importlib.import_module(f"kafkaproto.config.{config._MODULE_BY_EXPORT[name]}")
         assert exported is getattr(module, name)
+
+
+def test_dir_lists_the_lazy_exports() -> None:
     assert {"ConfigDef", "collect_static_configs", "load_constraints"} <= set(dir(config))
 
 
@@ -30,4 +33,6 @@ def test_importing_the_package_loads_no_submodule() -> None:
 
 
 def test_docstring_example_passes() -> None:
-    assert doctest.testmod(config) == doctest.TestResults(failed=0, attempted=4)
+    statement_count = config.__doc__.count(">>> ")
+    assert statement_count > 0
+    assert doctest.testmod(config) == doctest.TestResults(failed=0, attempted=statement_count)

@@ -1,4 +1,7 @@
-"""Tests that config patterns match as ``re`` does, in linear time (K5, C3)."""
+"""Tests that config patterns match as ``re`` does, in linear time.
+
+Covers K5, C3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -6,11 +9,9 @@ import re
 
 import pytest
 
-from kafkaproto.config.builtin import definitions
 from kafkaproto.config.patterns import MAX_REPEATED, Pattern
 from tests.growth import grows_in_proportion
 
-LATEST_LEVEL = 33
 DNS_LABEL = "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 
 TEXTS_BY_PATTERN = {
@@ -46,52 +47,36 @@ def test_pattern_matches_the_same_texts_as_re(pattern: str, texts: tuple[str, ..
 
 @pytest.mark.parametrize("pattern", ["(a+)+b", "(a|a)*b", "(a|aa)+b", ".*a.*a.*b", "(a*)*b", "(?!(a+)+b).*c"])
 def test_matching_takes_linear_time(pattern: str) -> None:
-    """Regression: ``(a+)+b`` took seconds for 26 letters, and twice as long for each letter more."""
+    """A backtracking matcher takes polynomial or exponential time for these patterns."""
     compiled = Pattern(pattern)
-    assert grows_in_proportion(
-        lambda size: "a" * size, lambda text: [compiled.matches(text) for _ in range(10)], size=3
-    )
+
+    def match_repeatedly(text: str) -> None:
+        # A single match is too fast to measure.
+        for _ in range(10):
+            compiled.matches(text)
+
+    assert grows_in_proportion(make=lambda size: "a" * size, work=match_repeatedly, size=3)
 
 
 @pytest.mark.parametrize(
     ("pattern", "reason"),
     [
-        ("(", "'(' is not a valid pattern: "),
-        ("(" * 5000 + ")" * 5000, "is not a valid pattern: "),
-        ("(" * 300 + "a" + ")*" * 300, "has too many nested groups"),
-        (r"(a)\1", "refers to a group"),
-        ("(a)?(?(1)b|c)", "refers to a group"),
-        ("a*+b", "has a possessive repetition"),
-        ("(?>a*)b", "has an atomic group"),
-        ("(?<=a)b", "looks ahead or behind elsewhere than at its beginning"),
-        ("a(?!b).*", "looks ahead or behind elsewhere than at its beginning"),
-        (f"a{{{MAX_REPEATED + 10}}}", "repeats more than 4096 parts"),
-        ("((a{1,100}){1,100}){1,100}", "repeats more than 4096 parts"),
-        ("(((){60000}){60000}){60000}", "repeats more than 4096 parts"),
+        pytest.param("(", "'(' is not a valid pattern: ", id="unclosed group"),
+        pytest.param("(" * 5000 + ")" * 5000, "is not a valid pattern: ", id="too deep to parse"),
+        pytest.param("(" * 300 + "a" + ")*" * 300, "has too many nested groups", id="nested repetitions"),
+        pytest.param(r"(a)\1", "refers to a group", id="backreference"),
+        pytest.param("(a)?(?(1)b|c)", "refers to a group", id="conditional"),
+        pytest.param("a*+b", "has a possessive repetition", id="possessive"),
+        pytest.param("(?>a*)b", "has an atomic group", id="atomic group"),
+        pytest.param("(?<=a)b", "looks ahead or behind elsewhere than at its beginning", id="lookbehind"),
+        pytest.param("a(?!b).*", "looks ahead or behind elsewhere than at its beginning", id="inner lookahead"),
+        pytest.param(f"a{{{MAX_REPEATED + 10}}}", f"repeats more than {MAX_REPEATED} parts", id="large count"),
+        pytest.param("((a{1,100}){1,100}){1,100}", f"repeats more than {MAX_REPEATED} parts", id="product of counts"),
+        pytest.param(
+            "(((){60000}){60000}){60000}", f"repeats more than {MAX_REPEATED} parts", id="repeated empty group"
+        ),
     ],
 )
 def test_invalid_or_unsupported_pattern_reports_reason(pattern: str, reason: str) -> None:
     with pytest.raises(ValueError, match=re.escape(reason)):
         Pattern(pattern)
-
-
-def test_patterns_of_client_metrics_are_not_compiled(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Regression: 32 KB of ``[Ā-￿]`` in the config ``match``, which any client may send, took eleven seconds."""
-
-    def fail_to_compile(*_: object) -> None:
-        raise AssertionError
-
-    configs = definitions("client_metrics")
-    monkeypatch.setattr("re._compiler.compile", fail_to_compile)
-    assert configs.violations("match", "client_id=[\u0100-\uffff]+", LATEST_LEVEL) == []
-    assert configs.violations("match", "client_id=[", LATEST_LEVEL) != []
-
-
-def test_unclosed_character_properties_are_validated_in_linear_time() -> None:
-    """The input repeats the start of Java's ``\\p{L}``."""
-    configs = definitions("client_metrics")
-    assert grows_in_proportion(
-        lambda size: "client_id=" + r"\p{" * size,
-        lambda text: configs.violations("match", text, LATEST_LEVEL),
-        size=2000,
-    )

@@ -1,4 +1,10 @@
-"""Tests that the table of secret fields is complete and consistent, and that each of its fields is hidden (C8)."""
+"""Tests that the table of secret fields is complete and consistent, and that each of its fields is hidden.
+
+An entry of ``SECRETS`` names a field. Its ``told_by`` lists the identifying fields, such as a config's name, whose
+values decide whether the field is hidden. An unknown config, such as "my.own", counts as secret.
+
+Covers C8 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -11,12 +17,13 @@ from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
+from kafkaproto.messages.base import Message
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.schema.model import ArrayType, Primitive
 from kafkaproto.secrets import SECRETS, Secret, hides_alone, is_open, may_be_in, secret_of
 from tests.unit.config.canary import CANARY, CODEC, leaks
 
-OPEN_BYTES = {
+PUBLIC_BYTES_FIELDS = {
     # User data, and the data that group members exchange.
     "ConsumerGroupMemberMetadataValue.ClassicProtocol.metadata",
     "ConsumerProtocolAssignment.ConsumerProtocolAssignment.user_data",
@@ -43,12 +50,15 @@ OPEN_BYTES = {
 }
 """The bytes fields that may be shown. A new bytes field must be added either here or to ``SECRETS``."""
 
-OPEN_VALUES = {
+PUBLIC_STRING_FIELDS = {
     # The tags of a Streams client. The values of telemetry and quotas are not strings.
     "StreamsGroupMemberMetadataValue.KeyValue.value",
 }
+"""The string fields that may be shown although their names have one of ``SUSPICIOUS_SUFFIXES``."""
 
 SUSPICIOUS_SUFFIXES = (".value", ".password", ".secret", ".hmac", ".token", ".auth")
+TOP_LEVEL = ""
+"""The name of the parent field for the fields of a message itself."""
 
 each_secret = pytest.mark.parametrize(
     "secret", SECRETS, ids=lambda secret: f"{secret.message}-{secret.struct}-{secret.field}"
@@ -81,7 +91,7 @@ def unwrap(node: nodes.Node) -> nodes.Node:
     return node
 
 
-def list_fields(struct: nodes.Struct) -> list:
+def list_fields(struct: nodes.Struct) -> list[nodes.Field]:
     """Return the fields of a struct, followed by its tagged fields."""
     fields = list(struct.fields)
     if struct.tags is not None:
@@ -103,13 +113,15 @@ def iter_preceding_fields(node: nodes.Node, secret: Secret, outer_fields=frozens
             preceding.add(field.attribute)
 
 
-def find_path(node: nodes.Node, secret: Secret, within: str = "") -> list | None:
+def find_path(node: nodes.Node, secret: Secret, parent_field: str = TOP_LEVEL) -> list[nodes.Field] | None:
     """Return the fields that lead from a node to the secret, if the node contains it."""
     struct = unwrap(node)
     if not isinstance(struct, nodes.Struct):
         return None
+    # ``within`` limits a secret to the structs of one parent field.
+    is_in_scope = not secret.within or secret.within == parent_field
     for field in list_fields(struct):
-        if struct.name == secret.struct and field.attribute == secret.field and secret.within in ("", within):
+        if struct.name == secret.struct and field.attribute == secret.field and is_in_scope:
             return [field]
         inner_path = find_path(field.node, secret, field.attribute)
         if inner_path is not None:
@@ -138,8 +150,8 @@ def test_every_field_that_could_hold_a_secret_is_classified() -> None:
     suspicious_strings = {path for path in string_fields if path.endswith(SUSPICIOUS_SUFFIXES)}
 
     assert secret_fields <= bytes_fields | string_fields
-    assert bytes_fields - secret_fields == OPEN_BYTES & bytes_fields
-    assert suspicious_strings - secret_fields == OPEN_VALUES
+    assert bytes_fields - secret_fields == PUBLIC_BYTES_FIELDS & bytes_fields
+    assert suspicious_strings - secret_fields == PUBLIC_STRING_FIELDS
 
 
 def is_identified(secret: Secret, fields: set[str]) -> bool:
@@ -163,31 +175,39 @@ def test_fields_that_identify_a_secret_precede_it_in_every_version(secret: Secre
         assert is_identified(secret, preceding_fields)
 
 
-@each_secret
-def test_secret_is_hidden_in_every_version(secret: Secret) -> None:
-    """It is hidden in the explanation, the JSON form and the repr, while the codec itself preserves it."""
+def build_messages_by_version(secret: Secret) -> dict[int, Message]:
+    """Build a message with the canary in the secret field, for each version that has the field."""
     message_class = CODEC.message(secret.message)
-    version_count = 0
+    messages = {}
     for version in message_class.schema().valid_versions:
         path = find_path(resolve(message_class.schema(), version).root, secret)
-        if path is None:
-            continue
-        version_count += 1
-        message = build_message_with_canary(message_class, path)
+        if path is not None:
+            messages[version] = build_message_with_canary(message_class, path)
+    assert messages, "no version has the field"
+    return messages
+
+
+@each_secret
+def test_codec_preserves_the_secret_in_every_version(secret: Secret) -> None:
+    for version, message in build_messages_by_version(secret).items():
         data = CODEC.encode(message, version)
         assert CANARY.encode() in data
+        form = CODEC.to_json(message, version)
+        assert leaks(str(form))
+        assert CODEC.encode(CODEC.from_json(secret.message, version, form), version) == data
 
-        explanation = CODEC.explain(secret.message, version, data)
+
+@each_secret
+def test_explanation_repr_and_json_form_hide_the_secret_in_every_version(secret: Secret) -> None:
+    for version, message in build_messages_by_version(secret).items():
+        explanation = CODEC.explain(secret.message, version, CODEC.encode(message, version))
         # The struct's other secret fields are hidden too, although they are empty.
         assert explanation.hidden >= 1
         assert not leaks(f"{explanation} {explanation.to_json()} {explanation!r} {message!r}")
 
         form = CODEC.to_json(message, version)
-        assert leaks(str(form))
-        assert CODEC.encode(CODEC.from_json(secret.message, version, form), version) == data
         assert hide_in_form(message, form) == explanation.hidden
         assert not leaks(str(form))
-    assert version_count > 0
 
 
 def test_structs_with_the_same_name_identify_their_secrets_alike() -> None:
@@ -205,20 +225,26 @@ def make_field_getter(**fields: str) -> Callable[[str], object]:
 
 def test_secret_can_depend_on_the_enclosing_field() -> None:
     """The tags of a Streams client use the same struct as topic configs, but are not secret."""
-    secret = secret_of("StreamsGroupHeartbeatRequest", "KeyValue", "value", "topic_configs")
+    secret = secret_of("StreamsGroupHeartbeatRequest", struct="KeyValue", field="value", within="topic_configs")
     assert secret is not None
     assert secret.hides(make_field_getter(key="my.own"))
     assert not secret.hides(make_field_getter(key="cleanup.policy"))
-    assert secret_of("StreamsGroupHeartbeatRequest", "KeyValue", "value", "client_tags") is None
-    assert secret_of("AlterConfigsRequest", "ConfigRecord", "value", "") is None
+    assert secret_of("StreamsGroupHeartbeatRequest", struct="KeyValue", field="value", within="client_tags") is None
+
+
+def test_struct_of_another_message_has_no_entry() -> None:
+    assert secret_of("AlterConfigsRequest", struct="ConfigRecord", field="value", within=TOP_LEVEL) is None
 
 
 def test_struct_is_classified_without_its_message() -> None:
-    assert hides_alone("AlterableConfig", "value", make_field_getter(name="ssl.key.password"))
-    assert not hides_alone("AlterableConfig", "value", make_field_getter(name="cleanup.policy"))
-    assert hides_alone("AlterableConfig", "value", make_field_getter())
-    assert hides_alone("PartitionData", "records", make_field_getter())
-    assert not hides_alone("AlterableConfig", "name", make_field_getter())
+    assert hides_alone(struct="AlterableConfig", field="value", find=make_field_getter(name="ssl.key.password"))
+    assert not hides_alone(struct="AlterableConfig", field="value", find=make_field_getter(name="cleanup.policy"))
+    assert not hides_alone(struct="AlterableConfig", field="name", find=make_field_getter())
+
+
+def test_value_is_hidden_if_its_identifying_fields_are_unknown() -> None:
+    assert hides_alone(struct="AlterableConfig", field="value", find=make_field_getter())
+    assert hides_alone(struct="PartitionData", field="records", find=make_field_getter())
 
 
 def test_messages_and_structs_that_may_hold_secrets_are_known_by_name() -> None:
@@ -227,8 +253,8 @@ def test_messages_and_structs_that_may_hold_secrets_are_known_by_name() -> None:
     assert not may_be_in("RegisterControllerRecord")
 
 
-def test_facts_agree_with_the_definitions() -> None:
-    """``is_open`` reads the facts directly, without loading the definitions."""
+def test_both_implementations_agree_on_which_configs_may_be_shown() -> None:
+    """The function ``is_open`` reads the data recorded from Kafka directly, whereas the method uses the definitions."""
     for resource, resource_type in (("broker", ConfigResourceType.BROKER), ("topic", ConfigResourceType.TOPIC)):
         names = [*config_facts("broker"), *config_facts("topic"), "my.own", "listener.name.x.my.own"]
         names += [f"listener.name.x.{name}" for name in names]

@@ -1,4 +1,7 @@
-"""Tests the static configs that a broker collects from its properties for its registration (C7)."""
+"""Tests the static configs that a broker collects from its properties for its registration.
+
+Covers C7 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -14,20 +17,19 @@ from kafkaproto.config.static import collect_static_configs, read_properties
 from kafkaproto.config.values import ConfigError
 from kafkaproto.schema.directories import data_directory
 
-REQUIRED = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
+MINIMAL_PROPERTIES = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
 FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]
+"""The description of each broker config, as recorded from Kafka."""
+SAMPLE_BY_TYPE = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
+INTEGER_SAMPLE = "1111"
 
 
 def test_minimal_properties_report_every_default() -> None:
     """Internal configs and those without a value are omitted."""
     expected = {fact["name"]: fact["default"] for fact in FACTS if not fact["internal"] and fact["default"] is not None}
-    configs = collect_static_configs(REQUIRED)
+    configs = collect_static_configs(MINIMAL_PROPERTIES)
     expected |= {"process.roles": "broker", "node.id": "1", "controller.listener.names": "CONTROLLER"}
     assert configs == sorted(expected.items())
-
-
-SAMPLE_BY_TYPE = {"BOOLEAN": "TRUE", "LIST": "a, b", "DOUBLE": "12345678", "STRING": "other", "CLASS": "o.x.Y"}
-INTEGER_SAMPLE = "1111"
 
 
 def get_sample(fact) -> str:
@@ -35,18 +37,18 @@ def get_sample(fact) -> str:
 
 
 def collect_with_override(fact) -> dict[str, str | None]:
-    return dict(collect_static_configs(f"{REQUIRED}{fact['name']}={get_sample(fact)}\n"))
+    return dict(collect_static_configs(f"{MINIMAL_PROPERTIES}{fact['name']}={get_sample(fact)}\n"))
 
 
 def test_internal_override_is_not_reported() -> None:
-    defaults = dict(collect_static_configs(REQUIRED))
+    defaults = dict(collect_static_configs(MINIMAL_PROPERTIES))
     internal_facts = [fact for fact in FACTS if fact["internal"]]
     for fact in internal_facts:
         assert collect_with_override(fact) == defaults
 
 
 def test_sensitive_override_is_reported_without_its_value() -> None:
-    defaults = dict(collect_static_configs(REQUIRED))
+    defaults = dict(collect_static_configs(MINIMAL_PROPERTIES))
     sensitive_facts = [fact for fact in FACTS if fact["sensitive"] and not fact["internal"]]
     for fact in sensitive_facts:
         assert fact["name"] not in defaults
@@ -54,7 +56,7 @@ def test_sensitive_override_is_reported_without_its_value() -> None:
 
 
 def test_ordinary_override_is_reported_with_its_normalized_value() -> None:
-    defaults = dict(collect_static_configs(REQUIRED))
+    defaults = dict(collect_static_configs(MINIMAL_PROPERTIES))
     normalized = {"TRUE": "true", "a, b": "a,b", "12345678": "1.2345678E7"}
     ordinary_facts = [fact for fact in FACTS if not fact["sensitive"] and not fact["internal"]]
     for fact in ordinary_facts:
@@ -63,21 +65,20 @@ def test_ordinary_override_is_reported_with_its_normalized_value() -> None:
 
 
 def test_listener_overrides_are_reported_only_for_known_configs() -> None:
-    configs = dict(
-        collect_static_configs(
-            REQUIRED
-            + "listener.name.a.ssl.keystore.location=/k\n"
-            + "listener.name.a.ssl.keystore.password=canary\n"
-            + "listener.name.a.scram-sha-256.sasl.jaas.config=canary\n"
-            + "listener.name.a.plain.connections.max.reauth.ms=\\u0031\n"
-            + "listener.name.a.unclean.leader.election.interval.ms=1\n"
-            + "listener.name.a.my.own=canary\n"
-            + "listener.name.a=canary\n"
-            + "ssl.keystore.password.=canary\n"
-            + "my.own.password=canary\n"
-        )
-    )
-    for name, default in collect_static_configs(REQUIRED):
+    overrides = [
+        "listener.name.a.ssl.keystore.location=/k",
+        "listener.name.a.ssl.keystore.password=canary",
+        "listener.name.a.scram-sha-256.sasl.jaas.config=canary",
+        "listener.name.a.plain.connections.max.reauth.ms=\\u0031",  # an escaped "1"
+        # The rest is not reported.
+        "listener.name.a.unclean.leader.election.interval.ms=1",  # internal config
+        "listener.name.a.my.own=canary",  # unknown config
+        "listener.name.a=canary",  # prefix alone
+        "ssl.keystore.password.=canary",  # trailing dot
+        "my.own.password=canary",  # unknown config without a prefix
+    ]
+    configs = dict(collect_static_configs(MINIMAL_PROPERTIES + "\n".join(overrides)))
+    for name, default in collect_static_configs(MINIMAL_PROPERTIES):
         assert configs.pop(name) == default
     assert configs == {
         "listener.name.a.ssl.keystore.location": "/k",
@@ -88,11 +89,14 @@ def test_listener_overrides_are_reported_only_for_known_configs() -> None:
 
 
 def test_file_is_read_as_java_properties(tmp_path: Path) -> None:
-    """Java's form of properties: Latin-1, escapes, continued lines, comments; the last of a name counts."""
     path = tmp_path / "server.properties"
-    path.write_bytes(
-        "# rack=no\nbroker.rack : b\\\n   \u00e9\\u00e8\nlog.dirs=/a\nlog.dirs=/b,\\\n /c\n".encode("latin-1")
-    )
+    entries = [
+        "# rack=no\n",  # a comment
+        "broker.rack : b\\\n   \u00e9\\u00e8\n",  # a colon, a continued line, a Latin-1 character and an escape
+        "log.dirs=/a\n",
+        "log.dirs=/b,\\\n /c\n",  # replaces the previous value
+    ]
+    path.write_bytes("".join(entries).encode("latin-1"))
     assert read_properties(path) == {"broker.rack": "b\u00e9\u00e8", "log.dirs": "/b,/c"}
     configs = dict(collect_static_configs(path))
     assert configs["broker.rack"] == "b\u00e9\u00e8"
@@ -107,10 +111,10 @@ def test_missing_file_raises_file_not_found(tmp_path: Path) -> None:
 
 def test_path_text_and_mapping_give_the_same_configs(tmp_path: Path) -> None:
     path = tmp_path / "a = b.properties"
-    path.write_text(REQUIRED)
+    path.write_text(MINIMAL_PROPERTIES)
     expected = collect_static_configs(path)
-    entries = dict(line.split("=") for line in REQUIRED.splitlines())
-    assert collect_static_configs(str(path)) == collect_static_configs(REQUIRED) == expected
+    entries = dict(line.split("=") for line in MINIMAL_PROPERTIES.splitlines())
+    assert collect_static_configs(str(path)) == collect_static_configs(MINIMAL_PROPERTIES) == expected
     assert collect_static_configs(entries) == expected
 
 
@@ -120,13 +124,18 @@ def test_single_line_of_properties_is_not_mistaken_for_a_path() -> None:
     assert read_properties("x=" + "y" * 5000) == {"x": "y" * 5000}
 
 
-def test_custom_definitions_are_used() -> None:
+def test_defaults_of_added_definitions_are_reported() -> None:
     definitions = (
-        broker_configs().define("acme.tier", ConfigType.STRING, "gold").define("acme.key", ConfigType.PASSWORD, "k")
+        broker_configs()
+        .define("acme.tier", ConfigType.STRING, default_value="gold")
+        .define("acme.key", ConfigType.PASSWORD, default_value="k")
     )
-    configs = dict(collect_static_configs(REQUIRED, definitions))
+    configs = dict(collect_static_configs(MINIMAL_PROPERTIES, definitions))
     assert configs["acme.tier"] == "gold"
     assert configs["acme.key"] is None
+
+
+def test_custom_definitions_replace_the_built_in_ones() -> None:
     assert collect_static_configs("a=1\nb=2", ConfigDef().define("a", ConfigType.LONG)) == [("a", "1")]
 
 
@@ -137,9 +146,9 @@ def test_value_of_the_wrong_type_names_the_config() -> None:
 
 def test_random_overrides_change_only_their_own_entries(seed: int) -> None:
     rng = random.Random(seed)
-    defaults = dict(collect_static_configs(REQUIRED))
+    defaults = dict(collect_static_configs(MINIMAL_PROPERTIES))
     string_configs = [fact["name"] for fact in FACTS if fact["type"] in ("STRING", "CLASS") and not fact["internal"]]
     for _ in range(20):
         overrides = {name: f"v{rng.randrange(99)}" for name in rng.sample(string_configs, rng.randrange(9))}
         lines = [f"{name}={value}" for name, value in overrides.items()]
-        assert dict(collect_static_configs(REQUIRED + "\n".join(lines))) == defaults | overrides
+        assert dict(collect_static_configs(MINIMAL_PROPERTIES + "\n".join(lines))) == defaults | overrides

@@ -1,69 +1,31 @@
-"""``explain`` recognizes record batches without a message around them."""
+"""Tests that ``explain`` recognizes record batches without a message around them."""
 
-import json
 import tracemalloc
+from functools import partial
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.explanation import streams
-from kafkaproto.messages import ConfigRecord, NoOpRecord, UserScramCredentialRecord
 from kafkaproto.protocol.frames import with_length
-from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records import Compression, Record, encode_batch, iter_batches
-from kafkaproto.records.batch import LENGTH_AT, MAGIC_AT, RecordBatch
+from kafkaproto.records.batch import ATTRIBUTES_AT, LENGTH_AT, LENGTH_END, MAGIC_AT
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.corpora import load_rows
 from tests.property.random_messages import BUNDLED
-from tests.unit.records.compression_samples import build_legacy_message
+from tests.unit.contents.bare_batch_runs import build_batch, list_values, replace_byte, run_explain
 from tests.unit.records.samples import RECORDS_AT, seal
 from tests.unit.user_files.samples import DATA
 
 BATCH = encode_batch([Record(b"hello", timestamp=1_700_000_000_000)])
 SEGMENT = DATA / "every-format.segment"
-PASSWORD = ConfigRecord(
-    resource_type=ConfigResourceType.BROKER, resource_name="1", name="ssl.key.password", value="hunter2-hunter2"
-)
-CREDENTIAL = UserScramCredentialRecord(name="u", salt=b"hunter2", stored_key=b"hunter2", server_key=b"hunter2")
-PASSWORD_VALUE = encode_metadata_record(BUNDLED, PASSWORD, version=0)
-CREDENTIAL_VALUE = encode_metadata_record(BUNDLED, CREDENTIAL, version=0)
-NO_OP_VALUE = encode_metadata_record(BUNDLED, NoOpRecord(), version=0)
+"""A log segment with batches of every message format."""
 
 
 @pytest.fixture
 def explain(capsys):
-    """A function that runs ``explain --json`` and returns the parsed output.
-
-    It checks that the command recognizes record batches, and exits with 1 exactly if it reports a fault.
-    """
-
-    def run(*arguments):
-        exit_code = main(["explain", "--json", *map(str, arguments)])
-        output = json.loads(capsys.readouterr().out)
-        assert output["subject"] == "record batches"
-        has_fault = output["fault"] is not None
-        assert (exit_code, has_fault) in {(0, False), (1, True)}
-        return output
-
-    return run
-
-
-def list_values(output):
-    return [row["value"] for row in output["rows"] if row["name"] == "value"]
-
-
-def replace_byte(data, position, value):
-    return data[:position] + bytes([value]) + data[position + 1 :]
-
-
-def build_batch(values, compression=Compression.NONE):
-    return encode_batch([Record(value, offset=offset) for offset, value in enumerate(values)], compression=compression)
-
-
-def shows_secret(data):
-    output = json.dumps(explain_batches(BUNDLED, data).to_json())
-    return "hunt" in output or b"hunt".hex() in output
+    """A function that runs ``explain --json`` and returns the parsed output, whose "fault" is the decode error."""
+    return partial(run_explain, capsys)
 
 
 def test_consecutive_batches_show_their_records(explain):
@@ -89,7 +51,14 @@ def test_invalid_checksum_is_an_error_in_every_format(explain):
 
 
 @pytest.mark.parametrize("preceding", [b"", BATCH], ids=["first", "last"])
-@pytest.mark.parametrize("size", [23, 60, len(BATCH) - 1])
+@pytest.mark.parametrize(
+    "size",
+    [
+        pytest.param(ATTRIBUTES_AT + 2, id="after the attributes"),
+        pytest.param(RECORDS_AT - 1, id="inside the header"),
+        pytest.param(len(BATCH) - 1, id="inside the record"),
+    ],
+)
 def test_truncated_batch_is_an_error(preceding, size, explain):
     output = explain((preceding + BATCH[:size]).hex())
     assert output["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
@@ -97,7 +66,7 @@ def test_truncated_batch_is_an_error(preceding, size, explain):
 
 
 def test_length_that_was_never_filled_in_is_an_error(explain):
-    zero_length = replace_byte(BATCH, LENGTH_AT + 3, value=0)
+    zero_length = BATCH[:LENGTH_AT] + bytes(LENGTH_END - LENGTH_AT) + BATCH[LENGTH_END:]
     output = explain(zero_length.hex())
     assert output["fault"]["path"] == "length"
 
@@ -124,90 +93,8 @@ def test_options_for_messages_are_rejected(arguments, capsys):
     assert arguments[0] in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
-def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, explain):
-    batch = encode_batch([Record(encode_metadata_record(BUNDLED, PASSWORD, version=0))], compression=compression)
-    assert "ssl.key.password" in json.dumps(explain(batch.hex()))
-    assert "hunter2" in json.dumps(explain("--show-secrets", batch.hex()))
-    damaged_checksum = replace_byte(batch, RecordBatch.CRC_AT, batch[RecordBatch.CRC_AT] ^ 1)
-    # The length of the config value now exceeds the record.
-    damaged_record = batch.replace(b"\x10hunter2", b"\x7fhunter2")
-    for data in (batch, batch[:-1], batch + batch[:-1], damaged_checksum, damaged_record):
-        output = json.dumps(explain(data.hex()))
-        assert "hunter2" not in output
-        assert b"hunter2".hex() not in output
-
-
-@pytest.mark.parametrize("preceding", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
-@pytest.mark.parametrize(
-    "batch",
-    [
-        build_batch([PASSWORD_VALUE]),
-        build_batch([CREDENTIAL_VALUE]),
-        build_batch([PASSWORD_VALUE], Compression.LZ4),
-        build_legacy_message(PASSWORD_VALUE),
-    ],
-    ids=["password", "credential", "lz4", "format 1"],
-)
-def test_no_changed_byte_reveals_a_secret(batch, preceding):
-    assert b"hunt" in batch
-    for position, original in enumerate(batch):
-        for changed in {0, 1, 2, 9, 0x7F, 0xFF, original ^ 1, (original + 2) % 256}:
-            assert not shows_secret(preceding + replace_byte(batch, position, changed)), (position, changed)
-
-
-def test_invalid_checksum_hides_only_the_records_of_its_batch(explain):
-    damaged = BATCH.replace(b"hello", b"jello")
-    data = (BATCH + damaged + BATCH).hex()
-    assert list_values(explain(data)) == ["hello", "[hidden]", "hello"]
-    assert list_values(explain("--show-secrets", data)) == ["hello", "jello", "hello"]
-
-
-@pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
-@pytest.mark.parametrize("preceding", [[], [NO_OP_VALUE], [b"hello"] * 3], ids=["first", "metadata", "ordinary"])
-@pytest.mark.parametrize(
-    "value",
-    [
-        pytest.param(b"\x01\xe8\x07" + PASSWORD_VALUE[2:], id="unknown type"),
-        pytest.param(b"\x01\x02\x09" + PASSWORD_VALUE[3:], id="unknown version of a type without secrets"),
-        pytest.param(PASSWORD_VALUE + b"\x00", id="additional field"),
-        pytest.param(b"\x00" + PASSWORD_VALUE[1:], id="earlier frame version"),
-        pytest.param(b"\x02" + PASSWORD_VALUE[1:], id="later frame version"),
-    ],
-)
-def test_record_of_another_release_keeps_its_secret(value, preceding, compression):
-    assert not shows_secret(build_batch([*preceding, value], compression))
-
-
-def test_secret_after_the_sample_is_hidden():
-    assert not shows_secret(build_batch([*[b"hello"] * 1000, PASSWORD_VALUE]))
-
-
-@pytest.mark.parametrize("start", [500, 7000], ids=["a type with secrets", "a value that decodes"])
-def test_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
-    values = [number.to_bytes(8, "little") for number in range(start, start + 1000)]
-    explanation = explain_batches(BUNDLED, build_batch(values))
-    value_rows = [row for row in explanation.rows if row.name == "value"]
-    # A metadata record starts with frame version 1.
-    assert [row.hidden for row in value_rows] == [value[0] == 1 for value in values]
-    assert {row.note for row in value_rows} == {"", "may be a metadata record"}
-    assert not any(row.inside for row in value_rows)
-
-
-@pytest.mark.parametrize(
-    ("preceding", "note"),
-    [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")],
-    ids=["alone", "in a log"],
-)
-def test_invalid_metadata_record_is_only_a_note(preceding, note, explain):
-    output = explain(build_batch([*preceding, PASSWORD_VALUE[:-3]]).hex())
-    value_row = output["rows"][-2]
-    assert output["fault"] is None
-    assert value_row["value"] == "[hidden]"
-    assert note in value_row["note"]
-
-
 def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
+    """Retaining the 90 additional batches would cost 90 times ``record_bytes``."""
     monkeypatch.setattr(streams, "KEPT_BYTES", 0)
     record_bytes = 100_000
     batch = build_batch([b"\xff" * record_bytes], Compression.GZIP)
@@ -227,5 +114,5 @@ def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
 def test_no_recorded_frame_is_taken_for_a_batch():
     frames = [with_length(bytes.fromhex(row["hex"])) for row in load_rows("messages")]
     frames += [bytes.fromhex(row["hex"]) for row in load_rows("frames") if "hex" in row]
-    assert len(frames) > 6000
+    assert len(frames) > 6000, "the recorded corpora were not loaded completely"
     assert not any(starts_with_batch(frame) or resembles_batch(frame) for frame in frames)

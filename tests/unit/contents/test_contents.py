@@ -1,4 +1,7 @@
-"""Tests that explanations expand the records and messages nested in bytes fields, and hide their secrets (K4, C8)."""
+"""Tests that explanations expand the records and messages nested in bytes fields, and hide their secrets.
+
+Covers K4, C8 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +42,7 @@ from kafkaproto.messages.join_group_request import JoinGroupRequestProtocol
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
 from kafkaproto.messages.sync_group_request import SyncGroupRequestAssignment
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata_record, encode_versioned
 from kafkaproto.records import Compression, Header, Record, encode_batch
 from kafkaproto.records.entries import control_batch, metadata_batch
@@ -47,7 +51,6 @@ from tests.unit.contents.rows import walk_rows
 from tests.unit.records.samples import RECORDS_AT
 
 BUNDLED = SchemaSet.bundled()
-LENGTH_PREFIX_BYTES = 4
 
 
 def explain(message: Message, version: int) -> Explanation:
@@ -65,7 +68,7 @@ def explain_fetch(records: bytes, topic_id: uuid.UUID = METADATA_TOPIC_ID) -> Ex
 
 
 def list_values(explanation: Explanation, name: str) -> list[object]:
-    """The values of all rows with this name, wherever they are."""
+    """Return the values of all rows with this name, at any depth."""
     return [row.value for row in walk_rows(explanation.rows) if row.name == name]
 
 
@@ -93,6 +96,7 @@ def test_records_of_topics_are_shown_with_their_compression(
         Record(offset=7),
     ]
     explanation = explain_produce(encode_batch(records, base_offset=5, compression=compression))
+    # The header of the first record also has a key row and a value row.
     assert list_values(explanation, "value") == ["hello", "v", b"\xff", None]
     assert list_values(explanation, "key") == ["k", "h", None, None]
     assert [row.value for row in walk_rows(explanation.rows) if row.kind is Kind.RECORD] == [5, 6, 7]
@@ -112,7 +116,7 @@ def test_offsets_of_nested_rows_refer_to_the_outer_data() -> None:
         ("ConsumerProtocolSubscription", 1),
     ]
     rows = list(walk_rows(explanation.rows))
-    assert len(rows) > 50
+    assert len(rows) > 50, "the rows must include the fields of the nested messages"
     assert [row for row in rows if explanation.data[row.offset : row.end] != row.raw] == []
 
 
@@ -131,7 +135,8 @@ def test_coordinator_records_are_decoded_unless_the_topic_has_another_name(
     )
     expected = [(key.NAME, 0), (value.NAME, 1)]
     assert list_messages(explain_produce(batch, topic)) == expected
-    assert list_messages(explain_fetch(batch, uuid.UUID(int=5))) == expected
+    unknown_topic_id = uuid.UUID(int=5)  # A Fetch response gives no topic name.
+    assert list_messages(explain_fetch(batch, unknown_topic_id)) == expected
     assert list_messages(explain_produce(batch, "orders")) == []
 
 
@@ -156,9 +161,11 @@ def test_records_of_the_metadata_log_are_shown_without_their_secrets() -> None:
 
 
 def test_undecodable_record_of_the_metadata_log_is_hidden() -> None:
-    explanation = explain_fetch(encode_batch([Record(b"\x01\x7fhunter2")]))
+    frame_version = 1
+    unknown_type = 127
+    explanation = explain_fetch(encode_batch([Record(bytes([frame_version, unknown_type]) + b"hunter2")]))
     assert "hunter2" not in plain_text(explanation, full=True)
-    assert "no metadata record has the key 127" in plain_text(explanation)
+    assert f"no metadata record has the key {unknown_type}" in plain_text(explanation)
 
 
 def test_control_records_are_decoded() -> None:
@@ -178,11 +185,13 @@ def test_truncated_last_batch_does_not_affect_earlier_batches() -> None:
     assert explanation.fault is None
 
 
-@pytest.mark.parametrize("position", range(RECORDS_AT, RECORDS_AT + 14))
-def test_corrupt_records_are_explained_with_a_checksum_note(position: int) -> None:
-    batch = bytearray(encode_batch([Record(b"hello", key=b"key", headers=[Header("h", b"v")])]))
-    batch[position % len(batch)] ^= 0xFF
-    assert "the bytes have" in plain_text(explain_produce(bytes(batch)))
+def test_any_corrupt_byte_of_a_record_is_explained_with_the_actual_checksum() -> None:
+    batch = encode_batch([Record(b"hello", key=b"key", headers=[Header("h", b"v")])])
+    checksum_note = "the bytes have"
+    for position in range(RECORDS_AT, len(batch)):
+        damaged = bytearray(batch)
+        damaged[position] ^= 0xFF
+        assert checksum_note in plain_text(explain_produce(bytes(damaged))), position
 
 
 def test_subscription_is_decoded_only_for_the_consumer_protocol() -> None:
@@ -204,18 +213,21 @@ def test_assignment_is_decoded_only_if_valid() -> None:
 
 
 def test_envelope_response_is_decoded_with_the_help_of_its_request() -> None:
-    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), version=0)[LENGTH_PREFIX_BYTES:]
+    request = BUNDLED.encode_request(UnregisterControllerRequest(controller_id=9990), version=0)[LENGTH_BYTES:]
     rejection = UnregisterControllerResponse(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
-    response = BUNDLED.encode_response(rejection, version=0, correlation_id=1)[LENGTH_PREFIX_BYTES:]
+    response = BUNDLED.encode_response(rejection, version=0, correlation_id=1)[LENGTH_BYTES:]
     explained_request = explain(EnvelopeRequest(request_data=request), version=0)
     assert list_values(explained_request, "controller_id") == [9990]
+
     data = BUNDLED.encode(EnvelopeResponse(response_data=response), version=0)
     explained_response = BUNDLED.explain("EnvelopeResponse", version=0, data=data)
-    assert list_values(expand_nested(BUNDLED, explained_response), "error_code") == [ErrorCode.NONE]
-    assert list_values(expand_nested(BUNDLED, explained_response, request=explained_request), "error_code") == [
-        ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
-        ErrorCode.NONE,
-    ]
+    without_request = expand_nested(BUNDLED, explained_response)
+    assert list_values(without_request, "error_code") == [ErrorCode.NONE]
+
+    with_request = expand_nested(BUNDLED, explained_response, request=explained_request)
+    nested_error, envelope_error = list_values(with_request, "error_code")
+    assert nested_error == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+    assert envelope_error == ErrorCode.NONE
 
 
 def build_batch_with_secrets(compression: Compression) -> bytes:
@@ -239,21 +251,30 @@ def explain_bit_flips(batch: bytes, positions: Iterable[int]) -> Iterator[Explan
             yield explain_fetch(bytes(damaged))
 
 
+def find_record_type(batch: bytes) -> int:
+    """Return the position of the type of the first ConfigRecord in an uncompressed batch."""
+    config_record_prefix = b"\x01\x04\x00"  # frame version, type, version
+    return batch.index(config_record_prefix, RECORDS_AT) + 1
+
+
 @pytest.mark.extended
-def test_c8_no_flipped_bit_before_the_record_type_reveals_a_secret() -> None:
+def test_no_flipped_bit_before_the_record_type_reveals_a_secret() -> None:
     batch = build_batch_with_secrets(Compression.NONE)
     assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
-    config_record_prefix = b"\x01\x04\x00"  # frame version, type, version
-    type_position = batch.index(config_record_prefix, RECORDS_AT) + 1
-    for explanation in explain_bit_flips(batch, range(type_position)):
+    for explanation in explain_bit_flips(batch, range(find_record_type(batch))):
         assert not leaks(f"{plain_text(explanation, full=True)} {explanation.to_json()}")
-    # With another type, the record is no longer a ConfigRecord, and need only be explained without an exception.
-    for explanation in explain_bit_flips(batch, [type_position]):
+
+
+@pytest.mark.extended
+def test_flipped_bit_in_the_record_type_raises_no_exception() -> None:
+    """With another type the record is no longer a ConfigRecord, so its value need not be hidden."""
+    batch = build_batch_with_secrets(Compression.NONE)
+    for explanation in explain_bit_flips(batch, [find_record_type(batch)]):
         explanation.to_json()
 
 
 @pytest.mark.extended
-def test_c8_no_flipped_bit_reveals_a_compressed_secret() -> None:
+def test_no_flipped_bit_reveals_a_compressed_secret() -> None:
     batch = build_batch_with_secrets(Compression.GZIP)
     assert leaks(str(explain_fetch(batch).to_json(show_secrets=True)))
     for explanation in explain_bit_flips(batch, range(len(batch))):
