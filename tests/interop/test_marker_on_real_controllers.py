@@ -1,11 +1,15 @@
-"""Tests how unpatched Kafka treats the marked registrations in a directory that the mock wrote (D13, D16)."""
+"""Tests how Apache Kafka treats the registrations that a mock has marked as decommissioned.
+
+The marker is an extra feature in the registration (docs/decommissioning.md). The mock and a real controller take turns
+on one data directory. Covers D13 and D16 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Unpack
 
 import pytest
 
@@ -14,32 +18,36 @@ from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.messages.base import UnknownTag
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import DECOMMISSION_MARKER
+from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_of
 from kafkaproto.records.entries import metadata_batch, read_entries
 from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
-from mockcontroller import running
+from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.storage.client import Client
 
 from .feature_requests import RANGES_4_4, Ranges, register
+from .metadata_versions import MV_3_3_IV3, MV_3_8_IV0, MV_4_0_IV3, MV_4_4_IV2
 from .real_kafka import CLUSTER_ID, RealController, wait_until
 
 NEWEST = "4.4.0"
-# Encoding A+G adds the marker and widens the feature ranges.
+# Controller ids. By default a mock adds the marker, and widens the range of each feature that its release knows.
 MARKED_BY_4_2 = 9990
 MARKED_BY_4_0 = 9991
-# Encoding A only adds the marker.
 MARKED_NARROW = 9992
-# This registration has an unknown tagged field instead of a marker.
+"""The controller whose registration gets the marker, but keeps its ranges."""
 TAGGED = 9993
+"""The controller whose registration has an unknown tagged field instead of a marker."""
 
-OLD_RANGES: Ranges = {"metadata.version": (7, 20)}
+UNKNOWN_TAG = UnknownTag(tag=9, data=b"x")
+MARKER_RANGE = (DECOMMISSION_MARKER, 1, 1)
+OLD_RANGES: Ranges = {"metadata.version": (MV_3_3_IV3, MV_3_8_IV0)}
 Registrations = Mapping[int, RegisterControllerRecord]
 
 
-def mark(directory: Path, controller_id: int, ranges: Ranges, **options: Any) -> RegisterControllerRecord:
+def mark(
+    directory: Path, controller_id: int, ranges: Ranges, **options: Unpack[MockOptions]
+) -> RegisterControllerRecord:
     """Register and decommission a controller through a mock, and return the resulting record."""
     with running(data_dir=directory, **options) as mock, Client(mock.port) as client:
         register(mock, controller_id, ranges)
@@ -57,11 +65,13 @@ def append_tagged_registration(directory: Path) -> None:
         controller_id=TAGGED,
         end_points=[ControllerEndpoint(name="CONTROLLER", host="127.0.0.1", port=1)],
         features=features,
-        unknown_tagged_fields=[UnknownTag(tag=9, data=b"x")],
+        unknown_tagged_fields=[UNKNOWN_TAG],
     )
-    epoch = [batch.leader_epoch for batch in read_log(directory / METADATA_PARTITION)][-1]
+    record_version = 0
+    batch = metadata_batch([(record, record_version)], base_offset=0, leader_epoch=0, timestamp=1)
+    *_, last_batch = read_log(directory / METADATA_PARTITION)
     with LogWriter(directory / METADATA_PARTITION) as log:
-        log.append(metadata_batch([(record, 0)], base_offset=0, leader_epoch=0, timestamp=1), epoch)
+        log.append(batch, leader_epoch=last_batch.leader_epoch)
 
 
 def read_registrations(path: Path) -> Registrations:
@@ -83,7 +93,7 @@ def list_snapshots(controller: RealController) -> list[Path]:
     return list(snapshots(controller.data_folder / METADATA_PARTITION))
 
 
-def upgrade(tools: KafkaTools, controller: RealController, level: str) -> Completed:
+def try_upgrade(tools: KafkaTools, controller: RealController, level: str) -> Completed:
     return tools.features("--bootstrap-controller", controller.bootstrap, "upgrade", "--feature", level)
 
 
@@ -100,12 +110,12 @@ def write_initial_log(controller: RealController) -> Registrations:
 
 
 def check_log_has_markers_and_tag(controller: RealController, marked_records: Registrations) -> None:
-    assert all((DECOMMISSION_MARKER, 1, 1) in collect_ranges(record) for record in marked_records.values())
+    assert all(MARKER_RANGE in collect_ranges(record) for record in marked_records.values())
     batches = read_log(controller.data_folder / METADATA_PARTITION)
     messages = [entry.message for batch in batches for entry in read_entries(batch)]
     registrations = [record for record in messages if isinstance(record, RegisterControllerRecord)]
     (tagged,) = [record for record in registrations if record.controller_id == TAGGED]
-    assert tagged.unknown_tagged_fields == (UnknownTag(tag=9, data=b"x"),)
+    assert tagged.unknown_tagged_fields == (UNKNOWN_TAG,)
 
 
 def check_snapshot_keeps_markers_but_drops_tag(
@@ -119,24 +129,25 @@ def check_snapshot_keeps_markers_but_drops_tag(
     assert snapshot_records[TAGGED].unknown_tagged_fields == ()
 
 
-def check_upgrade_succeeds(tools: KafkaTools, controller: RealController, level: str) -> None:
-    result = upgrade(tools, controller, level)
+def upgrade(tools: KafkaTools, controller: RealController, level: str) -> None:
+    result = try_upgrade(tools, controller, level)
     assert result.returncode == 0, result.stdout
 
 
 def check_feature_unknown_to_the_writer_is_blocked(tools: KafkaTools, controller: RealController) -> None:
-    result = upgrade(tools, controller, "share.version=1")
+    """Release 4.2 knows share.version and has widened its range, but 4.0 does not know it."""
+    result = try_upgrade(tools, controller, "share.version=1")
     assert result.returncode != 0
     assert str(MARKED_BY_4_0) in result.stdout
     assert str(MARKED_BY_4_2) not in result.stdout
 
 
-def check_unregistering_unblocks_the_feature(tools: KafkaTools, controller: RealController) -> None:
-    check_upgrade_succeeds(tools, controller, "metadata.version=33")
+def unregister_marked_controllers(tools: KafkaTools, controller: RealController) -> None:
+    """Upgrade to the first metadata.version that can delete a registration, and delete the marked ones."""
+    upgrade(tools, controller, f"metadata.version={MV_4_4_IV2}")
     connection = ("--bootstrap-controller", controller.bootstrap)
     for controller_id in (MARKED_BY_4_0, MARKED_BY_4_2):
         assert tools.cluster("unregister-controller", *connection, "--id", str(controller_id)).returncode == 0
-    check_upgrade_succeeds(tools, controller, "share.version=1")
 
 
 def check_mock_snapshot_has_no_tag(directory: Path, release: str) -> None:
@@ -147,40 +158,78 @@ def check_mock_snapshot_has_no_tag(directory: Path, release: str) -> None:
 
 
 def check_narrow_registration_still_blocks(tools: KafkaTools, controller: RealController) -> None:
-    result = upgrade(tools, controller, "group.version=1")
+    result = try_upgrade(tools, controller, "group.version=1")
     assert result.returncode != 0
     assert str(MARKED_NARROW) in result.stdout
 
 
-@pytest.mark.parametrize("version", ["4.0.2", "4.2.1", NEWEST])
-def test_unpatched_controller_preserves_marked_registrations(
-    make_unstarted_controller: Callable[..., RealController], kafka_tools: GetKafkaTools, version: str
-) -> None:
-    """Kafka drops an unknown tagged field at the next snapshot, which is why the marker is a feature instead."""
-    tools = kafka_tools(NEWEST)
+@pytest.fixture
+def controller(make_unstarted_controller: Callable[..., RealController], version: str) -> RealController:
+    """An unstarted controller of the test's ``version``, which has no data directory and writes snapshots often."""
     frequent_snapshots = {"metadata.log.max.record.bytes.between.snapshots": "200"}
     controller = make_unstarted_controller(version, properties=frequent_snapshots)
     shutil.rmtree(controller.data_folder)
+    return controller
+
+
+def start_and_upgrade_on_marked_log(tools: KafkaTools, controller: RealController) -> Registrations:
+    """Start the controller on the mock's log, and upgrade beyond `OLD_RANGES`. Returns the marked registrations."""
     marked_records = write_initial_log(controller)
     check_log_has_markers_and_tag(controller, marked_records)
-
     controller.restart()
+    # The loss of the tag is the reason why the marker is a feature.
     check_snapshot_keeps_markers_but_drops_tag(controller, marked_records, earlier_snapshots=0)
-    check_upgrade_succeeds(tools, controller, "metadata.version=25")
-    if version != "4.0.2":  # 4.0 has no share.version.
-        check_feature_unknown_to_the_writer_is_blocked(tools, controller)
-    if version == NEWEST:  # Earlier releases cannot unregister a controller.
-        check_unregistering_unblocks_the_feature(tools, controller)
-        marked_records = {}
+    upgrade(tools, controller, f"metadata.version={MV_4_0_IV3}")
+    return marked_records
+
+
+def restart_with_narrow_registration(controller: RealController) -> Registrations:
+    """Stop the controller, have a mock add `MARKED_NARROW`, and start it again. Returns that registration."""
     controller.stop()
-
-    release = version.rpartition(".")[0]
-    narrow = mark(controller.data_folder, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False)
-    assert collect_ranges(narrow) == {("metadata.version", 7, 20), (DECOMMISSION_MARKER, 1, 1)}
-    marked_records = {**marked_records, MARKED_NARROW: narrow}
+    release = release_of(controller.version)
+    # Encoding A only adds the marker. With `escalate`, the mock would delete the registration at 4.4-IV2.
+    record = mark(controller.data_folder, MARKED_NARROW, OLD_RANGES, release=release, encoding="A", escalate=False)
+    assert collect_ranges(record) == {("metadata.version", MV_3_3_IV3, MV_3_8_IV0), MARKER_RANGE}
     check_mock_snapshot_has_no_tag(controller.data_folder, release)
-
     controller.restart()
-    check_narrow_registration_still_blocks(tools, controller)
+    return {MARKED_NARROW: record}
+
+
+def check_next_snapshot_keeps_markers(controller: RealController, marked_records: Registrations) -> None:
     snapshot_count = len(list_snapshots(controller))
     check_snapshot_keeps_markers_but_drops_tag(controller, marked_records, earlier_snapshots=snapshot_count)
+
+
+@pytest.mark.parametrize("version", ["4.0.2"])
+def test_unpatched_controller_preserves_marked_registrations(controller, kafka_tools):
+    tools = kafka_tools(NEWEST)
+    widened = start_and_upgrade_on_marked_log(tools, controller)
+
+    narrow = restart_with_narrow_registration(controller)
+    check_narrow_registration_still_blocks(tools, controller)
+    check_next_snapshot_keeps_markers(controller, widened | narrow)
+
+
+@pytest.mark.parametrize("version", ["4.2.1"])
+def test_unpatched_controller_preserves_marked_registrations_that_block_a_newer_feature(controller, kafka_tools):
+    tools = kafka_tools(NEWEST)
+    widened = start_and_upgrade_on_marked_log(tools, controller)
+    check_feature_unknown_to_the_writer_is_blocked(tools, controller)
+
+    narrow = restart_with_narrow_registration(controller)
+    check_narrow_registration_still_blocks(tools, controller)
+    check_next_snapshot_keeps_markers(controller, widened | narrow)
+
+
+@pytest.mark.parametrize("version", [NEWEST])
+def test_unpatched_controller_preserves_marked_registrations_until_they_are_unregistered(controller, kafka_tools):
+    tools = kafka_tools(NEWEST)
+    start_and_upgrade_on_marked_log(tools, controller)
+    check_feature_unknown_to_the_writer_is_blocked(tools, controller)
+
+    unregister_marked_controllers(tools, controller)
+    upgrade(tools, controller, "share.version=1")
+
+    narrow = restart_with_narrow_registration(controller)
+    check_narrow_registration_still_blocks(tools, controller)
+    check_next_snapshot_keeps_markers(controller, narrow)

@@ -1,4 +1,11 @@
-"""Runs Kafka's `kafka-cluster` against the mock, and checks exit codes, exceptions and written records (S1)."""
+"""Runs Kafka's `kafka-cluster` against the mock, and checks exit codes, exceptions and written records.
+
+A "patched" controller simulates the fork, which decommissions a controller by adding a marker feature to its
+registration (docs/decommissioning.md). A "vanilla" controller behaves like Apache Kafka.
+By default a mock is a patched 4.4, whose guards reject the removal of a voter.
+
+Covers S1 of docs/requirements.md. Ids such as U5 and D6 name other requirements there.
+"""
 
 from __future__ import annotations
 
@@ -8,15 +15,18 @@ import pytest
 
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_of
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 ACTIVE_ID = 3000
+"""The id that a mock has by default."""
 STALE_ID = 9990
 UNKNOWN_ID = 4711
-MARKER = "__decommissioned_controller"
-PATCHED_4_2 = {"release": "4.2", "metadata_version": "3.9", "register": ["9990=4.0"]}
+STALE_REGISTRATION = f"{STALE_ID}=4.0"
+"""A controller of release 4.0 that is registered, but does not run."""
+PATCHED_4_2 = {"release": "4.2", "metadata_version": "3.9", "register": [STALE_REGISTRATION]}
 
 NOT_REGISTERED = "ControllerIdNotRegisteredException"
 INVALID_REQUEST = "InvalidRequestException"
@@ -45,18 +55,15 @@ class ClusterTool:
 
 
 def test_cluster_id_prints_the_mocks_id(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
-    mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
+    mock = make_mock_controller(behaviour="vanilla", register=[STALE_REGISTRATION])
     tool = ClusterTool(kafka_tools("4.4.0"), mock)
     assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
 
 
-def test_vanilla_4_4_unregisters_only_a_registered_inactive_controller(
-    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    """Unregistering deletes the registration, so a second attempt fails (U1, U2, U5)."""
-    mock = make_mock_controller(behaviour="vanilla", register=["9990=4.0"])
+def test_vanilla_4_4_unregisters_a_stale_controller_only_once(make_mock_controller, kafka_tools):
+    """Unregistering deletes the registration, so a second attempt fails (U1, U2)."""
+    mock = make_mock_controller(behaviour="vanilla", register=[STALE_REGISTRATION])
     tool = ClusterTool(kafka_tools("4.4.0"), mock)
-
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
 
     result = tool.unregister(STALE_ID)
@@ -65,13 +72,24 @@ def test_vanilla_4_4_unregisters_only_a_registered_inactive_controller(
     assert tool.list_ids() == [ACTIVE_ID]
     assert isinstance(mock.records[-1], UnregisterControllerRecord)
 
-    for controller_id in (STALE_ID, UNKNOWN_ID, -1):
-        result = tool.unregister(controller_id)
-        assert result.returncode == 1
-        assert NOT_REGISTERED in result.stderr
-    result = tool.unregister(ACTIVE_ID)
+    repeated = tool.unregister(STALE_ID)
+    assert repeated.returncode == 1
+    assert NOT_REGISTERED in repeated.stderr
+
+
+@pytest.mark.parametrize(
+    ("target_id", "exception"),
+    [
+        pytest.param(UNKNOWN_ID, NOT_REGISTERED, id="unknown id"),
+        pytest.param(-1, NOT_REGISTERED, id="negative id"),
+        pytest.param(ACTIVE_ID, INVALID_REQUEST, id="active controller"),
+    ],
+)
+def test_u5_vanilla_4_4_rejects_active_and_unknown_ids(make_mock_controller, kafka_tools, target_id, exception):
+    mock = make_mock_controller(behaviour="vanilla")
+    result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(target_id)
     assert result.returncode == 1
-    assert INVALID_REQUEST in result.stderr
+    assert exception in result.stderr
 
 
 def test_api_versions_lists_the_controller_apis(mock_controller: MockController, kafka_tools: GetKafkaTools) -> None:
@@ -87,7 +105,7 @@ def test_vanilla_4_4_reports_unsupported_below_4_4_iv2(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """U5: the tool prints UNSUPPORTED_VERSION on stdout and exits with 0."""
-    mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=["9990=4.0"])
+    mock = make_mock_controller(behaviour="vanilla", metadata_version="4.3", register=[STALE_REGISTRATION])
     before = len(mock.records)
     result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
@@ -101,14 +119,14 @@ def test_patched_release_marks_the_registration_once(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """Marking works at the lowest metadata.version that has registrations (D1, D4, D5, D6)."""
-    mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
+    mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=[STALE_REGISTRATION])
     tool = ClusterTool(kafka_tools("4.4.0"), mock)
     result = tool.unregister(STALE_ID)
     assert result.returncode == 0, result.stderr
     assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
     record = mock.records[-1]
     assert isinstance(record, RegisterControllerRecord)
-    assert record.features[-1].name == MARKER
+    assert record.features[-1].name == DECOMMISSION_MARKER
 
     before = mock.records
     assert tool.unregister(STALE_ID).returncode == 0
@@ -119,7 +137,7 @@ def test_patched_release_marks_the_registration_once(
 def test_patched_release_rejects_active_and_unknown_ids(
     release: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=["9990=4.0"])
+    mock = make_mock_controller(release=release, metadata_version="3.7-IV0", register=[STALE_REGISTRATION])
     tool = ClusterTool(kafka_tools("4.4.0"), mock)
     before = mock.records
     assert INVALID_REQUEST in tool.unregister(ACTIVE_ID).stderr
@@ -130,7 +148,7 @@ def test_patched_release_rejects_active_and_unknown_ids(
 def assert_guard_rejected(result: Completed, mock: MockController) -> None:
     assert result.returncode == 1
     assert INVALID_REQUEST in result.stderr
-    assert MARKER not in str(mock.registrations[STALE_ID])
+    assert DECOMMISSION_MARKER not in str(mock.registrations[STALE_ID])
 
 
 @pytest.mark.parametrize(
@@ -160,36 +178,37 @@ def test_guards_accept_a_non_voter(make_mock_controller, kafka_tools):
     assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
 
 
-def test_patched_44_marks_below_33_and_deletes_at_33(
+def test_patched_4_4_marks_the_registration_below_4_4_iv2(make_mock_controller, kafka_tools):
+    mock = make_mock_controller(metadata_version="4.4-IV1", register=[STALE_REGISTRATION])
+    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert DECOMMISSION_MARKER in str(mock.registrations[STALE_ID])
+
+
+def test_patched_4_4_deletes_the_registration_at_4_4_iv2(make_mock_controller, kafka_tools):
+    """That metadata.version is the first that has UnregisterControllerRecord (D6, D7)."""
+    mock = make_mock_controller(metadata_version="4.4-IV2", register=[STALE_REGISTRATION])
+    tool = ClusterTool(kafka_tools("4.4.0"), mock)
+    assert tool.unregister(STALE_ID).returncode == 0
+    assert STALE_ID not in mock.registrations
+    assert NOT_REGISTERED in tool.unregister(STALE_ID).stderr
+
+
+def test_guards_reject_the_deletion_of_a_voter(make_mock_controller, kafka_tools):
+    mock = make_mock_controller(voters=[ACTIVE_ID, STALE_ID], register=[f"{STALE_ID}=4.4"])
+    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 1
+
+
+def test_u2_without_guards_a_voter_is_deleted_as_in_kip_1312(make_mock_controller, kafka_tools):
+    mock = make_mock_controller(voters=[ACTIVE_ID, STALE_ID], register=[f"{STALE_ID}=4.4"], guards="none")
+    assert ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID).returncode == 0
+    assert STALE_ID not in mock.registrations
+
+
+def test_vanilla_4_2_does_not_support_unregister_controller(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """Level 33 is the first that has UnregisterControllerRecord (D6, D7)."""
-    tools = kafka_tools("4.4.0")
-    at_32 = make_mock_controller(metadata_version=32, register=["9990=4.0"])
-    assert ClusterTool(tools, at_32).unregister(STALE_ID).returncode == 0
-    assert MARKER in str(at_32.registrations[STALE_ID])
-    at_33 = make_mock_controller(metadata_version=33, register=["9990=4.0"])
-    assert ClusterTool(tools, at_33).unregister(STALE_ID).returncode == 0
-    assert STALE_ID not in at_33.registrations
-    assert NOT_REGISTERED in ClusterTool(tools, at_33).unregister(STALE_ID).stderr
-
-
-def test_without_guards_a_voter_is_deleted_as_in_kip_1312(
-    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
-) -> None:
-    """Only the guards protect a voter's registration (U2)."""
-    tools = kafka_tools("4.4.0")
-    options = {"voters": [ACTIVE_ID, STALE_ID], "register": ["9990=4.4"]}
-    guarded = make_mock_controller(**options)  # type: ignore[arg-type]
-    assert ClusterTool(tools, guarded).unregister(STALE_ID).returncode == 1
-    unguarded = make_mock_controller(**options, guards="none")  # type: ignore[arg-type]
-    assert ClusterTool(tools, unguarded).unregister(STALE_ID).returncode == 0
-    assert STALE_ID not in unguarded.registrations
-
-
-def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     """D16: the tool never sends the request, and the mock closes a connection that does."""
-    mock = make_mock_controller(release="4.2", behaviour="vanilla", register=["9990=4.0"])
+    mock = make_mock_controller(release="4.2", behaviour="vanilla", register=[STALE_REGISTRATION])
     result = ClusterTool(kafka_tools("4.4.0"), mock).unregister(STALE_ID)
     assert result.returncode == 0
     assert "not support" in result.stdout
@@ -199,19 +218,26 @@ def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafk
         assert connection.recv(1) == b""
 
 
-@pytest.mark.parametrize("version", ["4.0.2", "4.1.2", "4.2.1", "4.3.1"])
+@pytest.mark.parametrize(
+    ("version", "exception"),
+    [
+        # Up to 4.0 the client sends `unregister` to brokers only.
+        ("4.0.2", "UnsupportedEndpointTypeException"),
+        ("4.1.2", "BrokerIdNotRegisteredException"),
+        ("4.2.1", "BrokerIdNotRegisteredException"),
+        ("4.3.1", "BrokerIdNotRegisteredException"),
+    ],
+)
 @pytest.mark.extended
 def test_older_tools_work_with_their_own_and_the_newest_release(
-    version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
+    version: str, exception: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """Each tool reads the cluster id, lists the controllers, and fails to unregister an unknown broker (S1)."""
-    # Up to 4.0 the client sends `unregister` to brokers only.
-    exception = "UnsupportedEndpointTypeException" if version == "4.0.2" else "BrokerIdNotRegisteredException"
-    for release in (".".join(version.split(".")[:2]), "4.4"):
-        mock = make_mock_controller(release=release, metadata_version="3.9", register=["9990=4.0"])
+    for release in (release_of(version), "4.4"):
+        mock = make_mock_controller(release=release, metadata_version="3.9", register=[STALE_REGISTRATION])
         tool = ClusterTool(kafka_tools(version), mock)
         assert tool("cluster-id").stdout.strip() == f"Cluster ID: {mock.cluster_id}"
         assert tool.list_ids() == [ACTIVE_ID, STALE_ID]
-        result = tool("unregister", "--id", "77")
+        result = tool("unregister", "--id", str(UNKNOWN_ID))
         assert result.returncode == 1
         assert exception in result.stderr

@@ -1,4 +1,4 @@
-"""Legacy message formats, coordinator records and removed API versions, compared with real Kafka."""
+"""Compares our ``dump-log`` with Kafka's on segments of legacy messages and of coordinator records."""
 
 import json
 import random
@@ -9,10 +9,7 @@ import pytest
 from kafkaproto.contents.messages import coordinator_keys
 from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_versioned
 from kafkaproto.records import Record, encode_batch
-from kafkaproto.removed_versions import DIRECTORY
-from kafkaproto.schema.directories import data_directory
 from kafkaproto.tools.inspect import dump_log
-from scripts.import_release.removed_versions import iter_removed_definitions
 from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED, random_message
 from tests.seeding import SEED
@@ -22,6 +19,14 @@ from .java_programs import run_java
 UNKNOWN_RECORD_KEY = b"\x7f\0"
 ESCAPED_CHARACTER = re.compile(r"\\(u....|.)|\x7f")
 """Matches a JSON escape sequence, or the DEL character."""
+DECODER_TOPICS = {
+    "--offsets-decoder": "__consumer_offsets",
+    "--transaction-log-decoder": "__transaction_state",
+    "--share-group-state-decoder": "__share_group_state",
+}
+CANDIDATE_RECORD_TYPES = range(100)
+"""A range that is wide enough for the record types of every coordinator."""
+VALUES_PER_VERSION = 3
 
 
 @pytest.fixture
@@ -42,8 +47,16 @@ def test_dump_of_legacy_messages_matches_kafka(kafka_tools, dump_with_both):
     tools = kafka_tools("4.4.0")
     data = bytes.fromhex("".join(run_java(tools, "LegacyMessages.java", [])))
     our_lines, kafka_lines = dump_with_both(data, "--print-data-log")
-    assert len(kafka_lines) > 100
+    assert len(kafka_lines) > 100, "the comparison is vacuous unless Kafka dumped the messages"
     assert our_lines == kafka_lines
+
+
+def make_member_decodable(rng, group, member):
+    """Replace a member's random bytes, since both tools decode them as the consumer protocol."""
+    group.protocol_type = "consumer"
+    member.assignment = b""
+    subscription = draw_printable_message(rng, "ConsumerProtocolSubscription", version=3)
+    member.subscription = encode_versioned(BUNDLED, subscription, version=3)
 
 
 def draw_printable_message(rng, name, version):
@@ -53,45 +66,45 @@ def draw_printable_message(rng, name, version):
     message = BUNDLED.from_json(name, version, json.loads(printable_json))
     for _, struct in walk_structs(message):
         if type(struct).__name__ == "MemberMetadata":
-            # Both tools decode these bytes as the consumer protocol, so they cannot be random.
-            message.protocol_type = "consumer"
-            struct.assignment = b""
-            subscription = draw_printable_message(rng, "ConsumerProtocolSubscription", version=3)
-            struct.subscription = encode_versioned(BUNDLED, subscription, version=3)
+            make_member_decodable(rng, group=message, member=struct)
     return message
 
 
+def draw_value(rng, name, version, *, offset):
+    """Draw and encode the value of the record at this offset."""
+    value = draw_printable_message(rng, name, version)
+    if name == "TransactionLogValue":
+        # Small consecutive numbers hit real statuses, which a random byte rarely does.
+        value.transaction_status = offset
+    return encode_versioned(BUNDLED, value, version)
+
+
+def iter_key_schemas(topic):
+    for record_type in CANDIDATE_RECORD_TYPES:
+        yield from coordinator_keys(BUNDLED, topic, record_type)
+
+
 def draw_coordinator_records(rng, topic):
-    """Draw an unknown record and, for each record type of the topic, a tombstone and three values per version."""
+    """Draw an unknown record and, for each record type of the topic, a tombstone and values of every version."""
     records = [Record(key=UNKNOWN_RECORD_KEY)]
-    key_schemas = [schema for record_type in range(100) for schema in coordinator_keys(BUNDLED, topic, record_type)]
-    for schema in key_schemas:
+    for schema in iter_key_schemas(topic):
         key = encode_coordinator_key(BUNDLED, draw_printable_message(rng, schema.name, version=0))
+        records.append(Record(key=key, value=None))
         name = schema.name.removesuffix("Key") + "Value"
-        records.append(Record(key=key))  # a tombstone
-        for version in [*BUNDLED.schema(name).valid_versions] * 3:
-            value = draw_printable_message(rng, name, version)
-            if name == "TransactionLogValue":
-                # Small consecutive numbers hit real statuses, which a random byte rarely does.
-                value.transaction_status = len(records)
-            records.append(Record(encode_versioned(BUNDLED, value, version), key=key))
+        for version in [*BUNDLED.schema(name).valid_versions] * VALUES_PER_VERSION:
+            value = draw_value(rng, name, version, offset=len(records))
+            records.append(Record(key=key, value=value))
     for offset, record in enumerate(records):
         record.offset = offset
     return records
 
 
-@pytest.mark.parametrize(("option", "topic"), dump_log._TOPIC_DECODERS.items())
+@pytest.mark.parametrize(("option", "topic"), DECODER_TOPICS.items())
 def test_dump_of_every_coordinator_record_matches_kafka(dump_with_both, option, topic):
     records = draw_coordinator_records(random.Random(SEED), topic)
 
     our_lines, kafka_lines = dump_with_both(encode_batch(records), option)
 
-    assert len(kafka_lines) > len(records) > 3
+    assert len(kafka_lines) > len(records) > VALUES_PER_VERSION
     for our_line, kafka_line in zip(our_lines, kafka_lines, strict=True):
         assert our_line == kafka_line, SEED
-
-
-def test_removed_versions_are_those_of_3_9(kafka_tools):
-    (jar,) = [jar for jar in kafka_tools("3.9.1").distribution.jars if jar.name == "kafka-clients-3.9.1.jar"]
-    bundled = {path.name: path.read_text() for path in (data_directory() / DIRECTORY).iterdir()}
-    assert bundled == dict(iter_removed_definitions(jar))

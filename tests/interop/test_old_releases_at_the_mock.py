@@ -8,17 +8,37 @@ from mockcontroller.decisions.features.validation import range_map
 from mockcontroller.metadata.registrations import ControllerRegistration
 from mockcontroller.real_kafka.quorum_member import join_mock
 
+pytestmark = pytest.mark.parametrize("version", ["3.7.2", "3.9.1"])
 
-@pytest.mark.parametrize("version", ["3.7.2", "3.9.1"])
-def test_a_broker_and_a_controller_join(version, kafka_tools):
-    tools = kafka_tools(version)
+MOCK_ID = 3000
+JOINING_ID = 3001
+OTHER_VOTER_ID = 3002
+METADATA_VERSION = "3.7-IV4"
+
+
+@pytest.fixture
+def mock():
+    """A mock of Apache Kafka 3.9. Its quorum is static, since 3.7 has no dynamic quorums."""
     with running(
-        release="3.9", behaviour="vanilla", quorum="static", voters="3000,3001,3002", metadata_version="3.7"
+        release="3.9",
+        behaviour="vanilla",
+        quorum="static",
+        node_id=MOCK_ID,
+        voters=[MOCK_ID, JOINING_ID, OTHER_VOTER_ID],
+        metadata_version=METADATA_VERSION,
     ) as mock:
-        with join_mock(mock, "broker", version, node_id=1, server_properties={}) as broker:
-            result = tools.features("--bootstrap-server", broker.bootstrap, "describe")
-            assert "FinalizedVersionLevel: 3.7-IV4" in result.stdout
+        yield mock
 
-        with join_mock(mock, "controller", version, node_id=3001, server_properties={}):
-            registration = ControllerRegistration.of(mock.registrations[3001])
-            assert range_map(registration.features) == registered_features(release_of(version))
+
+def test_broker_joins_and_reports_the_metadata_version_of_the_mock(version, mock, kafka_tools):
+    tools = kafka_tools(version)
+    with join_mock(mock, "broker", version, node_id=1, server_properties={}) as broker:
+        result = tools.features("--bootstrap-server", broker.bootstrap, "describe")
+    assert f"FinalizedVersionLevel: {METADATA_VERSION}" in result.stdout
+
+
+def test_controller_joins_and_registers_the_features_of_its_release(version, mock, kafka_tools):
+    kafka_tools(version)  # Skips the test if this release cannot run.
+    with join_mock(mock, "controller", version, node_id=JOINING_ID, server_properties={}):
+        registration = ControllerRegistration.of(mock.registrations[JOINING_ID])
+    assert range_map(registration.features) == registered_features(release_of(version))

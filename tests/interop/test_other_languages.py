@@ -1,4 +1,7 @@
-"""Runs the examples of the documentation pages that need curl, Java, Go or Node.js (P2, P3)."""
+"""Runs the examples of the documentation pages that need curl, Java, Go or Node.js.
+
+Covers P2 and P3 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -30,4 +33,5 @@ def test_examples_print_the_documented_output(page: str, program: str, tmp_path:
         assert "CI" not in os.environ, f"{program} is needed"
         pytest.skip(f"{program} is not installed")
     with Session(tmp_path) as session:
+        # Runs each example, and compares its output with the page.
         Reader(tmp_path, session).read((ROOT / f"docs/{page}.md").read_text("utf-8"))

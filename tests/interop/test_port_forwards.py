@@ -1,4 +1,8 @@
-"""The README's three commands on real controllers with mTLS, whose names resolve only inside their own JVMs."""
+"""Unblocks an upgrade through port-forwards, on real mTLS controllers whose names resolve only inside their own JVMs.
+
+As in the README, the operator runs ``explain-upgrade``, and then the two commands of its plan: one decommissions the
+stale controller, and the other finalizes the metadata.version.
+"""
 
 import shlex
 import shutil
@@ -16,10 +20,13 @@ from kafkaproto.client.blocking import AdminClient
 from tests.certificates import Certificates
 from tests.forwarding import forwarding
 
+from .metadata_versions import MV_3_9_IV0
 from .real_kafka import CLUSTER_ID, RealController, free_port, wait_until
 
 VOTER_IDS = (1, 2, 3)
 STALE_ID = 4
+BACKUP_DIRECTORY = "blocked-upgrade"
+"""A node's copy of the data directory from which each test starts."""
 
 
 class NamedController(RealController):
@@ -64,7 +71,7 @@ class Deployment:
         return NamedController(
             version,
             node_id,
-            "static",
+            quorum="static",
             metadata_version="3.7",
             properties=properties,
             folder=self.directory / str(node_id),
@@ -98,18 +105,18 @@ class Deployment:
 @pytest.fixture(scope="module")
 def deployment(kafka_tools, tmp_path_factory):
     """The directories of a quorum whose fourth voter ran Kafka 3.7."""
-    kafka_tools("3.7.2")
-    kafka_tools("3.9.1")
+    kafka_tools("3.7.2")  # Skips the test if this release cannot run.
+    kafka_tools("3.9.1")  # Skips the test if this release cannot run.
     deployment = Deployment(tmp_path_factory.mktemp("forwards"))
     nodes = [deployment.make_node(node_id, deployment.hosts) for node_id in deployment.hosts]
     for node in nodes:
         node.format()
     with deployment.run(nodes):
-        pass
+        pass  # Entering the block waits until all four have registered.
     for node in nodes:
         # The fourth voter may have led, so the next start must not remember it.
         (node.data_folder / "__cluster_metadata-0" / "quorum-state").unlink()
-        node.data_folder.rename(node.folder / "stuck")
+        node.data_folder.rename(node.folder / BACKUP_DIRECTORY)
     return deployment
 
 
@@ -119,43 +126,66 @@ def run_command(line):
     return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
 
 
-def restore_stuck_nodes(deployment):
+def restore_voters(deployment):
     """Return the voters by id, each with a fresh copy of the directory whose upgrade is blocked."""
     nodes = {node_id: deployment.make_node(node_id, VOTER_IDS) for node_id in VOTER_IDS}
     for node in nodes.values():
         node.configure()
         shutil.rmtree(node.data_folder, ignore_errors=True)
-        shutil.copytree(node.folder / "stuck", node.data_folder)
+        shutil.copytree(node.folder / BACKUP_DIRECTORY, node.data_folder)
     return nodes
 
 
-@pytest.mark.parametrize("forwards_followers", [True, False], ids=["each controller", "the leader alone"])
-def test_three_commands_upgrade_the_cluster_through_forwards(deployment, forwards_followers):
-    nodes = restore_stuck_nodes(deployment)
-    with deployment.run(nodes.values()) as admin, ExitStack() as stack:
-        leader_id = admin.describe_metadata_quorum().leader_id
-        follower_ids = [node_id for node_id in VOTER_IDS if node_id != leader_id]
-        forwarded_ids = [*follower_ids, leader_id] if forwards_followers else [leader_id]
-        local_addresses = {
-            node_id: stack.enter_context(forwarding(nodes[node_id].bootstrap)).address for node_id in forwarded_ids
-        }
+@contextmanager
+def forward_ports(deployment, nodes):
+    """Forward a port to each node, and yield the tool options that bootstrap from the first and map all of them."""
+    with ExitStack() as stack:
+        addresses = [stack.enter_context(forwarding(node.bootstrap)).address for node in nodes]
+        options = f"--bootstrap-controller {addresses[0]} --command-config {deployment.client_properties}"
+        # The mappings are necessary, since no certificate is valid for a local address.
+        assert "invalid certificate" in run_command(f"kafka-cluster cluster-id {options}").stderr
+        for node, address in zip(nodes, addresses, strict=True):
+            options += f" --connect-to {deployment.advertised[node.node_id]}={address}"
+        yield options
 
-        bootstrap = local_addresses[forwarded_ids[0]]
-        unmapped = f"--bootstrap-controller {bootstrap} --command-config {deployment.client_properties}"
-        assert "invalid certificate" in run_command(f"kafka-cluster cluster-id {unmapped}").stderr
-        mappings = " ".join(
-            f"--connect-to {deployment.advertised[node_id]}={local_addresses[node_id]}" for node_id in local_addresses
-        )
 
-        report = run_command(f"mock-controller explain-upgrade {unmapped} {mappings} --release-version 3.9 --plan")
-        assert report.returncode == 1, report.stderr
-        assert f"Cluster ID: {CLUSTER_ID}" in report.stdout
-        _, _, steps = report.stdout.partition("\nSteps\n")
-        decommission, finalize = (line for line in steps.splitlines() if line.lstrip().startswith("kafka-"))
-        assert f"Controller {STALE_ID} only supports" in run_command(finalize).stdout
+def plan_blocked_upgrade(connection_options):
+    """Run ``explain-upgrade``, and return the command lines of its plan."""
+    report = run_command(f"mock-controller explain-upgrade {connection_options} --release-version 3.9 --plan")
+    assert report.returncode == 1, report.stderr
+    assert f"Cluster ID: {CLUSTER_ID}" in report.stdout
+    _, _, steps = report.stdout.partition("\nSteps\n")
+    return [line for line in steps.splitlines() if line.lstrip().startswith("kafka-")]
 
-        decommissioned = run_command(decommission)
-        assert decommissioned.returncode == 0, decommissioned.stderr
-        assert decommissioned.stdout.count("not checked") == len(VOTER_IDS) - len(local_addresses)
-        assert run_command(finalize).stdout == "metadata.version was upgraded to 21.\n"
-        wait_until(lambda: admin.describe_features().finalized_features["metadata.version"] == 21, "the new level")
+
+def upgrade_by_plan(admin, connection_options):
+    """Upgrade to 3.9 with the planned commands, and return the output of the one that decommissions."""
+    decommission, finalize = plan_blocked_upgrade(connection_options)
+    assert f"Controller {STALE_ID} only supports" in run_command(finalize).stdout
+
+    decommissioned = run_command(decommission)
+    assert decommissioned.returncode == 0, decommissioned.stderr
+
+    assert run_command(finalize).stdout == f"metadata.version was upgraded to {MV_3_9_IV0}.\n"
+    wait_until(lambda: admin.describe_features().finalized_features["metadata.version"] == MV_3_9_IV0, "the new level")
+    return decommissioned.stdout
+
+
+def test_upgrade_through_forwards_to_every_voter_skips_no_check(deployment):
+    voters = restore_voters(deployment)
+    with deployment.run(voters.values()) as admin:
+        leader = voters[admin.describe_metadata_quorum().leader_id]
+        followers = [voter for voter in voters.values() if voter is not leader]
+        with forward_ports(deployment, [*followers, leader]) as options:
+            output = upgrade_by_plan(admin, options)
+    assert "not checked" not in output
+
+
+def test_upgrade_through_a_forward_to_the_leader_reports_the_unchecked_followers(deployment):
+    voters = restore_voters(deployment)
+    with deployment.run(voters.values()) as admin:
+        leader = voters[admin.describe_metadata_quorum().leader_id]
+        with forward_ports(deployment, [leader]) as options:
+            output = upgrade_by_plan(admin, options)
+    follower_count = len(voters) - 1
+    assert output.count("not checked") == follower_count

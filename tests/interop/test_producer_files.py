@@ -20,6 +20,11 @@ from tests.unit.records.producer_samples import (
 
 from .resident_tools import resident_tools
 
+ENTRY_COUNT = 200 * ROUNDS
+DAMAGED_COPIES = 60 * ROUNDS
+TRUNCATED_INDEX_ERROR = "an entry of 34 bytes"
+"""Part of our error for an incomplete index entry, which should have an int16 version and four int64 fields."""
+
 
 class Dump(NamedTuple):
     exit_code: int
@@ -43,43 +48,56 @@ def dump_with_both(kafka_tools, tmp_path, capsys):
         yield dump
 
 
+def draw_aborted_transaction(rng):
+    """Draw an index entry whose numbers mostly need more than 32 bits."""
+    producer_id, first_offset, last_offset, last_stable_offset = rng.sample(range(2**40), k=4)
+    return build_aborted_transaction(producer_id, first_offset, last_offset, last_stable_offset)
+
+
 def test_valid_files_have_the_same_lines(dump_with_both):
     rng = random.Random(SEED)
-    producers = [draw_producer(rng) for _ in range(200 * ROUNDS)]
-    transactions = [build_aborted_transaction(*rng.sample(range(2**40), 4)) for _ in range(200 * ROUNDS)]
+    producers = [draw_producer(rng) for _ in range(ENTRY_COUNT)]
+    transactions = [draw_aborted_transaction(rng) for _ in range(ENTRY_COUNT)]
     files = {
-        SNAPSHOT_NAME: [BROKER_SNAPSHOT, build_snapshot([]), build_snapshot(producers, trailing=b"x")],
-        INDEX_NAME: [b"", b"".join(transactions)],
+        "a broker's snapshot": (SNAPSHOT_NAME, BROKER_SNAPSHOT),
+        "empty snapshot": (SNAPSHOT_NAME, build_snapshot([])),
+        "random snapshot with a trailing byte": (SNAPSHOT_NAME, build_snapshot(producers, trailing=b"x")),
+        "empty index": (INDEX_NAME, b""),
+        "random index": (INDEX_NAME, b"".join(transactions)),
     }
-    for name, contents in files.items():
-        for data in contents:
-            our_dump, kafka_dump = dump_with_both(name, data)
-            assert our_dump.exit_code == kafka_dump.exit_code, SEED
-            assert our_dump.stdout == kafka_dump.stdout, SEED
+    for case, (name, data) in files.items():
+        our_dump, kafka_dump = dump_with_both(name, data)
+        assert our_dump.exit_code == kafka_dump.exit_code, (case, SEED)
+        assert our_dump.stdout == kafka_dump.stdout, (case, SEED)
 
 
-def check_exit_code_agrees(*, our_dump, kafka_dump, context):
-    """Kafka exits with 0 after an error in a snapshot, and silently ignores an index's truncated last entry."""
-    kafka_rejects = kafka_dump.exit_code != 0 or kafka_dump.stderr != ""
-    is_truncated_index = "an entry of 34 bytes" in our_dump.stderr
-    assert our_dump.exit_code == (1 if kafka_rejects or is_truncated_index else 0), context
+def iter_damaged_files(rng):
+    """Yield the name and contents of each damaged sample, and of randomly damaged copies of valid files."""
+    for name, data, _ in DAMAGED.values():
+        yield name, data
+    valid_files = {SNAPSHOT_NAME: BROKER_SNAPSHOT, INDEX_NAME: build_aborted_transaction() * 3}
+    for name, data in valid_files.items():
+        for _ in range(DAMAGED_COPIES):
+            yield name, random_damage(rng, data)
 
 
-def check_output_agrees(*, our_dump, kafka_dump, context):
-    if kafka_dump.exit_code == 0:
-        assert our_dump.stdout == kafka_dump.stdout, context
-    else:
+def dumps_agree(*, our_dump, kafka_dump):
+    """Return whether the dumps are the same, apart from the three deliberate differences."""
+    if kafka_dump.exit_code != 0:
         # At an invalid index entry Kafka prints nothing, and we have printed the earlier ones.
-        assert our_dump.stdout.startswith(kafka_dump.stdout), context
+        return our_dump.exit_code == 1 and our_dump.stdout.startswith(kafka_dump.stdout)
+    if our_dump.stdout != kafka_dump.stdout:
+        return False
+    if kafka_dump.stderr:
+        # Kafka exits with 0 after it has reported an error in a snapshot.
+        return our_dump.exit_code == 1
+    if TRUNCATED_INDEX_ERROR in our_dump.stderr:
+        # Kafka silently ignores a truncated last entry.
+        return our_dump.exit_code == 1
+    return our_dump.exit_code == 0
 
 
 def test_damaged_files_are_rejected_when_kafka_rejects_them(dump_with_both):
-    rng = random.Random(SEED)
-    valid = {SNAPSHOT_NAME: BROKER_SNAPSHOT, INDEX_NAME: build_aborted_transaction() * 3}
-    files = [(name, data) for name, data, _ in DAMAGED.values()]
-    files += [(name, random_damage(rng, data)) for name, data in valid.items() for _ in range(60 * ROUNDS)]
-    for name, data in files:
+    for name, data in iter_damaged_files(random.Random(SEED)):
         our_dump, kafka_dump = dump_with_both(name, data)
-        context = (SEED, data.hex())
-        check_exit_code_agrees(our_dump=our_dump, kafka_dump=kafka_dump, context=context)
-        check_output_agrees(our_dump=our_dump, kafka_dump=kafka_dump, context=context)
+        assert dumps_agree(our_dump=our_dump, kafka_dump=kafka_dump), (SEED, data.hex())

@@ -1,5 +1,6 @@
 """Compares the mock's error codes for DescribeQuorum and the three voter APIs with real 4.4.0 controllers.
 
+A request with two defects shows which of them is checked first.
 No UpdateRaftVoter names the leader itself, because that crashes a real leader.
 """
 
@@ -7,12 +8,12 @@ from __future__ import annotations
 
 import socket
 import uuid
-from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import pytest
 
 import kafkaproto
+from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     DescribeQuorumRequest,
@@ -25,13 +26,13 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
+from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 
 from .real_kafka import CLUSTER_ID, RealController, RealQuorum
 
 UNKNOWN_DIRECTORY = uuid.UUID(int=77)
 ZERO_DIRECTORY = uuid.UUID(int=0)
-METADATA_TOPIC = "__cluster_metadata"
 NON_VOTER_ID = 9991
 
 
@@ -47,28 +48,28 @@ def _send(address: str, message: Message, version: int) -> Message:
     with socket.create_connection((host, int(port)), timeout=60) as client:
         client.sendall(kafkaproto.encode_request(message, version, correlation_id=1, client_id="test"))
         with client.makefile("rb") as stream:
-            length = stream.read(4)
+            length = stream.read(LENGTH_BYTES)
             frame = length + stream.read(int.from_bytes(length, "big"))
     return kafkaproto.decode_response(frame, api_key, version).body
 
 
-def _build_describe(*topics: tuple[str, list[int]]) -> DescribeQuorumRequest:
+def _build_describe(partitions_by_topic: dict[str, list[int]]) -> DescribeQuorumRequest:
     topic_data = []
-    for name, indexes in topics:
+    for name, indexes in partitions_by_topic.items():
         partitions = [PartitionData(partition_index=index) for index in indexes]
         topic_data.append(TopicData(topic_name=name, partitions=partitions))
     return DescribeQuorumRequest(topics=topic_data)
 
 
 def _read_leader_and_epoch(address: str) -> tuple[int, int]:
-    response = _send(address, _build_describe((METADATA_TOPIC, [0])), version=2)
+    response = _send(address, _build_describe({METADATA_TOPIC: [0]}), version=2)
     assert isinstance(response, DescribeQuorumResponse)
     partition = response.topics[0].partitions[0]
     return partition.leader_id, partition.leader_epoch
 
 
-def _generate_adds(leader_id: int) -> Iterator[Request]:
-    def add(version: int = 1, **fields: Any) -> Request:
+def _build_adds(leader_id: int) -> dict[str, Request]:
+    def add(version: int = 1, **fields: object) -> Request:
         defaults = {
             "cluster_id": None,
             "timeout_ms": 1000,
@@ -79,31 +80,35 @@ def _generate_adds(leader_id: int) -> Iterator[Request]:
         return Request(AddRaftVoterRequest(**{**defaults, **fields}), version)
 
     other_listeners = [AddListener(name="X", host="127.0.0.1", port=1)]
-    yield add()
-    yield add(version=0)
-    yield add(cluster_id="")
-    yield add(cluster_id=CLUSTER_ID, listeners=[])
-    yield add(listeners=other_listeners)
-    yield add(voter_directory_id=ZERO_DIRECTORY)
-    yield add(voter_id=-1, listeners=[])
-    yield add(voter_id=leader_id, listeners=other_listeners)
-    yield add(voter_id=leader_id)
+    return {
+        "unreachable voter": add(),
+        "unreachable voter in version 0": add(version=0),
+        "empty cluster id": add(cluster_id=""),
+        "no listeners": add(cluster_id=CLUSTER_ID, listeners=[]),
+        "no controller listener": add(listeners=other_listeners),
+        "zero directory id": add(voter_directory_id=ZERO_DIRECTORY),
+        "negative id and no listeners": add(voter_id=-1, listeners=[]),
+        "existing voter and no controller listener": add(voter_id=leader_id, listeners=other_listeners),
+        "existing voter": add(voter_id=leader_id),
+    }
 
 
-def _generate_removes(leader_id: int) -> Iterator[Request]:
+def _build_removes(leader_id: int) -> dict[str, Request]:
     def remove(voter_id: int, directory_id: uuid.UUID = UNKNOWN_DIRECTORY, cluster_id: str | None = None) -> Request:
         body = RemoveRaftVoterRequest(cluster_id=cluster_id, voter_id=voter_id, voter_directory_id=directory_id)
         return Request(body, version=0)
 
-    yield remove(NON_VOTER_ID)
-    yield remove(NON_VOTER_ID, ZERO_DIRECTORY)
-    yield remove(-1)
-    yield remove(NON_VOTER_ID, ZERO_DIRECTORY, cluster_id="x")
-    yield remove(leader_id)
+    return {
+        "not a voter": remove(NON_VOTER_ID),
+        "zero directory id": remove(NON_VOTER_ID, ZERO_DIRECTORY),
+        "negative id": remove(voter_id=-1),
+        "other cluster and zero directory id": remove(NON_VOTER_ID, ZERO_DIRECTORY, cluster_id="x"),
+        "voter with another directory id": remove(leader_id),
+    }
 
 
-def _generate_updates(epoch: int) -> Iterator[Request]:
-    def update(lowest: int = 0, highest: int = 1, **fields: Any) -> Request:
+def _build_updates(epoch: int) -> dict[str, Request]:
+    def update(lowest: int = 0, highest: int = 1, **fields: object) -> Request:
         defaults = {
             "cluster_id": CLUSTER_ID,
             "current_leader_epoch": epoch,
@@ -114,55 +119,56 @@ def _generate_updates(epoch: int) -> Iterator[Request]:
         }
         return Request(UpdateRaftVoterRequest(**{**defaults, **fields}), version=0)
 
-    yield update()
-    yield update(cluster_id="x", current_leader_epoch=epoch - 1)
-    yield update(current_leader_epoch=epoch - 1, voter_id=-1)
-    yield update(current_leader_epoch=epoch + 5)
-    yield update(voter_id=-1, listeners=[])
-    yield update(voter_directory_id=ZERO_DIRECTORY)
-    yield update(listeners=[])
-    yield update(lowest=1, highest=0)
-    yield update(lowest=-1, highest=1)
-    yield update(lowest=2, highest=3)
+    return {
+        "not a voter": update(),
+        "other cluster and old epoch": update(cluster_id="x", current_leader_epoch=epoch - 1),
+        "old epoch and negative id": update(current_leader_epoch=epoch - 1, voter_id=-1),
+        "future epoch": update(current_leader_epoch=epoch + 5),
+        "negative id and no listeners": update(voter_id=-1, listeners=[]),
+        "zero directory id": update(voter_directory_id=ZERO_DIRECTORY),
+        "no listeners": update(listeners=[]),
+        "inverted kraft.version range": update(lowest=1, highest=0),
+        "negative kraft.version": update(lowest=-1, highest=1),
+        "range above the finalized kraft.version": update(lowest=2, highest=3),
+    }
 
 
-def _generate_describes() -> Iterator[Request]:
-    for version in range(3):
-        yield Request(_build_describe((METADATA_TOPIC, [0])), version)
-    # Anything but exactly the metadata partition is invalid.
-    for topics in (
-        [],
-        [("foo", [0])],
-        [(METADATA_TOPIC, [1])],
-        [(METADATA_TOPIC, [0, 1])],
-        [(METADATA_TOPIC, [0]), ("foo", [0])],
-    ):
-        yield Request(_build_describe(*topics), version=2)
+def _build_describes() -> dict[str, Request]:
+    def describe(partitions_by_topic: dict[str, list[int]], version: int = 2) -> Request:
+        return Request(_build_describe(partitions_by_topic), version)
+
+    return {
+        "metadata partition in version 0": describe({METADATA_TOPIC: [0]}, version=0),
+        "metadata partition in version 1": describe({METADATA_TOPIC: [0]}, version=1),
+        "metadata partition": describe({METADATA_TOPIC: [0]}),
+        # Anything but exactly the metadata partition is invalid.
+        "no topic": describe({}),
+        "other topic": describe({"foo": [0]}),
+        "other partition": describe({METADATA_TOPIC: [1]}),
+        "extra partition": describe({METADATA_TOPIC: [0, 1]}),
+        "extra topic": describe({METADATA_TOPIC: [0], "foo": [0]}),
+    }
 
 
-def _collect_outcomes(address: str, *, leader_address: str) -> list[str]:
-    """Send every request to a node, and summarize each response in one line."""
+def _summarize(response: Message) -> dict[str, object]:
+    """Return the parts of a response that must match Kafka's. The wording of an error message may differ."""
+    if isinstance(response, DescribeQuorumResponse):
+        partitions = [partition for topic in response.topics for partition in topic.partitions]
+        partition_errors = [(partition.partition_index, partition.error_code) for partition in partitions]
+        return {"error_code": response.error_code, "partition_errors": partition_errors}
+    # A follower rejects with an empty message, and a success has a null message. UpdateRaftVoter has no such field.
+    message = getattr(response, "error_message", "")
+    return {"error_code": response.error_code, "has_null_message": message is None, "has_empty_message": message == ""}
+
+
+def _collect_outcomes(address: str, *, leader_address: str) -> dict[str, object]:
+    """Send every request to a node, and return the summary of each response by API and case."""
     leader_id, epoch = _read_leader_and_epoch(leader_address)
-    outcomes = []
-    for message, version in [
-        *_generate_adds(leader_id),
-        *_generate_removes(leader_id),
-        *_generate_updates(epoch),
-        *_generate_describes(),
-    ]:
-        response = _send(address, message, version)
-        codes: list[Any] = [response.error_code]  # type: ignore[attr-defined]
-        if isinstance(response, DescribeQuorumResponse):
-            codes += [
-                (partition.partition_index, partition.error_code)
-                for topic in response.topics
-                for partition in topic.partitions
-            ]
-        else:
-            # A follower rejects with an empty message, and a success has a null message.
-            text = getattr(response, "error_message", "")
-            codes += [text is None, text == ""]
-        outcomes.append(f"{message.NAME} v{version} {codes}")
+    outcomes = {}
+    for requests in (_build_adds(leader_id), _build_removes(leader_id), _build_updates(epoch), _build_describes()):
+        for case, request in requests.items():
+            response = _send(address, request.body, request.version)
+            outcomes[f"{request.body.NAME}: {case}"] = _summarize(response)
     return outcomes
 
 
@@ -177,17 +183,27 @@ def test_dynamic_quorum_leader_returns_the_same_errors_as_kafka(
     assert actual == expected
 
 
-@pytest.mark.parametrize("at_follower", [False, True])
-def test_static_quorum_node_returns_the_same_errors_as_kafka(
-    at_follower: bool, static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster
-) -> None:
+@pytest.fixture
+def static_mock(static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster):
+    """A mock of Apache Kafka with the same voters as the real quorum."""
     nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in static_quorum.node_ids)
-    mock = make_mock_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID)
-    active = static_quorum.active()
-    real_node = static_quorum.followers()[0] if at_follower else active
-    mock_node = mock.nodes[3002] if at_follower else mock.active
+    return make_mock_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID)
 
-    actual = _collect_outcomes(mock_node.bootstrap, leader_address=mock.active.bootstrap)
-    expected = _collect_outcomes(real_node.bootstrap, leader_address=active.bootstrap)
+
+def test_static_quorum_leader_returns_the_same_errors_as_kafka(static_quorum, static_mock):
+    real_leader = static_quorum.active()
+
+    actual = _collect_outcomes(static_mock.active.bootstrap, leader_address=static_mock.active.bootstrap)
+    expected = _collect_outcomes(real_leader.bootstrap, leader_address=real_leader.bootstrap)
+
+    assert actual == expected
+
+
+def test_static_quorum_follower_returns_the_same_errors_as_kafka(static_quorum, static_mock):
+    real_follower = static_quorum.followers()[0]
+    mock_follower = next(node for node in static_mock.nodes.values() if node.node_id != static_mock.active_id)
+
+    actual = _collect_outcomes(mock_follower.bootstrap, leader_address=static_mock.active.bootstrap)
+    expected = _collect_outcomes(real_follower.bootstrap, leader_address=static_quorum.active().bootstrap)
 
     assert actual == expected

@@ -1,4 +1,4 @@
-"""--real-brokers with real Kafka and a real client library."""
+"""Tests the real brokers that a mock starts with ``--real-brokers`` (docs/real-brokers.md)."""
 
 import pytest
 import trio
@@ -10,8 +10,10 @@ from kafkaproto.client.connect import open_connection, open_stream
 from kafkaproto.config.static import read_properties
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller import arunning
+from kafkaproto.protocol.releases import release_of
+from mockcontroller import arunning, running_cluster
 from mockcontroller.node import broker_probe
+from mockcontroller.real_kafka.process import wait_until
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
@@ -22,6 +24,17 @@ SECURITY = {
     "sasl": {"tls": "auto", "sasl_user": "alice=wonderland", "authorizer": "standard", "super_users": "User:alice"},
     "client certificates": {"tls": "auto", "override": "ssl.client.auth=required"},
 }
+BOB_PASSWORD = 'wönder "land\\'
+"""A password with characters that need escaping in a broker's config."""
+# Brokers get the lowest ids that no controller has.
+CONTROLLER_IDS = [1, 2, 4]
+BROKER_IDS = [3, 5]
+SINGLE_BROKER_ID = 1
+"""The broker of a mock that has the default node id, 3000."""
+# The key types of FindCoordinator.
+GROUP_KEY = 0
+TRANSACTION_KEY = 1
+COORDINATOR_TOPICS = {GROUP_KEY: "__consumer_offsets", TRANSACTION_KEY: "__transaction_state"}
 
 
 def produce_and_consume(settings):
@@ -38,24 +51,31 @@ def produce_and_consume(settings):
 
 @pytest.mark.parametrize("page", ["real-brokers.md", "broker-faults.md"])
 def test_documented_examples_work(tmp_path, kafka_tools, page):
-    kafka_tools("4.4.0")
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     with Session(tmp_path) as session:
+        # Runs each example, and compares its output with the page.
         Reader(tmp_path, session).read((ROOT / "docs" / page).read_text("utf-8"))
 
 
-def test_secured_cluster_works_with_real_brokers(make_mock_cluster, kafka_tools):
-    kafka_tools("4.4.0")
-    password = 'wönder "land\\'
-    cluster = make_mock_cluster(
-        nodes="1=4.4,2=4.4,4=4.4",
-        real_brokers=2,
+@pytest.fixture(scope="module")
+def cluster(kafka_tools):
+    """A cluster with SASL_SSL. Alice is a super user, and Bob has no permissions."""
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
+    with running_cluster(
+        nodes=",".join(f"{node_id}=4.4" for node_id in CONTROLLER_IDS),
+        real_brokers=len(BROKER_IDS),
         topic="orders",
         tls="auto",
         authorizer="standard",
-        sasl_user=["alice=wonderland", f"bob@example.org={password}"],
+        sasl_user=["alice=wonderland", f"bob@example.org={BOB_PASSWORD}"],
         super_users="User:alice",
-    )
-    alice = {
+    ) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def alice_settings(cluster):
+    return {
         "bootstrap.servers": cluster.bootstrap_server,
         "security.protocol": "SASL_SSL",
         "sasl.username": "alice",
@@ -63,35 +83,31 @@ def test_secured_cluster_works_with_real_brokers(make_mock_cluster, kafka_tools)
         "sasl.mechanism": "SCRAM-SHA-512",
         "ssl.ca.location": cluster.ca_file,
     }
-    admin = AdminClient(alice)
-    bob = {**alice, "sasl.mechanism": "PLAIN", "sasl.username": "bob@example.org", "sasl.password": password}
-
-    check_brokers_get_the_lowest_free_ids(cluster, admin)
-    cluster.elect(2)
-    check_mock_listener_refers_clients_to_real_brokers(cluster, alice)
-    check_internal_topics_use_both_brokers(admin)
-    check_user_without_acls_is_denied(AdminClient(bob))
-    check_reset_and_fork_are_rejected(cluster)
 
 
-def check_brokers_get_the_lowest_free_ids(cluster, admin):
+def test_brokers_get_the_lowest_free_ids(cluster, alice_settings):
+    admin = AdminClient(alice_settings)
     brokers = admin.list_topics(timeout=TIMEOUT_S).brokers
-    assert sorted(brokers) == [3, 5]
+    assert sorted(brokers) == BROKER_IDS
     assert {f"{broker.host}:{broker.port}" for broker in brokers.values()} == set(cluster.bootstrap_server.split(","))
 
 
-def check_mock_listener_refers_clients_to_real_brokers(cluster, settings):
-    addresses_by_node = cluster.cluster.addresses("broker")
-    produce_and_consume({**settings, "bootstrap.servers": str(addresses_by_node[1])})
+def test_clients_of_a_former_leader_get_internal_topics_on_both_real_brokers(cluster, alice_settings):
+    former_leader_id, new_leader_id, _ = CONTROLLER_IDS
+    cluster.elect(new_leader_id)
+    mock_listener = cluster.cluster.addresses("broker")[former_leader_id]
 
+    produce_and_consume({**alice_settings, "bootstrap.servers": str(mock_listener)})
 
-def check_internal_topics_use_both_brokers(admin):
+    admin = AdminClient(alice_settings)
     topics = admin.list_topics(timeout=TIMEOUT_S).topics
-    for name in ("__consumer_offsets", "__transaction_state"):
-        assert sorted(topics[name].partitions[0].isrs) == [3, 5]
+    for name in COORDINATOR_TOPICS.values():
+        assert sorted(topics[name].partitions[0].isrs) == BROKER_IDS
 
 
-def check_user_without_acls_is_denied(admin):
+def test_user_without_acls_is_denied(alice_settings):
+    bob_credentials = {"sasl.mechanism": "PLAIN", "sasl.username": "bob@example.org", "sasl.password": BOB_PASSWORD}
+    admin = AdminClient(alice_settings | bob_credentials)
     assert admin.list_topics(timeout=TIMEOUT_S).topics == {}
     creations = admin.create_topics([NewTopic("denied", num_partitions=1, replication_factor=1)])
     with pytest.raises(KafkaException) as caught:
@@ -99,11 +115,12 @@ def check_user_without_acls_is_denied(admin):
     assert caught.value.args[0].code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
 
 
-def check_reset_and_fork_are_rejected(cluster):
+def test_reset_and_fork_are_rejected(cluster):
+    wait_until(lambda: bool(cluster.received), "a request of a broker is recorded")
     for operation in (cluster.reset, cluster.fork):
         with pytest.raises(ValueError, match="with real brokers cannot be"):
             operation()
-    assert cluster.received
+    assert cluster.received, "a rejected reset must not clear the recorded requests"
 
 
 async def test_oldest_release_accepts_client_certificates(kafka_tools):
@@ -120,46 +137,58 @@ async def test_oldest_release_accepts_client_certificates(kafka_tools):
         arguments = "cluster-id", "--bootstrap-server", mock.bootstrap_server, "--config", mock.client_properties
         result = await trio.to_thread.run_sync(tools.cluster, *arguments)
         assert mock.cluster_id in result.stdout
-        log = trio.Path(mock.cluster.ready_facts["broker_logs"]["1"])
+        log = trio.Path(mock.cluster.ready_facts["broker_logs"][str(SINGLE_BROKER_ID)])
         assert "Kafka version: 3.9." in await log.read_text()
-    assert not await log.parent.exists()
+    assert not await log.parent.exists(), "the broker's directory is deleted when the mock stops"
+
+
+def read_client_config(mock, security):
+    """Read the client properties that a secured mock generates. A plaintext client needs none."""
+    if security == "plaintext":
+        return ClientConfig.from_properties({})
+    return ClientConfig.from_properties(read_properties(mock.client_properties))
+
+
+async def connect_to_broker_listener(mock, config):
+    (address,) = mock.cluster.addresses("broker").values()
+    return await open_connection(open_stream, address, config, lambda stream: Connection(stream, address, config))
+
+
+async def find_coordinator(connection, key_type):
+    request = FindCoordinatorRequest(key_type=key_type, coordinator_keys=["key"])
+    response = await connection.request(request, FindCoordinatorResponse)
+    (coordinator,) = response.coordinators
+    return coordinator
 
 
 @pytest.mark.parametrize("security", SECURITY)
-async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
-    kafka_tools("4.4.0")
+async def test_broker_listener_of_the_mock_names_the_real_broker_as_coordinator(kafka_tools, security):
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     async with arunning(real_brokers=1, broker_listen="127.0.0.1:0", **SECURITY[security]) as mock:
-        properties = {} if security == "plaintext" else read_properties(mock.client_properties)
-        config = ClientConfig.from_properties(properties)
-        (address,) = mock.cluster.addresses("broker").values()
-        connection = await open_connection(
-            open_stream, address, config, lambda stream: Connection(stream, address, config)
-        )
-
-        async def find_coordinator(key_type):
-            request = FindCoordinatorRequest(key_type=key_type, coordinator_keys=["key"])
-            (coordinator,) = (await connection.request(request, FindCoordinatorResponse)).coordinators
-            return coordinator
-
-        # Key type 0 is a group, and 1 a transaction. The first lookup creates the internal topic.
-        for key_type, topic in enumerate(["__consumer_offsets", "__transaction_state"]):
-            assert (await find_coordinator(key_type)).error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
+        connection = await connect_to_broker_listener(mock, read_client_config(mock, security))
+        for key_type, topic in COORDINATOR_TOPICS.items():
+            # The first lookup creates the internal topic.
+            first_lookup = await find_coordinator(connection, key_type)
+            assert first_lookup.error_code == ErrorCode.COORDINATOR_NOT_AVAILABLE
             await mock.wait_for(lambda topic=topic: mock.cluster.state.committed.topics.find(topic))
-            coordinator = await find_coordinator(key_type)
+            coordinator = await find_coordinator(connection, key_type)
             assert f"{coordinator.host}:{coordinator.port}" == mock.bootstrap_server
         await connection.aclose()
 
 
-@pytest.mark.parametrize(("release", "security"), [("4.4", "plaintext"), ("4.4", "sasl"), ("3.9", "plaintext")])
-async def test_a_broker_reports_its_offset_without_a_heartbeat(kafka_tools, monkeypatch, release, security):
-    kafka_tools({"4.4": "4.4.0", "3.9": "3.9.1"}[release])
+@pytest.mark.parametrize(("version", "security"), [("4.4.0", "plaintext"), ("4.4.0", "sasl"), ("3.9.1", "plaintext")])
+async def test_probe_finds_whether_a_broker_has_applied_a_metadata_offset(kafka_tools, monkeypatch, version, security):
+    kafka_tools(version)  # Skips the test if this release cannot run.
     # A slow machine must not fail the probe.
     monkeypatch.setattr(broker_probe, "_TIMEOUT_S", TIMEOUT_S)
     async with arunning(
-        real_brokers=1, release=release, quorum="static", topic="orders:3", **SECURITY[security]
+        real_brokers=1, release=release_of(version), quorum="static", topic="orders:3", **SECURITY[security]
     ) as mock:
         image = mock.cluster.state.committed
         settings = mock.cluster.plan.real_brokers.client_properties
-        broker = image.brokers[1]
-        assert await broker_probe.has_applied(settings, broker, broker.epoch + 1, image.topics)
-        assert not await broker_probe.has_applied(settings, broker, 2**40, image.topics)
+        broker = image.brokers[SINGLE_BROKER_ID]
+        # A broker's epoch is the offset of its registration record.
+        offset_after_registration = broker.epoch + 1
+        offset_beyond_the_log = 2**40
+        assert await broker_probe.has_applied(settings, broker, offset_after_registration, image.topics)
+        assert not await broker_probe.has_applied(settings, broker, offset_beyond_the_log, image.topics)

@@ -1,4 +1,4 @@
-"""The harness itself: real nodes come up, real tools of several releases reach them, and no process is left."""
+"""Tests the harness in `real_kafka`: nodes start as configured, Kafka's tools reach them, and no process is left."""
 
 from __future__ import annotations
 
@@ -10,24 +10,21 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .real_kafka import (
     CLUSTER_ID,
-    FEATURES_OF_4_0,
     NodeFailedError,
     RealController,
     RealQuorum,
     Voter,
-    add_stale_registration,
     describe_cluster,
     random_uuid,
     running_nodes,
 )
 
 if TYPE_CHECKING:
-    from .conftest import RealCluster
+    pass
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1", "4.0.2"])
@@ -42,78 +39,14 @@ def test_tools_of_several_releases_print_the_cluster_id(
     assert result.seconds < 20
 
 
-def test_a_stale_registration_is_listed_until_it_is_unregistered(
-    real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
-) -> None:
-    tools = kafka_tools("4.4.0")
-    unregister = (
-        "unregister-controller",
-        "--bootstrap-controller",
-        real_controller.bootstrap,
-        "--id",
-        str(controller_id),
-    )
-    add_stale_registration(real_controller, controller_id)
-    assert real_controller.registered()[controller_id] == ("127.0.0.1", 1)
-    listed = tools.cluster("list-endpoints", "--bootstrap-controller", real_controller.bootstrap)
-    assert str(controller_id) in [line.split()[0] for line in listed.stdout.splitlines()]
-
-    first = tools.cluster(*unregister)
-    assert first.returncode == 0
-    assert first.stdout == f"Controller {controller_id} is no longer registered.\n"
-    assert first.stderr == ""
-    assert controller_id not in real_controller.registered()
-
-    again = tools.cluster(*unregister)
-    assert again.returncode == 1
-    assert again.stdout == ""
-    assert "ControllerIdNotRegisteredException" in again.stderr
-
-
-def test_stale_registration_blocks_a_feature_that_it_lacks(
-    real_controller: RealController, kafka_tools: GetKafkaTools, controller_id: int
-) -> None:
-    """A 4.0 registration has no range for share.version (F1)."""
-    add_stale_registration(real_controller, controller_id, features=FEATURES_OF_4_0)
-    update = (
-        "--bootstrap-controller",
-        real_controller.bootstrap,
-        "upgrade",
-        "--feature",
-        "share.version=1",
-        "--dry-run",
-    )
-    blocked = kafka_tools("4.4.0").features(*update)
-    assert blocked.returncode == 1
-    assert str(controller_id) in blocked.stdout + blocked.stderr
-
-    # The controller is shared, so the registration must not block later tests.
-    kafka_tools("4.4.0").cluster(
-        "unregister-controller", "--bootstrap-controller", real_controller.bootstrap, "--id", str(controller_id)
-    )
-
-
-def test_controller_is_unregistered_through_a_broker(
-    real_cluster: RealCluster, kafka_tools: GetKafkaTools, controller_id: int
-) -> None:
-    controller, broker = real_cluster
-    add_stale_registration(controller, controller_id)
-    result = kafka_tools("4.4.0").cluster(
-        "unregister-controller", "--bootstrap-server", broker.bootstrap, "--id", str(controller_id)
-    )
-    assert result.returncode == 0
-    assert result.stdout == f"Controller {controller_id} is no longer registered.\n"
-    assert controller_id not in controller.registered()
-
-
 def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuorum, kafka_tools: GetKafkaTools) -> None:
     active = static_quorum.active()
     followers = static_quorum.followers()
-    assert {active.node_id, *(node.node_id for node in followers)} == {3000, 3001, 3002}
+    assert {active.node_id, *(node.node_id for node in followers)} == set(static_quorum.node_ids)
     for node in static_quorum.controllers:
         view = describe_cluster(node.host, node.port)
         assert view.active_id == active.node_id
-        assert set(view.nodes) == {3000, 3001, 3002}
+        assert set(view.nodes) == set(static_quorum.node_ids)
     result = kafka_tools("4.4.0").cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
     assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
 
@@ -143,28 +76,8 @@ def test_controller_starts_with_the_requested_quorum_and_metadata_version(
     assert finalized.get("kraft.version", "0") == str(kraft_version)
 
 
-def test_crashed_observer_stays_registered_and_rejoins(
-    make_real_controller: Callable[..., RealController],
-) -> None:
-    first = make_real_controller("4.4.0", node_id=3000)
-    observer = make_real_controller("4.4.0", node_id=3001, join=first)
-    assert set(first.registered()) == {3000, 3001}
-    observer.kill()
-    # Its registration outlives it: that is what makes a dead controller block upgrades.
-    assert set(first.registered()) == {3000, 3001}
-    observer.restart()
-    assert observer.active_id() == 3000
-
-
-def test_describe_cluster_is_unsupported_below_metadata_version_15(
-    make_real_controller: Callable[..., RealController],
-) -> None:
-    controller = make_real_controller("4.4.0", quorum="static", metadata_version="3.6")
-    assert describe_cluster(controller.host, controller.port).error == ErrorCode.UNSUPPORTED_VERSION
-
-
 def test_a_node_that_does_not_start_shows_its_log(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     node = RealController("4.4.0", folder=tmp_path, properties={"num.network.threads": "-1"})
     with pytest.raises(NodeFailedError, match=r"num\.network\.threads"), node:
         pass
@@ -172,7 +85,7 @@ def test_a_node_that_does_not_start_shows_its_log(kafka_tools: GetKafkaTools, tm
 
 
 def test_a_fixed_port_that_is_taken_is_an_error(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
-    kafka_tools("4.4.0")
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     with socket.create_server(("127.0.0.1", 0)) as taken:
         node = RealController("4.4.0", folder=tmp_path, port=taken.getsockname()[1])
         with pytest.raises(NodeFailedError, match="Address already in use"), node:
@@ -191,7 +104,8 @@ def test_stopped_nodes_are_gone(make_real_controller: Callable[..., RealControll
 
 
 def test_random_uuid_has_the_length_of_a_kafka_uuid() -> None:
-    assert len(random_uuid()) == 22
+    unpadded_base64_length = 22  # Of 16 bytes.
+    assert len(random_uuid()) == unpadded_base64_length
 
 
 def test_voter_has_a_loopback_address() -> None:

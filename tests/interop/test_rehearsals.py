@@ -1,12 +1,13 @@
-"""Runs docs/rehearsal.md on a copy of a running Kafka cluster, which must not be affected (N4).
+"""Runs docs/rehearsal.md on a copy of a running Kafka cluster, which must not be affected.
 
-`make live-test` runs this with more releases than the newest.
+The cluster has the real broker 1, and the mock brokers 2 and 3. `make live-test` runs this with more releases than the
+newest. Covers N4 of docs/requirements.md.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -29,39 +30,31 @@ from tests.unit.mock_broker.process import running_broker_process
 from .real_kafka import RealBroker, RealController, RealNode, free_port
 
 PAGE = (ROOT / "docs" / "rehearsal.md").read_text("utf-8")
+FROM_ASSIGNMENTS = -1
+"""The partition count and replication factor that CreateTopics requires with explicit assignments."""
 
 
 class Cluster(NamedTuple):
-    """``bootstrap`` is the address of broker 1. A combined node is controller and broker."""
+    """The real nodes of the cluster that is copied. ``bootstrap`` is the broker's address."""
 
     controller: RealNode
     broker: RealNode
     bootstrap: str
 
 
-class Topology(NamedTuple):
-    """The setup of the cluster that is copied."""
-
-    metadata_version: str
-    quorum: Literal["static", "dynamic"] = "dynamic"
-    combined: bool = False
-
-
-TOPOLOGIES = {"4.2.1": Topology("4.0", combined=True), "4.0.2": Topology("3.9", "static", combined=True)}
-"""By release. In other releases, the controller and the broker are separate nodes."""
+@contextmanager
+def running_separate_nodes(version: str) -> Iterator[Cluster]:
+    with (
+        RealController(version, node_id=3000, quorum="dynamic", metadata_version="4.0") as controller,
+        RealBroker(controller, node_id=1) as broker,
+    ):
+        yield Cluster(controller, broker, broker.bootstrap)
 
 
 @contextmanager
-def running_source_cluster(version: str) -> Iterator[Cluster]:
-    metadata_version, quorum, combined = TOPOLOGIES.get(version, Topology("4.0"))
-    if not combined:
-        with (
-            RealController(version, node_id=3000, quorum=quorum, metadata_version=metadata_version) as controller,
-            RealBroker(controller) as broker,
-        ):
-            yield Cluster(controller, broker, broker.bootstrap)
-        return
-
+def running_combined_node(
+    version: str, *, quorum: Literal["static", "dynamic"], metadata_version: str
+) -> Iterator[Cluster]:
     port = free_port()
     broker_port = free_port()
     combined_properties = {
@@ -72,19 +65,29 @@ def running_source_cluster(version: str) -> Iterator[Cluster]:
     with RealController(
         version, node_id=1, quorum=quorum, metadata_version=metadata_version, properties=combined_properties, port=port
     ) as node:
-        yield Cluster(node, node, f"127.0.0.1:{broker_port}")
+        yield Cluster(controller=node, broker=node, bootstrap=f"127.0.0.1:{broker_port}")
+
+
+def running_source_cluster(version: str) -> AbstractContextManager[Cluster]:
+    """Run a cluster whose topology depends on the release, so that the releases together cover three topologies."""
+    if version == "4.0.2":
+        return running_combined_node(version, quorum="static", metadata_version="3.9")
+    if version == "4.2.1":
+        return running_combined_node(version, quorum="dynamic", metadata_version="4.0")
+    return running_separate_nodes(version)
 
 
 def write_orders(cluster: Cluster) -> None:
     """Write three records to a partition whose ISR has all three brokers."""
     tools = cluster.broker.tools
     connection = ("--bootstrap-server", cluster.bootstrap, "--topic", "orders")
-    for tool, options, stdin in (
-        ("kafka-topics", ("--create", "--replica-assignment", "1:2:3"), ""),
-        ("kafka-console-producer", ("--request-required-acks", "1"), "one\ntwo\nthree\n"),
-    ):
-        result = tools.run(main_class(tool, tools.version), *connection, *options, stdin=stdin)
-        assert result.returncode == 0, result.stderr
+    created = tools.run(
+        main_class("kafka-topics", tools.version), *connection, "--create", "--replica-assignment", "1:2:3"
+    )
+    assert created.returncode == 0, created.stderr
+    producer_class = main_class("kafka-console-producer", tools.version)
+    produced = tools.run(producer_class, *connection, "--request-required-acks", "1", stdin="one\ntwo\nthree\n")
+    assert produced.returncode == 0, produced.stderr
 
 
 def create_unsynced_partition(cluster: Cluster) -> None:
@@ -98,8 +101,8 @@ def create_unsynced_partition(cluster: Cluster) -> None:
     )
     creation = CreatableTopic(
         name="unsynced",
-        num_partitions=-1,
-        replication_factor=-1,
+        num_partitions=FROM_ASSIGNMENTS,
+        replication_factor=FROM_ASSIGNMENTS,
         assignments=[CreatableReplicaAssignment(partition_index=0, broker_ids=[2])],
     )
     with AdminClient(bootstrap_controllers=cluster.controller.bootstrap) as admin:
@@ -116,7 +119,7 @@ def count_registrations(cluster: Cluster) -> int:
 def test_n4_documented_rehearsal_leaves_the_source_cluster_untouched(
     any_release: str, kafka_tools: GetKafkaTools, tmp_path: Path
 ) -> None:
-    kafka_tools(any_release)
+    kafka_tools(any_release)  # Skips the test if this release cannot run.
     with running_source_cluster(any_release) as cluster, ExitStack() as mock_brokers:
         for broker_id in ("2", "3"):
             process = running_broker_process("-C", cluster.controller.bootstrap, "--id", broker_id)
@@ -132,6 +135,7 @@ def test_n4_documented_rehearsal_leaves_the_source_cluster_untouched(
         directory.mkdir()
 
         with Session(directory) as session:
+            # Runs each example, and compares its output with the page.
             Reader(directory, session).read(page)
 
         assert count_registrations(cluster) == before

@@ -1,4 +1,7 @@
-"""Tests Kafka's tools, clients and brokers against a mock with TLS and SASL (L2)."""
+"""Tests Kafka's tools, clients and brokers against a mock with TLS and SASL.
+
+Covers L2 and N1 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -25,16 +28,22 @@ from .java_programs import run_java
 SECRET = "secret-of-alice-5b20"
 USER = f"alice={SECRET}"
 TLS_ERROR = "SslAuthenticationException"
-CLIENT_AUTH = "ssl.client.auth=required"
+CLIENT_AUTH = {"ssl.client.auth": "required"}
+SSL = {"security.protocol": "SSL"}
+PAST = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
 
 
-class ClientCase(NamedTuple):
-    """A Java client, its exception or the cluster id that it reads, and the reason that the mock logs."""
-
+class JavaClient(NamedTuple):
     address: str
     settings: Mapping[str, str]
-    java_result: str
-    logged_reason: str = ""
+
+
+class Rejection(NamedTuple):
+    """A client that cannot connect, the exception that it gets, and the reason that the mock logs."""
+
+    client: JavaClient
+    exception: str
+    reason: str
 
 
 def test_kafkas_tool_authenticates_with_the_generated_client_properties(
@@ -49,100 +58,108 @@ def test_kafkas_tool_authenticates_with_the_generated_client_properties(
     assert {request.principal for request in mock.received} == {"User:alice"}
 
 
-def build_rejected_cases(make_mock_controller: MakeMockController, tmp_path: Path) -> list[ClientCase]:
-    """Start a mock for each client with an invalid password, certificate or security protocol."""
-    past = datetime.datetime(2020, 1, 1, tzinfo=datetime.UTC)
-    (tmp_path / "strangers").mkdir()
-    company = Certificates(tmp_path, trustme.CA())
-    strangers = Certificates(tmp_path / "strangers", trustme.CA())
-    trust = company.write_trust_store()
-    tls = {"security.protocol": "SSL"}
-    expired_key = company.write_key_store("127.0.0.1", not_after=past)
-    valid_key = company.write_key_store("127.0.0.1")
+def run_java_clients(kafka_tools: GetKafkaTools, clients: list[JavaClient], tmp_path: Path) -> list[str]:
+    """Run all clients in one JVM, and return each one's cluster id or exception."""
+    lines = []
+    for index, client in enumerate(clients):
+        file = tmp_path / f"{index}.properties"
+        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in client.settings.items()))
+        lines.append(f"{client.address} {file}")
+    return run_java(kafka_tools("4.4.0"), "Admins.java", lines)
 
-    def start_tls_mock(*extra_overrides: str, **settings: str) -> str:
-        """Start a mock with TLS, and return its address."""
-        overrides = [f"{name}={value}" for name, value in {**trust, **settings}.items()]
-        return make_mock_controller(
-            override=["listener.security.protocol.map=CONTROLLER:SSL", *overrides, *extra_overrides]
-        ).bootstrap
 
-    sasl_mock = make_mock_controller(tls="auto", sasl_user=USER)
-    plaintext_address = make_mock_controller().bootstrap
-    invalid_password = {
-        **read_properties(Path(sasl_mock.client_properties)),
-        **build_sasl_properties("alice", "wrong", ["PLAIN"]),
-    }
-    # Java keeps retrying if only one side uses TLS.
-    short_timeouts = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
-    untrusted_reason = "it doesn't accept this listener's certificate"
-    no_tls_reason = "it does not use TLS, which this listener requires"
+def list_warnings(caplog: pytest.LogCaptureFixture) -> list[str]:
+    records = [*caplog.get_records("setup"), *caplog.records]
+    return [record.getMessage() for record in records if record.levelno > logging.INFO]
+
+
+def test_java_clients_connect_with_the_generated_certificates(make_mock_controller, kafka_tools, tmp_path, caplog):
+    tls_mock = make_mock_controller(tls="auto")
+    mutual_tls_mock = make_mock_controller(tls="auto", override="ssl.client.auth=required")
+    mocks = [tls_mock, mutual_tls_mock]
+    clients = [JavaClient(mock.bootstrap, read_properties(Path(mock.client_properties))) for mock in mocks]
+
+    assert run_java_clients(kafka_tools, clients, tmp_path) == [mock.cluster_id for mock in mocks]
+
+    principals = {request.principal for request in mutual_tls_mock.received}
+    assert principals == {"User:CN=client,OU=mock-controller,O=mock-controller"}
+    assert list_warnings(caplog) == []
+
+
+@pytest.fixture
+def authority(tmp_path):
+    """The certificate authority that the mocks of `start_tls_mock` trust."""
+    return Certificates(tmp_path, trustme.CA())
+
+
+@pytest.fixture
+def start_tls_mock(make_mock_controller, authority):
+    """A function that starts a mock with the given TLS settings, and returns its address."""
+
+    def start(settings):
+        properties = {"listener.security.protocol.map": "CONTROLLER:SSL", **authority.write_trust_store(), **settings}
+        return make_mock_controller(override=[f"{name}={value}" for name, value in properties.items()]).bootstrap
+
+    return start
+
+
+@pytest.fixture
+def invalid_password(make_mock_controller):
+    """A client that sends an invalid password to a running mock."""
+    mock = make_mock_controller(tls="auto", sasl_user=USER)
+    settings = {**read_properties(Path(mock.client_properties)), **build_sasl_properties("alice", "wrong", ["PLAIN"])}
+    reason = "its PLAIN authentication failed: 'alice' sent an invalid password"
+    return Rejection(JavaClient(mock.bootstrap, settings), exception="SaslAuthenticationException", reason=reason)
+
+
+@pytest.fixture
+def invalid_certificates(start_tls_mock, authority, tmp_path_factory):
+    """Clients whose TLS handshake with a running mock fails. As with a real node, Java gives up immediately."""
+    trust = authority.write_trust_store()
+    other_trust = Certificates(tmp_path_factory.mktemp("other-authority"), trustme.CA()).write_trust_store()
+    valid_key = authority.write_key_store("127.0.0.1")
+    expired_key = authority.write_key_store("127.0.0.1", not_after=PAST)
+
+    untrusted_server = JavaClient(start_tls_mock(valid_key), SSL | other_trust)
+    expired_server = JavaClient(start_tls_mock(expired_key), SSL | trust)
+    expired_client = JavaClient(start_tls_mock(valid_key | CLIENT_AUTH), SSL | trust | expired_key)
+    anonymous_client = JavaClient(start_tls_mock(valid_key | CLIENT_AUTH), SSL | trust)
     return [
-        ClientCase(
-            sasl_mock.bootstrap,
-            invalid_password,
-            "SaslAuthenticationException",
-            "its PLAIN authentication failed: 'alice' sent an invalid",
-        ),
-        ClientCase(start_tls_mock(**valid_key), tls | strangers.write_trust_store(), TLS_ERROR, untrusted_reason),
-        ClientCase(start_tls_mock(**expired_key), tls | trust, TLS_ERROR, untrusted_reason),
-        ClientCase(
-            start_tls_mock(CLIENT_AUTH, **valid_key),
-            tls | trust | expired_key,
-            TLS_ERROR,
-            "its certificate is rejected: certificate has exp",
-        ),
-        ClientCase(
-            start_tls_mock(CLIENT_AUTH, **valid_key),
-            tls | trust,
-            TLS_ERROR,
-            "it has no certificate, and this listener requires one",
-        ),
-        ClientCase(start_tls_mock(**valid_key), short_timeouts, "TimeoutException", no_tls_reason),
-        ClientCase(
-            plaintext_address,
-            tls | trust | short_timeouts,
-            "TimeoutException",
-            "it looks like TLS (a ClientHello), and this listener is",
+        Rejection(untrusted_server, TLS_ERROR, reason="it doesn't accept this listener's certificate"),
+        Rejection(expired_server, TLS_ERROR, reason="it doesn't accept this listener's certificate"),
+        Rejection(expired_client, TLS_ERROR, reason="its certificate is rejected: certificate has expired"),
+        Rejection(anonymous_client, TLS_ERROR, reason="it has no certificate, and this listener requires one"),
+    ]
+
+
+@pytest.fixture
+def protocol_mismatches(make_mock_controller, start_tls_mock, authority):
+    """Clients of running mocks where only one side uses TLS. Java retries until it times out."""
+    short_timeouts = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
+    plaintext_client = JavaClient(start_tls_mock(authority.write_key_store("127.0.0.1")), short_timeouts)
+    tls_client = JavaClient(make_mock_controller().bootstrap, SSL | authority.write_trust_store() | short_timeouts)
+    return [
+        Rejection(plaintext_client, "TimeoutException", reason="it does not use TLS, which this listener requires"),
+        Rejection(
+            tls_client, "TimeoutException", reason="it looks like TLS (a ClientHello), and this listener is plaintext"
         ),
     ]
 
 
-def run_java_clients(kafka_tools: GetKafkaTools, cases: list[ClientCase], tmp_path: Path) -> list[str]:
-    """Run all clients in one JVM, and return each one's cluster id or exception."""
-    lines = []
-    for index, case in enumerate(cases):
-        file = tmp_path / f"{index}.properties"
-        file.write_text("".join(f"{join_key_value(*entry)}\n" for entry in case.settings.items()))
-        lines.append(f"{case.address} {file}")
-    return run_java(kafka_tools("4.4.0"), "Admins.java", lines)
+def test_mock_logs_why_it_rejects_a_java_client(
+    invalid_password, invalid_certificates, protocol_mismatches, kafka_tools, tmp_path, caplog
+):
+    rejections = [invalid_password, *invalid_certificates, *protocol_mismatches]
 
+    results = run_java_clients(kafka_tools, [rejection.client for rejection in rejections], tmp_path)
 
-def test_mock_accepts_valid_java_clients_and_logs_why_it_rejects_others(
-    make_mock_controller: MakeMockController,
-    kafka_tools: GetKafkaTools,
-    tmp_path: Path,
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    """As with a real node, Java fails immediately if both sides use TLS."""
-    cases = build_rejected_cases(make_mock_controller, tmp_path)
-    tls_mock = make_mock_controller(tls="auto")
-    mutual_tls_mock = make_mock_controller(tls="auto", override=CLIENT_AUTH)
-    for mock in (tls_mock, mutual_tls_mock):
-        settings = read_properties(Path(mock.client_properties))
-        cases.append(ClientCase(mock.bootstrap, settings, java_result=mock.cluster_id))
-
-    results = run_java_clients(kafka_tools, cases, tmp_path)
-
-    assert results == [case.java_result for case in cases]
-    principals = {request.principal for request in mutual_tls_mock.received}
-    assert principals == {"User:CN=client,OU=mock-controller,O=mock-controller"}
+    assert results == [rejection.exception for rejection in rejections]
     # Retries repeat a warning, so compare the distinct reasons in order.
-    warnings = [record.getMessage() for record in caplog.records if record.levelno > logging.INFO]
-    logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in warnings)
-    expected_reasons = dict.fromkeys(case.logged_reason for case in cases if case.logged_reason)
+    logged_reasons = dict.fromkeys(warning.partition(" closed: ")[2] for warning in list_warnings(caplog))
+    expected_reasons = dict.fromkeys(rejection.reason for rejection in rejections)
     for logged_reason, expected_reason in zip(logged_reasons, expected_reasons, strict=True):
         assert expected_reason in logged_reason
+    assert not any(SECRET in record.getMessage() for record in caplog.get_records("setup"))
     assert SECRET not in caplog.text
 
 
@@ -150,11 +167,14 @@ class SecuredBroker(JoiningNode):
     """A broker that authenticates to a secured mock with the mock's generated client properties."""
 
     def __init__(self, version: str, mock: MockController) -> None:
-        quorum_property = ("controller.quorum.bootstrap.servers", mock.bootstrap)
-        address = Address(mock.host, mock.port)
-        super().__init__(
-            version, "broker", Quorum(mock.cluster_id, frozenset({3000}), address, "CONTROLLER", quorum_property)
+        quorum = Quorum(
+            cluster_id=mock.cluster_id,
+            voter_ids=frozenset({mock.node_id}),
+            active=Address(mock.host, mock.port),
+            listener="CONTROLLER",
+            found_by=("controller.quorum.bootstrap.servers", mock.bootstrap),
         )
+        super().__init__(version, "broker", quorum)
         self._client_properties = read_properties(Path(mock.client_properties))
 
     def properties(self) -> dict[str, str]:
@@ -172,8 +192,8 @@ class SecuredBroker(JoiningNode):
 def test_real_broker_authenticates_to_the_mock(
     make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
-    """N1 over SASL_SSL. It is ready once the mock has unfenced it."""
+    """Entering the ``with`` block waits until the mock has unfenced the broker."""
     mock = make_mock_controller(tls="auto", sasl_user=USER)
-    kafka_tools("4.4.0")
+    kafka_tools("4.4.0")  # Skips the test if this release cannot run.
     with SecuredBroker("4.4.0", mock):
         assert {request.principal for request in list(mock.received)} == {"User:alice"}

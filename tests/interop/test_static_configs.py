@@ -1,22 +1,27 @@
-"""Compares the static configs that we collect from a server.properties with those of a real 4.4.0 broker (C7)."""
+"""Compares the static configs that we collect from a server.properties with those of a real 4.4.0 broker.
+
+Covers C7 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
 import re
-from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 from kafkaproto.config.static import collect_static_configs
 from mockcontroller.mock_broker.settings import BrokerSettings
 
-from .real_kafka import RealBroker, RealController
+from .real_kafka import RealBroker
 
-# A name, its value, whether it is sensitive, and where it is from.
+# A line of `kafka-configs --describe`. The groups are the name, the value and whether it is sensitive.
 _LINE = re.compile(r"^  ([\w.-]+)=(.*) sensitive=(true|false) synonyms=\{.*\}$")
 _CANARY = "canary-3d77"
+"""The value of every secret, which must never be reported."""
 
-VALUES = """\
+# Values that Kafka normalizes: lists, numbers, booleans and empty values. An explicit \n keeps a trailing space.
+UNUSUAL_VALUES = """\
 log.cleanup.policy= delete , compact \n\
 sasl.enabled.mechanisms=PLAIN,  SCRAM-SHA-256
 ssl.cipher.suites=
@@ -41,7 +46,8 @@ security.providers=
 principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder
 """
 
-NAMES = f"""\
+# Unknown, internal, secret and per-listener configs.
+UNUSUAL_NAMES = f"""\
 my.own=1
 acme.secret={_CANARY}
 super.users=User:a;User:b
@@ -58,7 +64,8 @@ listener.name.plaintext.unknown.thing={_CANARY}
 listener.name.other.ssl.truststore.location=/x
 """
 
-SYNTAX = """\
+# The syntax of Java properties: comments, separators, escapes, continuation lines and repeated keys.
+UNUSUAL_SYNTAX = """\
 # a comment
 ! another
 broker.rack = \\u00e9\\
@@ -75,11 +82,24 @@ log.segment.bytes=3000000
 compression.type=gzip
 """
 
-INTERNAL_AT_KAFKA = {"remote.log.manager.task.retry.jitter"}
-"""Internal or plugin configs. A real broker describes them once they are set, but they are not reported (C7)."""
+UNKNOWN_NAMES = {"my.own", "acme.secret", "super.users", "listener.name.plaintext.unknown.thing"}
+"""The configs in `UNUSUAL_NAMES` that a broker does not define. It describes them as sensitive, and we omit them."""
+INTERNAL_NAMES = {"remote.log.manager.task.retry.jitter"}
+"""The internal configs in `UNUSUAL_NAMES`. A broker describes them once they are set, and we omit them."""
 
 
-def describe_configs(broker: RealBroker) -> dict[str, tuple[str | None, bool]]:
+class DescribedConfig(NamedTuple):
+    value: str | None
+    is_sensitive: bool
+
+
+@pytest.fixture
+def broker_id(controller_id: int) -> int:
+    """A node id that no other test uses at the shared controller."""
+    return controller_id
+
+
+def describe_configs(broker: RealBroker) -> dict[str, DescribedConfig]:
     """Return each config's value and sensitivity, by name."""
     result = broker.tools.configs(
         "--bootstrap-server", broker.bootstrap, "--describe", "--all", "--broker", str(broker.node_id)
@@ -92,50 +112,60 @@ def describe_configs(broker: RealBroker) -> dict[str, tuple[str | None, bool]]:
         match = _LINE.match(line)
         assert match is not None, line
         name, value, sensitive = match.groups()
-        configs[name] = (None if value == "null" else value, sensitive == "true")
+        configs[name] = DescribedConfig(value=None if value == "null" else value, is_sensitive=sensitive == "true")
     return configs
 
 
-@pytest.mark.parametrize("text", ["", VALUES, NAMES, SYNTAX], ids=["required", "values", "names", "form"])
-def test_collected_configs_match_a_real_broker(
-    real_controller: RealController, controller_id: int, tmp_path: Path, text: str
-) -> None:
-    """Values have exactly the same text, secrets have no value, and internal and unknown configs are omitted."""
-    broker = RealBroker(real_controller, controller_id, folder=tmp_path)
+def run_and_describe(broker: RealBroker, extra_properties: str) -> dict[str, DescribedConfig]:
+    """Append to the broker's server.properties, and run it for long enough to describe its configs."""
     broker.format()
-    file = tmp_path / "server.properties"
-    with file.open("a", encoding="iso-8859-1") as properties:
-        properties.write(text)
+    with (broker.folder / "server.properties").open("a", encoding="iso-8859-1") as file:
+        file.write(extra_properties)
     try:
         broker.launch()
         broker.wait_until_ready()
-        described = describe_configs(broker)
+        return describe_configs(broker)
     finally:
         broker.stop()
 
+
+def select_set_configs(described: dict[str, DescribedConfig], extra_properties: str) -> dict[str, str | None]:
+    """Return the configs that have a value. A secret's value is hidden, so only the file shows whether it is set."""
+    configured_names = {line.partition("=")[0] for line in extra_properties.splitlines()}
+    values = {name: config.value for name, config in described.items() if config.value is not None}
+    secrets = {name: None for name, config in described.items() if config.is_sensitive and name in configured_names}
+    return values | secrets
+
+
+@pytest.mark.parametrize(
+    ("extra_properties", "unknown_names", "internal_names"),
+    [
+        pytest.param("", set(), set(), id="only required configs"),
+        pytest.param(UNUSUAL_VALUES, set(), set(), id="values"),
+        pytest.param(UNUSUAL_NAMES, UNKNOWN_NAMES, INTERNAL_NAMES, id="names"),
+        pytest.param(UNUSUAL_SYNTAX, set(), set(), id="syntax"),
+    ],
+)
+def test_collected_configs_match_a_real_broker(
+    real_controller, broker_id, tmp_path, extra_properties, unknown_names, internal_names
+):
+    """Values have exactly the same text, secrets have no value, and internal and unknown configs are omitted."""
+    described = run_and_describe(RealBroker(real_controller, broker_id, folder=tmp_path), extra_properties)
+    file = tmp_path / "server.properties"
+
     reported = dict(collect_static_configs(file))
-    settings = BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap)
-    assert reported == dict(settings.static_configs)
-    # A real broker derives broker.id from node.id, while we report the default (C7).
-    assert reported.pop("broker.id") == "-1"
-    assert described.pop("broker.id") == (str(controller_id), False)
+
+    mock_broker_settings = BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap)
+    assert reported == dict(mock_broker_settings.static_configs)
     assert _CANARY not in str(reported)
-    assert len(reported) > 290
-    check_only_known_public_configs_are_reported(text, reported=reported, described=described)
+    # A real broker derives broker.id from node.id, while we report the default.
+    assert reported.pop("broker.id") == "-1"
+    assert described.pop("broker.id") == DescribedConfig(value=str(broker_id), is_sensitive=False)
+    assert len(reported) > 290, "the comparison must include the defaults, not only the lines of the file"
 
-
-def check_only_known_public_configs_are_reported(text, *, reported, described):
-    """Compare our configs with those that a broker describes when ``text`` is in its server.properties."""
-    configured_names = {line.partition("=")[0] for line in text.splitlines()}
-    expected = {}
-    for name, (value, sensitive) in described.items():
-        is_configured_secret = sensitive and name in configured_names
-        if value is not None or is_configured_secret:
-            expected[name] = None if sensitive else value
-    # A real broker treats unknown configs as sensitive.
-    unknown = {"my.own", "acme.secret", "super.users", "listener.name.plaintext.unknown.thing"} & configured_names
-    for name in unknown:
+    expected = select_set_configs(described, extra_properties)
+    for name in unknown_names:
         assert expected.pop(name) is None
-    for name in INTERNAL_AT_KAFKA & configured_names:
-        expected.pop(name)
+    for name in internal_names:
+        del expected[name]
     assert reported == expected

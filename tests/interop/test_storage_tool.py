@@ -1,4 +1,7 @@
-"""Starts real nodes on directories that our ``kafka-storage`` formatted (C6)."""
+"""Starts real nodes on directories that our ``kafka-storage`` formatted.
+
+Covers C6 of docs/requirements.md.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +25,8 @@ from .real_kafka import RealBroker, RealController, Voter, free_port, random_uui
 
 Quorum = Literal["dynamic", "static"]
 KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
+VERSIONS = os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split()
+"""The releases of the `broker` fixture. `make tools-test` sets several."""
 
 # The first release that has each capability.
 KRAFT_VERSION_SINCE = (3, 9)
@@ -59,11 +64,11 @@ def format_and_launch(node: RealController | RealBroker, *extra_options: str) ->
 @pytest.mark.parametrize(
     ("version", "quorum", "level", "expected_level"),
     [
-        ("4.4.0", "dynamic", None, "4.4-IV2"),
-        ("4.4.0", "static", "3.9", "3.9-IV0"),
-        ("4.2.1", "dynamic", "4.2", "4.2-IV1"),
-        ("4.2.1", "static", "4.0", "4.0-IV3"),
-        ("4.2.1", "dynamic", "3.7-IV0", "3.7-IV0"),
+        pytest.param("4.4.0", "dynamic", None, "4.4-IV2", id="latest level by default"),
+        pytest.param("4.4.0", "static", "3.9", "3.9-IV0", id="4.4 at an older release"),
+        pytest.param("4.2.1", "dynamic", "4.2", "4.2-IV1", id="4.2 at its own release"),
+        pytest.param("4.2.1", "static", "4.0", "4.0-IV3", id="4.2 at an older release"),
+        pytest.param("4.2.1", "dynamic", "3.7-IV0", "3.7-IV0", id="exact level"),
     ],
 )
 def test_real_controller_starts_with_the_formatted_levels(
@@ -91,7 +96,7 @@ def test_real_quorum_starts_from_our_format(
     make_unstarted_controller: Callable[..., RealController], version: str, level: str | None
 ) -> None:
     """Two voters are formatted with --initial-controllers, and an observer with --no-initial-controllers."""
-    voters = [Voter(3000 + number, free_port(), random_uuid()) for number in range(2)]
+    voters = [Voter(node_id, port=free_port(), directory_id=random_uuid()) for node_id in (3000, 3001)]
     options = {"metadata_version": level, "formatted": False}
     first, second = (make_unstarted_controller(version, voter.node_id, voters=voters, **options) for voter in voters)
     observer = make_unstarted_controller(version, node_id=3009, join=first, **options)
@@ -103,7 +108,7 @@ def test_real_quorum_starts_from_our_format(
 
 
 def build_combined_config(controller: RealController) -> str:
-    """Return the controller's server.properties with the broker role added, since the constraint is for brokers."""
+    """Return the controller's server.properties with the broker role added."""
     properties = controller.properties() | {
         "process.roles": "broker,controller",
         "listeners": f"PLAINTEXT://127.0.0.1:{free_port()},CONTROLLER://{controller.bootstrap}",
@@ -113,7 +118,7 @@ def build_combined_config(controller: RealController) -> str:
 
 
 @pytest.mark.parametrize(("version", "level", "since"), [("4.4.0", None, "4.3-IV0"), ("4.2.1", "4.2", "4.2-IV0")])
-def test_c6_constraint_violation_prevents_format_until_fixed(
+def test_config_constraint_violation_prevents_format_until_fixed(
     make_unstarted_controller: Callable[..., RealController],
     tmp_path: Path,
     version: str,
@@ -123,6 +128,7 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
     """The constraint applies from the metadata.version ``since``, which is below the formatted ``level``."""
     node = make_unstarted_controller(version, node_id=3000, quorum="dynamic", metadata_version=level, formatted=False)
     file = node.folder / "server.properties"
+    # The constraint on log.segment.bytes applies only to a node with the broker role.
     valid_config = build_combined_config(node)
     file.write_text(valid_config + "log.segment.bytes=1048576\n")
     constraints = tmp_path / "constraints.toml"
@@ -140,39 +146,39 @@ def test_c6_constraint_violation_prevents_format_until_fixed(
     node.wait_until_ready()
 
 
-@pytest.mark.parametrize("quorum", ["static", "dynamic"])
-@pytest.mark.parametrize("version", os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split())
-def test_cluster_from_our_format_supports_the_admin_operations_of_its_release(
-    make_unstarted_controller, tmp_path, version, quorum
-):
-    """SCRAM users, group configs and the kraft.version upgrade are checked on one cluster, which is slow to start."""
+@pytest.fixture(
+    scope="module", params=[(version, quorum) for version in VERSIONS for quorum in KRAFT_VERSIONS], ids="-".join
+)
+def broker(request, kafka_tools, tmp_path_factory):
+    """A running broker of each release and kind of quorum. It and its controller are formatted with the user Alice."""
+    version, quorum = request.param
+    kafka_tools(version)  # Skips the test if this release cannot run.
     level = release_of(version)
     if quorum == "static":
         # These cases also cover a newer release that starts from an older level.
         level = min(level, "4.0", key=parse_release)
-    controller = make_unstarted_controller(
-        version, node_id=3000, quorum=quorum, metadata_version=level, formatted=False
+    controller = RealController(
+        version, quorum=quorum, metadata_version=level, folder=tmp_path_factory.mktemp("controller")
     )
-    broker = RealBroker(controller, folder=tmp_path, listeners={"SASL": "SASL_PLAINTEXT"}, properties=SCRAM_PROPERTIES)
+    broker = RealBroker(
+        controller,
+        folder=tmp_path_factory.mktemp("broker"),
+        listeners={"SASL": "SASL_PLAINTEXT"},
+        properties=SCRAM_PROPERTIES,
+    )
+    controller.configure()
     broker.configure()
     try:
         for node in (controller, broker):
             format_and_launch(node, "--add-scram", "SCRAM-SHA-512=[name=alice,password=alice]")
         broker.wait_until_ready()
-
-        check_scram_users_authenticate(controller, broker)
-        release = parse_release(version)
-        if release >= GROUP_CONFIGS_SINCE:
-            check_group_can_be_described(broker)
-        if quorum == "static" and KRAFT_VERSION_SINCE <= release < KRAFT_UPGRADE_SINCE:
-            check_kraft_upgrade_reports_static_quorum(broker)
-        elif release >= KRAFT_VERSION_SINCE:
-            check_kraft_upgrade_succeeds(broker)
+        yield broker
     finally:
         broker.kill()
+        controller.stop()
 
 
-def check_scram_users_authenticate(controller: RealController, broker: RealBroker) -> None:
+def test_scram_users_authenticate(broker: RealBroker) -> None:
     """Alice comes from the format, and Bob is added with ``kafka-configs``."""
     connection = ("--bootstrap-server", broker.bootstrap)
     added = run_our_tool(
@@ -184,7 +190,7 @@ def check_scram_users_authenticate(controller: RealController, broker: RealBroke
         "bob exists",
     )
     # The broker chose a free port, which the controller logs with the registration.
-    endpoint = re.search(r"name='SASL', host='127.0.0.1', port=(?P<port>\d+)", controller.log())
+    endpoint = re.search(r"name='SASL', host='127.0.0.1', port=(?P<port>\d+)", broker.controller.log())
     assert endpoint is not None
     port = endpoint["port"]
     for user in ("alice", "bob"):
@@ -193,23 +199,36 @@ def check_scram_users_authenticate(controller: RealController, broker: RealBroke
             assert admin.describe_cluster().node(broker.node_id)
 
 
-def check_group_can_be_described(broker: RealBroker) -> None:
+def test_group_configs_can_be_described(broker: RealBroker) -> None:
+    if parse_release(broker.version) < GROUP_CONFIGS_SINCE:
+        pytest.skip("this release has no group configs")
     result = run_our_tool("kafka_configs", "--bootstrap-server", broker.bootstrap, "--describe", "--group", "g")
     assert result.returncode == 0
 
 
-def upgrade_kraft_version(broker: RealBroker) -> subprocess.CompletedProcess[str]:
+def supports_dynamic_quorum(controller: RealController) -> bool:
+    """Return whether the controller's quorum is dynamic, or can be upgraded to a dynamic one."""
+    return controller.quorum == "dynamic" or parse_release(controller.version) >= KRAFT_UPGRADE_SINCE
+
+
+def upgrade_kraft_version_or_skip(broker: RealBroker) -> subprocess.CompletedProcess[str]:
+    if parse_release(broker.version) < KRAFT_VERSION_SINCE:
+        pytest.skip("this release has no kraft.version")
     connection = ("--bootstrap-server", broker.bootstrap)
     return run_our_tool("kafka_features", *connection, "upgrade", "--feature", "kraft.version=1")
 
 
-def check_kraft_upgrade_succeeds(broker: RealBroker) -> None:
-    result = upgrade_kraft_version(broker)
+def test_kraft_version_upgrade_succeeds(broker: RealBroker) -> None:
+    if not supports_dynamic_quorum(broker.controller):
+        pytest.skip("this release cannot upgrade a static quorum")
+    result = upgrade_kraft_version_or_skip(broker)
     assert result.returncode == 0, result
     assert "still static" not in result.stderr, result
 
 
-def check_kraft_upgrade_reports_static_quorum(broker: RealBroker) -> None:
-    result = upgrade_kraft_version(broker)
+def test_kraft_version_upgrade_reports_a_quorum_that_stays_static(broker: RealBroker) -> None:
+    if supports_dynamic_quorum(broker.controller):
+        pytest.skip("this quorum is dynamic after the upgrade")
+    result = upgrade_kraft_version_or_skip(broker)
     assert result.returncode == 1, result
     assert "still static" in result.stderr, result

@@ -1,6 +1,7 @@
 """The admin client changes topics and ACLs of real Kafka, whose own tools confirm the result."""
 
 import re
+from contextlib import asynccontextmanager, contextmanager
 
 import pytest
 import trio
@@ -26,25 +27,52 @@ from .real_kafka import RealCombined
 from .standard_authorizer import STANDARD_AUTHORIZER
 
 WRITE_APIS = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
+EXISTING_TOPIC = "existing"
+
+SUCCEEDED = "succeeded"
+UNKNOWN = "outcome unknown"
+OUTCOMES = {
+    "create a topic with configs": SUCCEEDED,
+    "create a topic with defaults": SUCCEEDED,
+    "create an existing topic": "TOPIC_ALREADY_EXISTS",
+    "create more replicas than brokers": "INVALID_REPLICATION_FACTOR",
+    "add a partition": SUCCEEDED,
+    "add no partition": "INVALID_PARTITIONS",
+    "delete a topic": SUCCEEDED,
+    "delete a missing topic": "UNKNOWN_TOPIC_OR_PARTITION",
+    "create a literal ACL": SUCCEEDED,
+    "create an ACL with an invalid cluster name": "INVALID_REQUEST",
+    "create a prefixed ACL": SUCCEEDED,
+    "delete an ACL": SUCCEEDED,
+}
+"""The outcome of each change if every response arrives."""
+OUTCOMES_RETRIED_AT_CONTROLLER = OUTCOMES | {"delete an ACL": UNKNOWN}
+"""The retry cannot show which ACLs the first attempt deleted."""
+OUTCOMES_RETRIED_AT_BROKER = OUTCOMES_RETRIED_AT_CONTROLLER | {
+    "create a topic with configs": UNKNOWN,
+    "create a topic with defaults": UNKNOWN,
+    "create an existing topic": UNKNOWN,
+    "add a partition": UNKNOWN,
+    "add no partition": UNKNOWN,
+    "delete a topic": UNKNOWN,
+    "delete a missing topic": UNKNOWN,
+}
+"""The client can verify a retried topic change through a controller, but not through a broker."""
 
 
-def name_errors(results):
-    """Replace each AdminError with its name."""
-    return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
+def name_outcome(result, *, success=None):
+    """Return an item's outcome as the tables spell it. ``success`` is what the client returns if it succeeded."""
+    if isinstance(result, OutcomeUnknownError):
+        return UNKNOWN
+    if isinstance(result, AdminError):
+        return result.name
+    assert result == success
+    return SUCCEEDED
 
 
-def list_unknown(results):
-    return [item for item, result in results.items() if isinstance(result, OutcomeUnknownError)]
-
-
-def assert_results(results, expected, unknown_items):
-    """Compare the results, except that the outcome of each of ``unknown_items`` must be unknown."""
-    assert list_unknown(results) == unknown_items
-    assert name_errors(results) == expected | {item: results[item] for item in unknown_items}
-
-
-def lose_first_responses(patch):
-    """Lose the first response to each changing API. Returns the APIs that this happened to."""
+@contextmanager
+def losing_first_responses():
+    """Lose the first response to each of `WRITE_APIS`, all of which the block must use."""
     request = Connection.request
     lost_apis = []
 
@@ -57,8 +85,10 @@ def lose_first_responses(patch):
             raise ConnectionLostError(self.address, api, "dropped")
         return response
 
-    patch.setattr(Connection, "request", send)
-    return lost_apis
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Connection, "request", send)
+        yield
+    assert tuple(lost_apis) == WRITE_APIS
 
 
 async def wait_until(read, is_done):
@@ -68,86 +98,86 @@ async def wait_until(read, is_done):
             await trio.lowlevel.checkpoint()
 
 
-async def check_topic_changes(admin, name, *, broker_admin, is_unverifiable):
-    """Create, grow and delete topics, leaving the topic ``name`` with three partitions."""
-    temporary = f"{name}-gone"
-    topics = [
-        NewTopic(name, num_partitions=2, replication_factor=1, configs={"retention.ms": 60_000}),
-        temporary,
-        "old",
-        NewTopic("wide", num_partitions=1, replication_factor=5),
-    ]
-    errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
-    unknown_items = [name, temporary, "old"] if is_unverifiable else []
-    assert_results(await admin.create_topics(topics), {name: None, temporary: None, **errors}, unknown_items)
+async def change_topics(admin, name, *, broker_admin):
+    """Create, grow and delete topics, and return the outcomes. The topic ``name`` remains, with three partitions."""
+    temporary = f"{name}-temporary"
+    configured = NewTopic(name, num_partitions=2, replication_factor=1, configs={"retention.ms": 60_000})
+    overreplicated = NewTopic("overreplicated", num_partitions=1, replication_factor=5)
+    created = await admin.create_topics([configured, temporary, EXISTING_TOPIC, overreplicated])
     await wait_until(broker_admin.list_topics, lambda names: temporary in names)
+    grown = await admin.create_partitions({name: 3, EXISTING_TOPIC: 1})
+    deleted = await admin.delete_topics([temporary, "missing"])
 
-    grown = await admin.create_partitions({name: 3, "old": 1})
-    assert_results(grown, {name: None, "old": "INVALID_PARTITIONS"}, [name, "old"] if is_unverifiable else [])
-    deleted = await admin.delete_topics([temporary, "none"])
-    unknown_items = [temporary, "none"] if is_unverifiable else []
-    assert_results(deleted, {temporary: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown_items)
+    assert list(created) == [name, temporary, EXISTING_TOPIC, "overreplicated"]
+    assert list(grown) == [name, EXISTING_TOPIC]
+    assert list(deleted) == [temporary, "missing"]
+    return {
+        "create a topic with configs": name_outcome(created[name]),
+        "create a topic with defaults": name_outcome(created[temporary]),
+        "create an existing topic": name_outcome(created[EXISTING_TOPIC]),
+        "create more replicas than brokers": name_outcome(created["overreplicated"]),
+        "add a partition": name_outcome(grown[name]),
+        "add no partition": name_outcome(grown[EXISTING_TOPIC]),
+        "delete a topic": name_outcome(deleted[temporary]),
+        "delete a missing topic": name_outcome(deleted["missing"]),
+    }
 
 
-async def check_acl_changes(admin, name, *, broker_admin, is_lossy):
-    """Create and delete ACLs, leaving one that denies Bob the groups with the prefix ``name``."""
+async def change_acls(admin, name, *, broker_admin):
+    """Create and delete ACLs, and return the outcomes. One remains, which denies Bob the groups prefixed ``name``."""
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
-        AclResourceType.GROUP, name, "User:bob", AclOperation.ALL, AclPermission.DENY, "10.0.0.1", PatternType.PREFIXED
+        AclResourceType.GROUP,
+        name,
+        principal="User:bob",
+        operation=AclOperation.ALL,
+        permission=AclPermission.DENY,
+        host="10.0.0.1",
+        pattern_type=PatternType.PREFIXED,
     )
     invalid = AclBinding(AclResourceType.CLUSTER, "other", "User:alice", AclOperation.ALTER)
     created = await admin.create_acls([read, invalid, deny])
-    assert name_errors(created) == {read: None, invalid: "INVALID_REQUEST", deny: None}
     await wait_until(admin.describe_acls, lambda acls: deny in acls)
-    assert_results(await admin.delete_acls([read]), {read: [read]}, [read] if is_lossy else [])
+    deleted = await admin.delete_acls([read])
     await wait_until(broker_admin.describe_acls, lambda acls: deny in acls and read not in acls)
 
-
-async def check_changes(admin, name, *, broker_admin):
-    await check_topic_changes(admin, name, broker_admin=broker_admin, is_unverifiable=False)
-    await check_acl_changes(admin, name, broker_admin=broker_admin, is_lossy=False)
-
-
-async def check_changes_with_lost_responses(admin, name, *, broker_admin):
-    """The outcome of a retried topic change is known through a controller, but not through a broker."""
-    with pytest.MonkeyPatch.context() as patch:
-        lost_apis = lose_first_responses(patch)
-        await check_topic_changes(admin, name, broker_admin=broker_admin, is_unverifiable=admin is broker_admin)
-        await check_acl_changes(admin, name, broker_admin=broker_admin, is_lossy=True)
-    assert tuple(lost_apis) == WRITE_APIS
+    assert created.keys() == {read, invalid, deny}
+    assert deleted.keys() == {read}
+    return {
+        "create a literal ACL": name_outcome(created[read]),
+        "create an ACL with an invalid cluster name": name_outcome(created[invalid]),
+        "create a prefixed ACL": name_outcome(created[deny]),
+        "delete an ACL": name_outcome(deleted[read], success=[read]),
+    }
 
 
-async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
-    """Changes go through both listeners, with and without lost responses. Only the broker's can describe topics."""
-    tools = kafka_tools(any_release)
-    # The shared nodes have no authorizer, and one combined node has both kinds of listener.
-    with RealCombined(any_release, folder=tmp_path, properties=STANDARD_AUTHORIZER) as node:
-        async with (
-            AdminClient(bootstrap_servers=node.bootstrap_server) as broker_admin,
-            AdminClient(bootstrap_controllers=node.bootstrap) as controller_admin,
-        ):
-            assert await broker_admin.create_topics(["old"]) == {"old": None}
-            await wait_until(broker_admin.list_topics, lambda names: "old" in names)
-            names = []
-            for kind, admin in (("broker", broker_admin), ("controller", controller_admin)):
-                await check_changes(admin, kind, broker_admin=broker_admin)
-                await check_changes_with_lost_responses(admin, f"{kind}-lost", broker_admin=broker_admin)
-                names += [kind, f"{kind}-lost"]
+async def make_changes_through_both_listeners(*, broker_admin, controller_admin):
+    """Make and check the changes with and without lost responses. Returns the names of the topics that remain."""
+    names = []
 
-            with pytest.raises(UnsupportedByServerError, match="only brokers"):
-                await controller_admin.describe_topics(names)
-            await broker_admin.request(
-                DeleteTopicsRequest(topic_names=["old"], timeout_ms=30_000), DeleteTopicsResponse
-            )
-            await wait_until(broker_admin.list_topics, lambda listed: listed == sorted(names))
-            described = await broker_admin.describe_topics(names)
+    async def make_changes(admin, name):
+        names.append(name)
+        topic_outcomes = await change_topics(admin, name, broker_admin=broker_admin)
+        acl_outcomes = await change_acls(admin, name, broker_admin=broker_admin)
+        return topic_outcomes | acl_outcomes
 
-        bootstrap = ("--bootstrap-server", node.bootstrap_server)
-        topics = tools.run("org.apache.kafka.tools.TopicCommand", *bootstrap, "--describe").stdout
-        acls = tools.acls(*bootstrap, "--list").stdout
+    assert await make_changes(broker_admin, name="broker") == OUTCOMES
+    with losing_first_responses():
+        assert await make_changes(broker_admin, name="broker-lost") == OUTCOMES_RETRIED_AT_BROKER
+    assert await make_changes(controller_admin, name="controller") == OUTCOMES
+    with losing_first_responses():
+        assert await make_changes(controller_admin, name="controller-lost") == OUTCOMES_RETRIED_AT_CONTROLLER
+    return names
 
-    check_topic_listing(topics, described)
-    check_acl_listing(acls, names)
+
+@asynccontextmanager
+async def existing_topic(broker_admin):
+    """Create `EXISTING_TOPIC` with the default of one partition, and delete it after the block."""
+    assert await broker_admin.create_topics([EXISTING_TOPIC]) == {EXISTING_TOPIC: None}
+    await wait_until(broker_admin.list_topics, lambda names: EXISTING_TOPIC in names)
+    yield
+    deletion = DeleteTopicsRequest(topic_names=[EXISTING_TOPIC], timeout_ms=30_000)
+    await broker_admin.request(deletion, DeleteTopicsResponse)
 
 
 def check_topic_listing(topics, described):
@@ -167,3 +197,31 @@ def check_acl_listing(acls, names):
     assert sorted(re.findall(r"resourceType=GROUP, name=(\S+), patternType=PREFIXED", acls)) == sorted(names)
     assert acls.count("principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY") == len(names)
     assert "User:alice" not in acls
+
+
+@pytest.fixture
+def node(any_release, kafka_tools, tmp_path):
+    """A combined node with an authorizer, which has both a broker listener and a controller listener."""
+    kafka_tools(any_release)  # Skips the test if this release cannot run.
+    with RealCombined(any_release, folder=tmp_path, properties=STANDARD_AUTHORIZER) as node:
+        yield node
+
+
+async def test_kafkas_tools_see_the_changes(node):
+    async with (
+        AdminClient(bootstrap_servers=node.bootstrap_server) as broker_admin,
+        AdminClient(bootstrap_controllers=node.bootstrap) as controller_admin,
+    ):
+        async with existing_topic(broker_admin):
+            names = await make_changes_through_both_listeners(
+                broker_admin=broker_admin, controller_admin=controller_admin
+            )
+        await wait_until(broker_admin.list_topics, lambda listed: listed == sorted(names))
+        described = await broker_admin.describe_topics(names)
+        with pytest.raises(UnsupportedByServerError, match="only brokers"):
+            await controller_admin.describe_topics(names)
+
+    bootstrap = ("--bootstrap-server", node.bootstrap_server)
+    topic_listing = node.tools.run("org.apache.kafka.tools.TopicCommand", *bootstrap, "--describe")
+    check_topic_listing(topic_listing.stdout, described)
+    check_acl_listing(node.tools.acls(*bootstrap, "--list").stdout, names)

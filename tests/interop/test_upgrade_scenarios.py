@@ -1,5 +1,9 @@
 """End-to-end upgrade scenarios with Kafka's tools against the mock, in the order in which an operator works.
 
+A "patched" controller simulates the fork, which decommissions a controller by adding a marker feature to its
+registration (docs/decommissioning.md). A "vanilla" controller behaves like Apache Kafka.
+A mock is patched by default, and the first node of a cluster leads. `STALE` is the id of a dead controller.
+
 Intermediate checks send requests directly, since a Java process takes about a second. Single steps are tested in
 `test_features_with_real_tools`, `test_quorum_tools` and `test_mock_with_real_tools`.
 
@@ -8,84 +12,36 @@ Ids such as D16, and prefixes such as ``test_d16_``, name requirements in docs/r
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
 
 import pytest
 
 from kafkaproto.messages import RegisterControllerRecord, VotersRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.uuids import uuid_to_text
-from mockcontroller import MockCluster, MockController, running
-from mockcontroller.real_kafka.tools import Completed, KafkaTools
+from mockcontroller import MockCluster, MockController, MockOptions, running
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMockController
 
-from .feature_requests import RANGES_4_0, RANGES_4_4, STALE, register, try_upgrade
-from .real_kafka import RealController, wait_until
+from .feature_requests import RANGES_4_4, STALE, register, try_upgrade
+from .metadata_versions import (
+    MV_4_0_IV0,
+    MV_4_0_IV1,
+    MV_4_1_IV1,
+    MV_4_2_IV0,
+    MV_4_2_IV1,
+    MV_4_3_IV0,
+    MV_4_4_IV0,
+    MV_4_4_IV1,
+    MV_4_4_IV2,
+)
+from .real_kafka import wait_until
+from .upgrade_operator import Operator
 
-OLDER = "4.2.1"
-NEWEST = "4.4.0"
+MOCK_ID = 3000
+"""The id that a mock has by default."""
 DEAD_VOTER_ID = 9991
-Node = MockController | MockCluster | RealController
-
-# Levels of metadata.version, as in schemas/releases/kafka-4.4.0.json. MV_4_2_IV1 is 4.2-IV1, of release 4.2.
-MV_3_3_IV3 = 7
-MV_4_0_IV0 = 22
-MV_4_0_IV1 = 23
-MV_4_1_IV1 = 27
-MV_4_2_IV0 = 28
-MV_4_2_IV1 = 29
-MV_4_3_IV0 = 30
-MV_4_4_IV0 = 31
-MV_4_4_IV1 = 32
-MV_4_4_IV2 = 33
-
-
-class UpgradeResult(NamedTuple):
-    succeeded: bool
-    output: str
-
-
-class Operator:
-    """Runs Kafka's own tools. All are those of 4.4.0, except that `upgrade` defaults to 4.2.1's `kafka-features`."""
-
-    def __init__(self, tools: GetKafkaTools) -> None:
-        self._older = tools(OLDER)
-        self._newest = tools(NEWEST)
-
-    def upgrade(self, node: Node, *levels: str, tools: KafkaTools | None = None) -> UpgradeResult:
-        """Upgrade to ``levels``, which are ``feature=level`` pairs or one release."""
-        options = []
-        for level in levels:
-            options += ["--feature" if "=" in level else "--release-version", level]
-        result = (tools or self._older).features("--bootstrap-controller", node.bootstrap, "upgrade", *options)
-        return UpgradeResult(result.returncode == 0, result.stdout)
-
-    def upgrade_by_newest(self, node: Node, *levels: str) -> UpgradeResult:
-        """Upgrade with 4.4.0's `kafka-features`, to levels that 4.2.1's does not know."""
-        return self.upgrade(node, *levels, tools=self._newest)
-
-    def unregister_controller(self, node: Node, controller_id: int) -> Completed:
-        """Run ``unregister-controller``. Below 4.4-IV2, a patched controller only marks the registration."""
-        connection = ("--bootstrap-controller", node.bootstrap)
-        return self._newest.cluster("unregister-controller", *connection, "--id", str(controller_id))
-
-    def remove_voter(self, node: Node, controller_id: int, *options: str) -> Completed:
-        connection = ("--bootstrap-controller", node.bootstrap)
-        return self._newest.metadata_quorum(*connection, "remove-controller", "-i", str(controller_id), *options)
-
-    def configure(self, node: Node, *change: str) -> Completed:
-        connection = ("--bootstrap-controller", node.bootstrap)
-        return self._newest.configs(*connection, "--alter", "--entity-type", "brokers", *change)
-
-    def list_ids(self, node: Node) -> set[int]:
-        """The ids that ``list-endpoints`` prints."""
-        result = self._newest.cluster("list-endpoints", "--bootstrap-controller", node.bootstrap)
-        return {int(line.split()[0]) for line in result.stdout.splitlines()[1:] if line.strip()}
+MARKER_ONLY = "A"
+"""The encoding that adds the marker, but does not widen the registration's feature ranges as the default does."""
 
 
 @pytest.fixture
@@ -108,14 +64,14 @@ def upgrade_directly(mock: MockController, feature: str, level: int) -> None:
     assert not error_message, f"{feature}={level} was rejected: {error_message}"
 
 
-def check_stale_controller_blocks_until_marked(operator: Operator, mock: MockController) -> None:
+def decommission_blocking_controller(operator: Operator, mock: MockController) -> None:
     result = operator.upgrade(mock, "4.2")
     assert not result.succeeded
     assert str(STALE) in result.output
     assert operator.unregister_controller(mock, STALE).returncode == 0
 
 
-def check_dead_voter_blocks_until_removed_and_marked(operator: Operator, mock: MockController) -> None:
+def remove_and_decommission_blocking_voter(operator: Operator, mock: MockController) -> None:
     assert str(DEAD_VOTER_ID) in try_upgrade(mock, "metadata.version", level=MV_4_2_IV1)
     rejected = operator.unregister_controller(mock, DEAD_VOTER_ID)
     assert rejected.returncode == 1
@@ -129,18 +85,18 @@ def check_dead_voter_blocks_until_removed_and_marked(operator: Operator, mock: M
 
 def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operator, tmp_path: Path) -> None:
     """One data directory goes from level 3.7-IV0 to 4.4 despite two dead controllers (D2, D7, D10, D16)."""
-    options: dict[str, Any] = {"data_dir": tmp_path / "data", "encoding": "A"}
+    options: MockOptions = {"data_dir": tmp_path / "data", "encoding": MARKER_ONLY}
     with running(
         **options,
         release="4.2",
         metadata_version="3.7-IV0",
-        voters=[3000, DEAD_VOTER_ID],
+        voters=[MOCK_ID, DEAD_VOTER_ID],
         register=[f"{STALE}=4.0", f"{DEAD_VOTER_ID}=4.0"],
     ) as mock:
-        check_stale_controller_blocks_until_marked(operator, mock)
-        check_dead_voter_blocks_until_removed_and_marked(operator, mock)
+        decommission_blocking_controller(operator, mock)
+        remove_and_decommission_blocking_voter(operator, mock)
         assert operator.upgrade(mock, "4.2").succeeded
-        assert operator.list_ids(mock) == {3000, STALE, DEAD_VOTER_ID}
+        assert operator.list_ids(mock) == {MOCK_ID, STALE, DEAD_VOTER_ID}
 
     # The same log blocks a vanilla controller, which ignores the marker.
     with running(from_=tmp_path / "data", release="4.4", behaviour="vanilla") as vanilla:
@@ -153,7 +109,7 @@ def test_dead_controllers_are_marked_on_4_2_and_deleted_on_4_4(operator: Operato
         assert operator.upgrade_by_newest(mock, "4.4").succeeded, "marked registrations are still ignored at 4.4-IV2"
         for controller_id in (STALE, DEAD_VOTER_ID):
             assert operator.unregister_controller(mock, controller_id).returncode == 0
-        assert operator.list_ids(mock) == {3000}
+        assert operator.list_ids(mock) == {MOCK_ID}
 
 
 def test_d16_registration_marked_by_4_0_blocks_only_newer_features(operator: Operator, tmp_path: Path) -> None:
@@ -181,24 +137,25 @@ def test_d16_registration_marked_by_4_0_blocks_only_newer_features(operator: Ope
 def test_d9_dead_static_voter_is_decommissioned_only_after_leaving_the_voter_list(
     operator: Operator, make_mock_controller: MakeMockController
 ) -> None:
-    options: dict[str, Any] = {
+    options: MockOptions = {
         "release": "4.2",
         "metadata_version": "3.9",
         "quorum": "static",
         "register": [f"{STALE}=4.0"],
     }
-    with_voter = make_mock_controller(**options, voters=[3000, STALE])
+    with_voter = make_mock_controller(**options, voters=[MOCK_ID, STALE])
     result = operator.upgrade(with_voter, f"metadata.version={MV_4_2_IV1}")
     assert not result.succeeded
     assert str(STALE) in result.output
     rejected = operator.unregister_controller(with_voter, STALE)
     assert rejected.returncode == 1
     assert "controller.quorum.voters" in rejected.stderr
-    removal = operator.remove_voter(with_voter, STALE, "-d", "AAAAAAAAAAAAAAAAAAAAAQ")
+    any_directory_id = "AAAAAAAAAAAAAAAAAAAAAQ"
+    removal = operator.remove_voter(with_voter, STALE, "-d", any_directory_id)
     assert "UnsupportedVersionException" in removal.stderr
     assert not is_marked(with_voter)
 
-    restarted = make_mock_controller(**options, voters=[3000])
+    restarted = make_mock_controller(**options, voters=[MOCK_ID])
     assert operator.unregister_controller(restarted, STALE).returncode == 0
     assert operator.upgrade(restarted, f"metadata.version={MV_4_2_IV1}", "share.version=1").succeeded
 
@@ -227,6 +184,7 @@ def test_d17_marked_static_voter_blocks_only_a_patched_leader_that_lists_it(
 
     cluster.elect(3002)
     assert operator.upgrade(cluster, f"metadata.version={MV_4_0_IV1}").succeeded
+
     cluster.elect(3001)
     register(cluster.active, STALE, RANGES_4_4)
     assert operator.upgrade(cluster, f"metadata.version={MV_4_2_IV1}").succeeded
@@ -239,9 +197,11 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     result = operator.upgrade(cluster, f"metadata.version={MV_4_2_IV1}")
     assert not result.succeeded
     assert "3001" in result.output
+
     assert operator.unregister_controller(cluster, 3001).returncode == 0
     assert operator.upgrade(cluster, f"metadata.version={MV_4_1_IV1}").succeeded
     assert is_marked(cluster, controller_id=3001), "a node does not register again while its incarnation id is listed"
+
     cluster.kill(3001)
     cluster.start(3001)
     assert not is_marked(cluster, controller_id=3001)
@@ -250,17 +210,23 @@ def test_d3_a_live_controller_stays_marked_until_it_restarts(
     assert "3001" in result.output
 
 
-def test_u2_a_dead_static_voter_that_is_unregistered_blocks_every_update(
-    operator: Operator, make_mock_controller: MakeMockController
-) -> None:
-    """On vanilla 4.4 it blocks until it registers again. A dynamic quorum is not affected."""
-    options: dict[str, Any] = {"behaviour": "vanilla", "voters": [3000, STALE], "register": [f"{STALE}=4.4"]}
-    static = make_mock_controller(quorum="static", **options)
-    dynamic = make_mock_controller(quorum="dynamic", **options)
-    for mock in (static, dynamic):
-        assert operator.unregister_controller(mock, STALE).returncode == 0
-        assert set(mock.registrations) == {3000}
+def start_and_unregister_dead_voter(
+    operator: Operator, make_mock_controller: MakeMockController, *, quorum: str
+) -> MockController:
+    """Start a vanilla 4.4 mock with a dead voter, and delete that voter's registration."""
+    mock = make_mock_controller(quorum=quorum, behaviour="vanilla", voters=[MOCK_ID, STALE], register=[f"{STALE}=4.4"])
+    assert operator.unregister_controller(mock, STALE).returncode == 0
+    assert set(mock.registrations) == {MOCK_ID}
+    return mock
+
+
+def test_u2_unregistered_dynamic_voter_does_not_block_an_update(operator, make_mock_controller):
+    dynamic = start_and_unregister_dead_voter(operator, make_mock_controller, quorum="dynamic")
     upgrade_directly(dynamic, "group.version", level=1)
+
+
+def test_u2_unregistered_static_voter_blocks_an_update_until_it_registers_again(operator, make_mock_controller):
+    static = start_and_unregister_dead_voter(operator, make_mock_controller, quorum="static")
     result = operator.upgrade(static, "group.version=1")
     assert not result.succeeded
     assert str(STALE) in result.output
@@ -293,81 +259,3 @@ def test_u4_remove_with_unregister_unblocks_the_upgrade(
     directory_id = find_directory_id(cluster, DEAD_VOTER_ID)
     assert operator.remove_voter(cluster, DEAD_VOTER_ID, "-d", directory_id, "--unregister").returncode == 0
     upgrade_directly(cluster.active, "share.version", level=2)
-
-
-class Explanation(NamedTuple):
-    exit_code: int
-    report: dict[str, Any]
-
-
-def _explain(directory: Path, target: str, *options: str) -> Explanation:
-    command = [sys.executable, "-m", "mockcontroller", "explain-upgrade", "--from", str(directory), "--format", "json"]
-    result = subprocess.run(
-        [*command, "--release-version", target, *options], capture_output=True, text=True, timeout=60, check=False
-    )
-    return Explanation(result.returncode, json.loads(result.stdout))
-
-
-def test_f2_report_and_rehearsal_agree_with_the_real_controller(
-    make_real_controller: Callable[..., RealController], operator: Operator
-) -> None:
-    """The controller reports only the first obstacle, while the report lists all of them."""
-    real = make_real_controller(OLDER, metadata_version="3.9")
-    register(real, STALE, RANGES_4_0)
-    ranges_up_to_4_1 = {
-        "metadata.version": (MV_3_3_IV3, MV_4_1_IV1),
-        "transaction.version": RANGES_4_4["transaction.version"],
-    }
-    register(real, DEAD_VOTER_ID, ranges_up_to_4_1)
-
-    code, report = _explain(real.data_folder, "4.2")
-    assert code == 1
-    assert report["blocked"] is True
-    obstacles = {(obstacle["feature"], obstacle["nodeId"]) for obstacle in report["obstacles"]}
-    assert obstacles >= {("metadata.version", STALE), ("metadata.version", DEAD_VOTER_ID), ("share.version", STALE)}
-    result = operator.upgrade(real, f"metadata.version={MV_4_2_IV1}")
-    assert not result.succeeded
-    assert str(STALE) in result.output
-
-    with running(from_=real.data_folder, release="4.2") as mock:
-        assert str(STALE) in try_upgrade(mock, "metadata.version", level=MV_4_2_IV1)
-        for controller_id in (STALE, DEAD_VOTER_ID):
-            assert operator.unregister_controller(mock, controller_id).returncode == 0
-        assert operator.upgrade(mock, "4.2").succeeded
-
-    for controller_id in (STALE, DEAD_VOTER_ID):
-        register(real, controller_id, RANGES_4_4)
-    wait_until(lambda: _explain(real.data_folder, "4.2").exit_code == 0, "the later registrations are on the disk")
-    assert operator.upgrade(real, "4.2").succeeded
-
-
-def test_c5_report_lists_invalid_configs_without_secrets_until_its_remedies_delete_them(
-    make_real_controller: Callable[..., RealController], operator: Operator, tmp_path: Path
-) -> None:
-    """Kafka accepts these values unchecked. They block the upgrade only under ``--config-constraints``."""
-    rules = tmp_path / "rules.toml"
-    rules.write_text('[[constraint]]\nconfig = "num.io.threads"\nfrom = "4.4-IV0"\nat_least = 8\n')
-    constraints = ("--config-constraints", str(rules))
-    real = make_real_controller(NEWEST, metadata_version="4.3")
-    for name, value in (("log.cleaner.threads", "abc"), ("num.io.threads", "4"), ("ssl.key.password", "canary-c5")):
-        assert operator.configure(real, "--entity-default", "--add-config", f"{name}={value}").returncode == 0
-
-    def list_obstacles() -> list[tuple[str, str, str]]:
-        code, report = _explain(real.data_folder, "4.4-IV0", *constraints)
-        assert code == int(report["blocked"])
-        assert "canary" not in json.dumps(report)
-        return [
-            (obstacle["config"]["name"], obstacle["config"]["value"], obstacle["remedy"])
-            for obstacle in report["obstacles"]
-        ]
-
-    wait_until(lambda: len(list_obstacles()) == 2, "the configs are on the disk")
-    obstacles = list_obstacles()
-    configs = [(name, value) for name, value, _ in obstacles]
-    assert configs == [("log.cleaner.threads", "abc"), ("num.io.threads", "4")]
-    assert not _explain(real.data_folder, "4.4-IV0").report["blocked"]
-
-    for _, _, remedy in obstacles:
-        command = remedy.partition("--alter --entity-type brokers ")[2]
-        assert operator.configure(real, *command.split()).returncode == 0
-    wait_until(lambda: not list_obstacles(), "they are deleted on the disk")

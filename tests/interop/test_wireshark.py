@@ -1,4 +1,4 @@
-"""The dissector in tshark reads what the codec reads, field by field."""
+"""Tests that our Wireshark dissector reads the same fields as the codec."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.frames import with_length
+from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.schema.names import snake_case
 from tests.golden.captures import load_capture
-from tests.interop.tshark import ERROR_FILTER, Tshark
+from tests.interop.tshark import ERROR_FILTER, Tshark, write_tshark_inputs
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
@@ -35,10 +35,20 @@ from tests.unit.user_files.samples import DATA
 
 CLIENT = Address("127.0.0.1", 40000)
 SERVER = Address("127.0.0.1", 9093)
-HEADER_START = 4
-BODY_START = 14  # With a null client id.
+BODY_START = 14
+"""The end of a request's length, API key, version, correlation id and null client id."""
+PROGRAMS_FRAME_COUNT = 2907
+"""The frames in programs.pcap, which tests/golden/captures/README.md describes."""
+# The recorded traffic of a 3.9.1 broker: its port, and its frames in versions that Kafka 4.0 removed.
+OLD_CAPTURE = DATA / "kafka-3.9.pcap"
+OLD_BROKER_PORT = 22000
+REMOVED_VERSION_FRAME_COUNT = 8
+DAMAGED_REQUEST_COUNT = 400 * ROUNDS
+MIN_LENGTH_ERRORS = 50 * ROUNDS
+"""A lower bound that keeps the comparison of error offsets from being vacuous."""
+# The API key and version of every request.
 REQUESTS = [
-    (BUNDLED.schema(name).api_key or 0, version)
+    (BUNDLED.schema(name).api_key, version)
     for name, version in PAIRS
     if BUNDLED.schema(name).kind is MessageKind.REQUEST
 ]
@@ -49,11 +59,12 @@ class CaptureBuilder:
 
     def __init__(self, server: Address = SERVER) -> None:
         self._file = io.BytesIO()
-        self._connection = CaptureWriter(self._file).connection(CLIENT, server, 0)
+        self._connection = CaptureWriter(self._file).connection(CLIENT, server, time=0)
         self.explanations: list[Explanation] = []
 
     def add(self, frame: bytes, explanation: Explanation, *, by_client: bool) -> None:
-        self._connection.add(frame, len(self.explanations) / 1000, by_client=by_client)
+        time_s = len(self.explanations) / 1000  # One frame per millisecond.
+        self._connection.add(frame, time_s, by_client=by_client)
         self.explanations.append(explanation)
 
     def add_request(self, request: Message, version: int, correlation_id: int, client_id: str = "me") -> None:
@@ -68,19 +79,28 @@ class CaptureBuilder:
         return self._file.getvalue()
 
 
+def name_dissector_field(message_name: str, path: str) -> str:
+    """Translate the codec's path of a field, such as ``body.topics[0].name``, to the dissector's name for it."""
+    path_without_indexes = re.sub(r"\[\d+\]", "", path)
+    frame_part, _, field = path_without_indexes.partition(".")
+    if not field:
+        return "kafkaproto.length"  # The only field outside the header and the body.
+    if frame_part == "header":
+        return f"kafkaproto.{field.removeprefix('request_')}"
+    return f"kafkaproto.{snake_case(message_name)}.{field}"
+
+
 def list_expected_fields(explanation: Explanation) -> Iterator[tuple[str, str]]:
-    """Name and bytes of each field that the dissector has to show."""
-    _, _, description = explanation.subject.partition(" of ")
-    message_name, _, _ = description.partition(",")
-    message = snake_case(message_name)
+    """Yield the name and the hexadecimal bytes of each field that the dissector has to show."""
+    message_name = re.search(r" of (?P<name>\w+)", explanation.subject)["name"]
     for row in explanation.rows:
-        if row.kind is Kind.FIELD and row.value not in (None, b""):
-            part, _, path = row.path.partition(".")
-            steps = [step.partition("[")[0] for step in path.split(".")]
-            name = steps[0].removeprefix("request_") if part == "header" else ".".join([message, *steps])
-            # The length in front is part of a text's field, so that an empty text has bytes too.
-            content = row.raw[row.head :] if isinstance(row.value, bytes) else row.raw
-            yield "kafkaproto." + (name if path else "length"), content.hex()
+        if row.kind is not Kind.FIELD or row.value in (None, b""):
+            continue
+        content = row.raw
+        if isinstance(row.value, bytes):
+            # Bytes are shown without their length prefix. A string includes it, so that an empty one is visible.
+            content = row.raw[row.head :]
+        yield name_dissector_field(message_name, row.path), content.hex()
 
 
 def list_dissected_fields(message: ElementTree.Element) -> Iterator[tuple[str, str]]:
@@ -94,26 +114,26 @@ def test_every_frame_of_real_programs_is_read(tmp_path: Path) -> None:
     names = ["kafkaproto.api", "_ws.malformed", "_ws.lua.error", "kafkaproto.broken"]
     output = tshark.run("-Y", "tcp.len > 0", "-T", "fields", *(f"-e{name}" for name in names))
     rows = [line.split("\t") for line in output.splitlines()]
-    assert len(rows) == 2907
+    assert len(rows) == PROGRAMS_FRAME_COUNT
     for api, *errors in rows:
         assert api
         assert not any(errors), api
 
 
 def test_removed_versions_are_read_and_labelled(tmp_path):
-    tshark = Tshark(tmp_path, (DATA / "kafka-3.9.pcap").read_bytes())
+    tshark = Tshark(tmp_path, OLD_CAPTURE.read_bytes())
     display_filter = f"kafkaproto.removed && !({ERROR_FILTER})"
-    lines = tshark.run("-d", "tcp.port==22000,kafkaproto", "-Y", display_filter).splitlines()
-    assert len(lines) == 8
+    lines = tshark.run("-d", f"tcp.port=={OLD_BROKER_PORT},kafkaproto", "-Y", display_filter).splitlines()
+    assert len(lines) == REMOVED_VERSION_FRAME_COUNT
     assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
 
 def test_documented_tshark_commands_work(tmp_path: Path) -> None:
-    # This writes the capture that the page's commands read.
-    Tshark(tmp_path, load_capture("programs.pcap"))
+    write_tshark_inputs(tmp_path, load_capture("programs.pcap"))
     _, _, page = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
     assert "tshark" in page
     with Session(tmp_path) as session:
+        # Runs each example, and compares its output with the page.
         Reader(tmp_path, session).read(page)
 
 
@@ -122,7 +142,7 @@ def add_random_exchange(capture: CaptureBuilder, rng: random.Random, *, api_key:
     response = random_message(rng, BUNDLED.response(api_key).NAME, version)
     if getattr(response, "error_code", None) == ErrorCode.UNSUPPORTED_VERSION:
         # This code would switch an ApiVersions response to version 0.
-        response.error_code = 0  # type: ignore[attr-defined]
+        response.error_code = ErrorCode.NONE
     correlation_id = len(capture.explanations)
     capture.add_request(request, version, correlation_id, client_id="é")
     capture.add_response(response, api_key, version, correlation_id)
@@ -158,18 +178,18 @@ def has_length_error(explanation: Explanation) -> bool:
 
 def build_damaged_requests(seed: int) -> CaptureBuilder:
     capture = CaptureBuilder()
-    for number in range(400 * ROUNDS):
+    for number in range(DAMAGED_REQUEST_COUNT):
         rng = random.Random(f"{seed} wireshark damage {number}")
         api_key, version = rng.choice(REQUESTS)
         valid = kafkaproto.encode_request(random_message(rng, BUNDLED.request(api_key).NAME, version), version)
         # The header stays, or this would be a request of another kind.
-        frame = with_length(valid[HEADER_START:BODY_START] + random_damage(rng, valid[BODY_START:]))
+        frame = with_length(valid[LENGTH_BYTES:BODY_START] + random_damage(rng, valid[BODY_START:]))
         capture.add(frame, kafkaproto.explain_request(frame), by_client=True)
     return capture
 
 
 def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
-    """K5: any input yields fields, trailing bytes, or an error with an offset."""
+    """Any input yields fields, trailing bytes, or an error with an offset (K5 in docs/requirements.md)."""
     capture = build_damaged_requests(seed)
     tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets("_ws.malformed || _ws.lua.error") == []
@@ -180,7 +200,7 @@ def test_damaged_frames_break_off_where_the_codec_does(tmp_path, seed):
         assert find_break_offset(message) is None, explanation
 
     broken = [(explanation, message) for explanation, message in results if has_length_error(explanation)]
-    assert len(broken) > 50 * ROUNDS
+    assert len(broken) > MIN_LENGTH_ERRORS
     for explanation, message in broken:
         offset = find_break_offset(message)
         assert offset is not None, explanation
@@ -201,8 +221,10 @@ def build_interleaved_capture() -> bytes:
 def test_filters_match_header_fields_and_message_fields(tmp_path: Path) -> None:
     tshark = Tshark(tmp_path, build_interleaved_capture())
     (request_line,) = tshark.packets("kafkaproto.unregister_controller_request.controller_id == 9990")
-    (response_line,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
-    header_filter = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
+    error_code = ErrorCode.CONTROLLER_ID_NOT_REGISTERED.value
+    (response_line,) = tshark.packets(f"kafkaproto.unregister_controller_response.error_code == {error_code}")
+    api_key = ApiKey.UNREGISTER_CONTROLLER.value
+    header_filter = f"kafkaproto.api_key == {api_key} && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
     assert tshark.packets(header_filter) == [request_line, response_line]
     assert response_line.endswith("UnregisterController v0 response: CONTROLLER_ID_NOT_REGISTERED  ")
 
@@ -223,8 +245,8 @@ def test_other_port_is_dissected_only_on_request(tmp_path: Path) -> None:
 
 def test_tls_is_not_dissected(tmp_path: Path) -> None:
     tls = CaptureBuilder()
-    hello = bytes.fromhex("1603010005 0100000100")
-    tls.add(hello, kafkaproto.explain_request(hello), by_client=True)
+    client_hello = bytes.fromhex("1603010005 0100000100")
+    tls.add(client_hello, kafkaproto.explain_request(client_hello), by_client=True)
     assert Tshark(tmp_path, tls.to_bytes()).packets("kafkaproto") == []
 
 
@@ -234,9 +256,10 @@ def test_raw_sasl_tokens_after_handshake_v0_are_recognized(tmp_path: Path) -> No
     capture.add_response(
         SaslHandshakeResponse(mechanisms=["PLAIN"]), ApiKey.SASL_HANDSHAKE, version=0, correlation_id=1
     )
-    for token, by_client in ((b"\0alice\0secret", True), (b"", False)):
-        frame = with_length(token)
-        capture.add(frame, kafkaproto.explain_request(frame), by_client=by_client)
+    client_token = with_length(b"\0alice\0secret")
+    capture.add(client_token, kafkaproto.explain_request(client_token), by_client=True)
+    server_token = with_length(b"")
+    capture.add(server_token, kafkaproto.explain_request(server_token), by_client=False)
     capture.add_request(MetadataRequest(), version=12, correlation_id=2)
     tshark = Tshark(tmp_path, capture.to_bytes())
     assert tshark.packets(ERROR_FILTER) == []

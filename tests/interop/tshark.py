@@ -15,21 +15,28 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.wireshark.tables import dissector
 
 ERROR_FILTER = "_ws.malformed || _ws.lua.error || kafkaproto.broken"
+_CAPTURE_NAME = "capture.pcap"
+_SCRIPT_NAME = "kafkaproto.lua"
+
+
+def write_tshark_inputs(directory: Path, capture: bytes) -> None:
+    """Write the capture and the dissector. If tshark is not installed, skip the test, or fail it in CI."""
+    if shutil.which("tshark") is None:
+        reason = "tshark isn't installed (on Debian: apt-get install tshark)"
+        if os.environ.get("CI", "").lower() == "true":
+            pytest.fail(reason)
+        pytest.skip(reason)
+    (directory / _CAPTURE_NAME).write_bytes(capture)
+    (directory / _SCRIPT_NAME).write_text(dissector(SchemaSet.bundled()), "utf-8")
 
 
 class Tshark:
-    """One capture, read with the dissector."""
+    """Writes one capture to a directory, and reads it with the dissector."""
 
     def __init__(self, directory: Path, capture: bytes) -> None:
-        if shutil.which("tshark") is None:
-            reason = "tshark isn't installed (on Debian: apt-get install tshark)"
-            if os.environ.get("CI", "").lower() == "true":
-                pytest.fail(reason)
-            pytest.skip(reason)
-        self._capture = directory / "capture.pcap"
-        self._script = directory / "kafkaproto.lua"
-        self._capture.write_bytes(capture)
-        self._script.write_text(dissector(SchemaSet.bundled()), "utf-8")
+        write_tshark_inputs(directory, capture)
+        self._capture = directory / _CAPTURE_NAME
+        self._script = directory / _SCRIPT_NAME
 
     def run(self, *options: str) -> str:
         """Run tshark, check that it reports no Lua error, and return its output."""
