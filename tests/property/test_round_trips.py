@@ -1,4 +1,7 @@
-"""Tests that every message version survives a round trip through bytes and through JSON (K1, K3)."""
+"""Tests that every message version survives a round trip through bytes and JSON (K1 and K3 in docs/requirements.md).
+
+``PAIRS`` lists each bundled message name with each of its versions, and ``ROUNDS`` scales the number of samples.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,9 @@ from tests.seeding import SEED
 
 from .random_messages import PAIRS, ROUNDS, random_message
 
-PER_PAIR = 3
+MESSAGES_PER_VERSION = 3
+BUNDLED_VERSION_COUNT = 744
+"""The number of versions of all bundled messages. It is pinned so that none drops out of the test unnoticed."""
 
 
 def check_round_trips(message: Message, version: int) -> None:
@@ -64,9 +69,9 @@ def check_random_message(name: str, version: int, *, number: int) -> None:
 
 def test_every_message_version_round_trips() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
-    assert len(PAIRS) == 744
+    assert len(PAIRS) == BUNDLED_VERSION_COUNT
     for name, version in PAIRS:
-        for number in range(PER_PAIR * ROUNDS):
+        for number in range(MESSAGES_PER_VERSION * ROUNDS):
             check_random_message(name, version, number=number)
 
 

@@ -33,6 +33,11 @@ from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 
 from .random_messages import BUNDLED, ROUNDS, random_damage, random_message
 
+KEY_PASSWORD = "key-pass"
+"""The password of the private keys in the sample key stores."""
+RECORD_BATCH_MAGIC = 2
+"""Lower magic values mark the legacy message formats."""
+
 
 def fuzz(parse, samples, error, count=300):
     """Check that the samples parse, and that damaged copies raise nothing but ``error``."""
@@ -56,13 +61,20 @@ def fuzz(parse, samples, error, count=300):
 
 @pytest.mark.parametrize(("parse", "text"), [(parse_json, '{"a": [1, "é"]}'), (parse_toml, "[a]\nb.c = [{d = 'é'}]")])
 def test_damaged_json_and_toml_raise_only_text_file_error(parse, text):
-    fuzz(lambda data: parse(decode_text(data)), [encode(text) for encode in ENCODINGS.values()], TextFileError)
+    samples = [encode(text) for encode in ENCODINGS.values()]
+    fuzz(lambda data: parse(decode_text(data)), samples, TextFileError)
 
 
 def test_damaged_placeholders_raise_only_config_error(tmp_path, monkeypatch):
-    monkeypatch.chdir(save(tmp_path / "file", "k=v").parent)
+    """``PROVIDERS`` declares the environment, file and directory config providers as ``e``, ``f`` and ``d``."""
+
+    def resolve(value):
+        return ResolvedProperties(PROVIDERS | {"setting": value})["setting"]
+
+    save(tmp_path / "file", "k=v")
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("V", "v")
-    fuzz(lambda text: ResolvedProperties(PROVIDERS | {"a": text})["a"], ["${e:V}${f:file:k}${d:.:file}"], ConfigError)
+    fuzz(resolve, ["${e:V}${f:file:k}${d:.:file}"], ConfigError)
 
 
 def test_damaged_jaas_files_raise_only_config_error():
@@ -71,18 +83,24 @@ def test_damaged_jaas_files_raise_only_config_error():
 
 def test_damaged_key_stores_raise_only_jks_error():
     def read(data):
-        return [key and jks.decrypt_key(key, "key-pass") for key, _ in jks.read_entries(data, "")]
+        # Without a store password, the integrity check is skipped, so the damage reaches the parser.
+        for encrypted_key, _ in jks.read_entries(data, password=""):
+            if encrypted_key:
+                jks.decrypt_key(encrypted_key, KEY_PASSWORD)
 
     fuzz(read, [path.read_bytes() for path in sorted(DATA.glob("*.jks"))], jks.JksError)
 
 
 def test_damaged_legacy_messages_raise_only_decode_error():
+    def leave_undecoded(key, value, is_control):
+        return (), ()
+
     def read(data):
-        BatchReader(lambda *_: ((), ()), secret=False).read(data)
+        BatchReader(open_record=leave_undecoded, secret=False).read(data)
         return [batch.records() for batch in iter_batches(data, verify=False, legacy=True)]
 
     batches = iter_batches((DATA / "every-format.segment").read_bytes(), legacy=True)
-    fuzz(read, [batch.raw for batch in batches if batch.magic < 2], DecodeError)
+    fuzz(read, [batch.raw for batch in batches if batch.magic < RECORD_BATCH_MAGIC], DecodeError)
 
 
 def test_damaged_coordinator_records_raise_only_decode_error():
@@ -90,7 +108,7 @@ def test_damaged_coordinator_records_raise_only_decode_error():
 
     def read(data):
         record = Record(data[len(group_key) :], key=data[: len(group_key)])
-        decode_coordinator_record(BUNDLED, "__consumer_offsets", record, lambda *_: 0)
+        decode_coordinator_record(BUNDLED, "__consumer_offsets", record, hide=lambda *_: None)
 
     groups = [random_message(random.Random(number), "GroupMetadataValue", version=3) for number in range(5)]
     for group in groups:
@@ -98,15 +116,18 @@ def test_damaged_coordinator_records_raise_only_decode_error():
     fuzz(read, [group_key + encode_versioned(BUNDLED, group, version=3) for group in groups], DecodeError)
 
 
-def test_damaged_pastes_raise_only_dump_error():
+def test_damaged_pasted_dumps_raise_only_dump_error():
     fuzz(read_dump, PASTES, DumpError)
 
 
 def test_damaged_header_versions_raise_only_schema_error():
-    fuzz(lambda text: parse_message(text, ""), [(DATA / "header-versions/PingRequest.json").read_text()], SchemaError)
+    definition = (DATA / "header-versions/PingRequest.json").read_text()
+    fuzz(lambda text: parse_message(text, file=""), [definition], SchemaError)
 
 
-@pytest.mark.parametrize(("compress", "unpack"), [(bytes, lambda file: file), (gzip.compress, gzip.open)])
+@pytest.mark.parametrize(
+    ("compress", "unpack"), [(bytes, lambda file: file), (gzip.compress, gzip.open)], ids=["plain", "gzip"]
+)
 def test_damaged_captures_raise_nothing(compress, unpack):
     def read(data):
         packets = read_packets(unpack(io.BytesIO(data)))
@@ -117,6 +138,10 @@ def test_damaged_captures_raise_nothing(compress, unpack):
 
 
 def test_damaged_archives_raise_only_directory_error(tmp_path):
+    def save_and_open(data):
+        path = save(tmp_path / "archive", data)
+        MetadataDirectory.find(path)
+
     root = write_cluster_directory(tmp_path / "data")
     archives = [Path(shutil.make_archive(root, form, root)).read_bytes() for form in ("zip", "tar", "gztar", "xztar")]
-    fuzz(lambda data: MetadataDirectory.find(save(tmp_path / "archive", data)), archives, DirectoryError, count=100)
+    fuzz(save_and_open, archives, DirectoryError, count=100)

@@ -36,3 +36,16 @@ def create_assigned_topic(server, replicas, count=1):
     topic = {"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": assignments}
     response = send(server, "CreateTopics", version=7, topics=[topic])
     assert response.topics[0].error_code == ErrorCode.NONE
+
+
+def fetch(server, wait_ms):
+    """Fetch partition 0 of the topic ``t``, and return its error code."""
+    topics = [{"topic": "t", "partitions": [{}]}]
+    response = send(server, "Fetch", version=12, max_wait_ms=wait_ms, min_bytes=1, topics=topics)
+    return response.responses[0].partitions[0].error_code
+
+
+def reassign(server, replicas, **fields):
+    """Reassign partition 0 of the topic ``t``, and return the top-level error code."""
+    topics = [{"name": "t", "partitions": [{"replicas": replicas}]}]
+    return send(server, "AlterPartitionReassignments", version=0, topics=topics, **fields).error_code

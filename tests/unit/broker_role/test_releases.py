@@ -8,6 +8,11 @@ from mockcontroller import running
 from tests.unit.broker_role.requests import create_assigned_topic, send
 
 CONFIG_TYPE_LONG = 5
+NO_GENERATION = -1
+CLUSTER_DEFAULT = ""
+"""The resource name of the configs that apply to all brokers."""
+THROTTLE_RATE = "leader.replication.throttled.rate"
+IO_THREADS = "num.io.threads"
 
 THROTTLE_RATE_IS_READ_ONLY = {"3.9": True, "4.0": True, "4.1": True, "4.2": True, "4.3": False, "4.4": False}
 
@@ -19,9 +24,26 @@ def release(request):
 
 @pytest.fixture(scope="module")
 def server(release):
-    """A broker that all tests of a release share, so each test uses its own configs and groups."""
+    """The address of broker 1, which all tests of a release share."""
     with running(release=release, node_id=1, broker_listen="127.0.0.1:0") as mock:
         yield mock.bootstrap_server
+
+
+@pytest.fixture(scope="module")
+def topic(server):
+    create_assigned_topic(server, replicas=[1])
+    return "t"
+
+
+@pytest.fixture
+def server_with_30_io_threads(server):
+    """Raise the thread count from its default of 8 in permitted steps, and lower it again afterwards."""
+    for count in ("15", "30"):
+        assert alter(server, IO_THREADS, count) == ErrorCode.NONE
+    yield server
+    assert alter(server, IO_THREADS, None, name=CLUSTER_DEFAULT) == ErrorCode.NONE
+    for count in ("15", None):
+        assert alter(server, IO_THREADS, count) == ErrorCode.NONE
 
 
 def alter(server, key, value, resource_type=ConfigResourceType.BROKER, name="1"):
@@ -37,38 +59,54 @@ def describe(server, key, resource_type=ConfigResourceType.BROKER):
     return send(server, "DescribeConfigs", version=4, resources=resources).results[0].configs
 
 
-def test_throttle_rate_is_a_long_that_is_listed_while_set(server, release):
-    key = "leader.replication.throttled.rate"
-    assert describe(server, key) == []
-    assert alter(server, key, "abc") == ErrorCode.INVALID_REQUEST
-    assert alter(server, key, "-1") == ErrorCode.INVALID_REQUEST
-    assert alter(server, key, "0") == ErrorCode.NONE
-    assert alter(server, key, "1000") == ErrorCode.NONE
+def commit_offset(server, topic, group_id, *, generation):
+    """Commit an offset of partition 0, and return the error code."""
+    topics = [{"name": topic, "partitions": [{}]}]
+    response = send(
+        server, "OffsetCommit", version=9, group_id=group_id, generation_id_or_member_epoch=generation, topics=topics
+    )
+    return response.topics[0].partitions[0].error_code
 
-    (entry,) = describe(server, key)
+
+@pytest.mark.parametrize("rate", ["abc", "-1"])
+def test_invalid_throttle_rate_is_rejected(server, rate):
+    assert alter(server, THROTTLE_RATE, rate) == ErrorCode.INVALID_REQUEST
+
+
+def test_throttle_rate_is_a_long_that_is_listed_while_set(server, release):
+    assert describe(server, THROTTLE_RATE) == []
+    assert alter(server, THROTTLE_RATE, "0") == ErrorCode.NONE
+    assert alter(server, THROTTLE_RATE, "1000") == ErrorCode.NONE
+
+    (entry,) = describe(server, THROTTLE_RATE)
     assert entry.value == "1000"
     assert entry.is_sensitive is False
     assert entry.config_type == CONFIG_TYPE_LONG
     assert entry.read_only is THROTTLE_RATE_IS_READ_ONLY[release]
 
 
-def test_thread_count_may_at_most_double_or_halve(server):
-    key = "num.io.threads"
-    # The default is 8.
-    assert alter(server, key, "3") == ErrorCode.INVALID_REQUEST
-    assert alter(server, key, "17") == ErrorCode.INVALID_REQUEST
-    assert alter(server, key, "15") == ErrorCode.NONE
-    assert alter(server, key, "6") == ErrorCode.INVALID_REQUEST
-    assert alter(server, key, "30") == ErrorCode.NONE
+@pytest.mark.parametrize("count", ["3", "17"])
+def test_thread_count_may_at_most_halve_or_double_its_default_of_8(server, count):
+    assert alter(server, IO_THREADS, count) == ErrorCode.INVALID_REQUEST
 
-    # Deleting the value would go from 30 back to 8. AlterConfigs without configs deletes it too.
-    assert alter(server, key, None) == ErrorCode.INVALID_REQUEST
+
+def test_thread_count_is_limited_by_its_current_value(server_with_30_io_threads):
+    assert alter(server_with_30_io_threads, IO_THREADS, "15") == ErrorCode.NONE
+    assert alter(server_with_30_io_threads, IO_THREADS, "6") == ErrorCode.INVALID_REQUEST
+
+
+def test_deletion_may_not_more_than_halve_the_thread_count(server_with_30_io_threads):
+    assert alter(server_with_30_io_threads, IO_THREADS, None) == ErrorCode.INVALID_REQUEST
+
+
+def test_omission_from_alter_configs_may_not_more_than_halve_the_thread_count(server_with_30_io_threads):
     resources = [{"resource_type": ConfigResourceType.BROKER, "resource_name": "1"}]
-    response = send(server, "AlterConfigs", version=2, resources=resources)
+    response = send(server_with_30_io_threads, "AlterConfigs", version=2, resources=resources)
     assert response.responses[0].error_code == ErrorCode.INVALID_REQUEST
 
-    # The broker's own value overrides the cluster default, so its thread count does not change.
-    assert alter(server, key, "100", name="") == ErrorCode.NONE
+
+def test_cluster_default_is_not_limited_if_the_broker_overrides_it(server_with_30_io_threads):
+    assert alter(server_with_30_io_threads, IO_THREADS, "100", name=CLUSTER_DEFAULT) == ErrorCode.NONE
 
 
 def test_thread_count_of_zero_is_rejected(server):
@@ -76,6 +114,7 @@ def test_thread_count_of_zero_is_rejected(server):
 
 
 def test_network_thread_count_is_limited_only_for_an_existing_listener(server):
+    """The broker's listener is named PLAINTEXT, and 7 is more than twice the default of 3."""
     assert alter(server, "listener.name.plaintext.num.network.threads", "7") == ErrorCode.INVALID_REQUEST
     assert alter(server, "listener.name.other.num.network.threads", "7") == ErrorCode.NONE
 
@@ -106,27 +145,7 @@ def test_client_metrics_description_honours_the_requested_keys_from_4_1_on(serve
     assert entry.name == expected_names[release]
 
 
-@pytest.fixture(scope="module")
-def commit_offset(server):
-    """A function that commits an offset of an existing topic, and returns the error code."""
-    create_assigned_topic(server, [1])
-
-    def commit(group_id, *, generation):
-        topics = [{"name": "t", "partitions": [{}]}]
-        response = send(
-            server,
-            "OffsetCommit",
-            version=9,
-            group_id=group_id,
-            generation_id_or_member_epoch=generation,
-            topics=topics,
-        )
-        return response.topics[0].partitions[0].error_code
-
-    return commit
-
-
-def test_commit_with_a_generation_is_rejected_for_an_unknown_group(commit_offset, release):
+def test_commit_with_a_generation_is_rejected_for_an_unknown_group(server, topic, release):
     expected_codes = {
         "3.9": ErrorCode.ILLEGAL_GENERATION,
         "4.0": ErrorCode.GROUP_ID_NOT_FOUND,
@@ -135,29 +154,29 @@ def test_commit_with_a_generation_is_rejected_for_an_unknown_group(commit_offset
         "4.3": ErrorCode.GROUP_ID_NOT_FOUND,
         "4.4": ErrorCode.GROUP_ID_NOT_FOUND,
     }
-    assert commit_offset("unknown", generation=3) == expected_codes[release]
+    assert commit_offset(server, topic, group_id="unknown", generation=3) == expected_codes[release]
 
 
-def test_group_state_filter_ignores_case_and_spaces_from_4_0_on(server, commit_offset, release):
-    assert commit_offset("empty", generation=-1) == ErrorCode.NONE
+def test_group_state_filter_ignores_case_and_spaces_from_4_0_on(server, topic, release):
+    assert commit_offset(server, topic, group_id="empty", generation=NO_GENERATION) == ErrorCode.NONE
     response = send(server, "ListGroups", version=5, states_filter=[" EMPTY "])
     expected_counts = {"3.9": 0, "4.0": 1, "4.1": 1, "4.2": 1, "4.3": 1, "4.4": 1}
     assert len(response.groups) == expected_counts[release]
 
 
 @pytest.mark.parametrize(
-    ("release", "describe_code", "delete_codes"),
+    ("release", "describe_code", "delete_codes_by_group"),
     [
-        ("4.1", ErrorCode.UNSUPPORTED_VERSION, [ErrorCode.UNSUPPORTED_VERSION, ErrorCode.UNSUPPORTED_VERSION]),
-        ("4.2", ErrorCode.NONE, [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID]),
-        ("4.4", ErrorCode.NONE, [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID]),
+        ("4.1", ErrorCode.UNSUPPORTED_VERSION, {"g": ErrorCode.UNSUPPORTED_VERSION, "": ErrorCode.UNSUPPORTED_VERSION}),
+        ("4.2", ErrorCode.NONE, {"g": ErrorCode.GROUP_ID_NOT_FOUND, "": ErrorCode.INVALID_GROUP_ID}),
+        ("4.4", ErrorCode.NONE, {"g": ErrorCode.GROUP_ID_NOT_FOUND, "": ErrorCode.INVALID_GROUP_ID}),
     ],
     indirect=["release"],
     scope="module",
 )
-def test_unknown_share_group_has_no_offsets(server, describe_code, delete_codes):
+def test_unknown_share_group_has_no_offsets(server, describe_code, delete_codes_by_group):
     (group,) = send(server, "DescribeShareGroupOffsets", version=0, groups=[{"group_id": "g", "topics": None}]).groups
-    deletions = [send(server, "DeleteShareGroupOffsets", version=0, group_id=name) for name in ("g", "")]
-    assert [response.error_code for response in deletions] == delete_codes
     assert group.error_code == describe_code
     assert group.topics == []
+    for group_id, code in delete_codes_by_group.items():
+        assert send(server, "DeleteShareGroupOffsets", version=0, group_id=group_id).error_code == code

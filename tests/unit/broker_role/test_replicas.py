@@ -7,6 +7,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from tests.unit.broker_role.requests import create_assigned_topic, send
 
+BROKER_ID = 3000
+CONSUMER_REPLICA_ID = -1
+LATEST_TIMESTAMP = -1
+
 
 def fetch(server):
     response = send(server, "Fetch", version=12, topics=[{"topic": "t", "partitions": [{}]}])
@@ -14,9 +18,8 @@ def fetch(server):
 
 
 def list_offsets(server):
-    response = send(
-        server, "ListOffsets", version=7, replica_id=-1, topics=[{"name": "t", "partitions": [{"timestamp": -1}]}]
-    )
+    topics = [{"name": "t", "partitions": [{"timestamp": LATEST_TIMESTAMP}]}]
+    response = send(server, "ListOffsets", version=7, replica_id=CONSUMER_REPLICA_ID, topics=topics)
     return response.topics[0].partitions[0].error_code
 
 
@@ -44,9 +47,11 @@ def add_acl(server, operation, permission):
     [(fetch, AclOperation.READ), (list_offsets, AclOperation.DESCRIBE), (delete_records, AclOperation.DELETE)],
 )
 def test_denied_topic_operation_is_rejected(request_partition, operation):
-    with running(broker_listen="127.0.0.1:0", authorizer="standard", allow_everyone_if_no_acl_found=True) as mock:
+    with running(
+        node_id=BROKER_ID, broker_listen="127.0.0.1:0", authorizer="standard", allow_everyone_if_no_acl_found=True
+    ) as mock:
         server = mock.bootstrap_server
-        create_assigned_topic(server, [3000])
+        create_assigned_topic(server, replicas=[BROKER_ID])  # creates the topic "t"
         add_acl(server, AclOperation.ALL, AclPermission.ALLOW)
         assert request_partition(server) == ErrorCode.NONE
         add_acl(server, operation, AclPermission.DENY)

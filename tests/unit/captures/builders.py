@@ -5,6 +5,7 @@ A builder is named after the layer that it adds, so that nested calls read like 
 
 import struct
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import partial
 from ipaddress import ip_address
 from typing import NamedTuple
@@ -18,10 +19,16 @@ CLIENT = Address("10.244.0.5", 40000)
 SERVER = Address("10.244.1.7", 9092)
 CLIENT_6 = Address("fd00::5", 40000)
 SERVER_6 = Address("fd00::7", 9092)
+# The hosts at the ends of a tunnel.
 NODES = ("192.0.2.1", "192.0.2.2")
 NODES_6 = ("2001:db8::1", "2001:db8::2")
+# The client that a PROXY protocol header names.
 ORIGINAL_CLIENT = Address("203.0.113.9", 51234)
 ORIGINAL_CLIENT_6 = Address("2001:db8::9", 51234)
+
+# Arbitrary initial sequence numbers, large enough for the capture reader to treat them as random.
+CLIENT_SEQUENCE = 0x31415926
+SERVER_SEQUENCE = 0x9E3779B9
 
 # IP protocol numbers.
 ICMP = 1
@@ -40,6 +47,7 @@ ETHER_TYPE_BY_IP_VERSION = {4: 0x0800, 6: 0x86DD}
 VXLAN_PORT = 4789
 _LINUX_VXLAN_PORT = 8472
 GENEVE_PORT = 6081
+DEFAULT_VNI = 42
 
 # The flags of the optional GRE fields.
 GRE_CHECKSUM = 0x8000
@@ -80,6 +88,7 @@ _TCP_WINDOW = 65535
 _SEQUENCE_MODULUS = 2**32
 _VXLAN_VNI_FLAG = 0x08
 _PKTAP_PACKET_RECORD = 1
+_PKTAP_HEADER_BYTES = 156
 _PCAP_MAGIC = 0xA1B2C3D4
 _PCAP_VERSION = (2, 4)
 _SNAPSHOT_LENGTH = 262_144
@@ -125,12 +134,12 @@ def udp(port, payload, hosts=NODES):
     return ip(UDP, header + payload, hosts)
 
 
-def vxlan(packet, hosts=NODES, vni=42, port=VXLAN_PORT):
+def vxlan(packet, hosts=NODES, vni=DEFAULT_VNI, port=VXLAN_PORT):
     header = _VXLAN_HEADER.pack(_VXLAN_VNI_FLAG, vni.to_bytes(3))
     return udp(port, header + ethernet(packet), hosts)
 
 
-def geneve(packet, hosts=NODES, vni=42, options=b"", is_bridged=True):
+def geneve(packet, hosts=NODES, vni=DEFAULT_VNI, options=b"", is_bridged=True):
     ether_type, payload = _encapsulate(packet, is_bridged)
     header = _GENEVE_HEADER.pack(len(options) // 4, ether_type, vni.to_bytes(3))
     return udp(GENEVE_PORT, header + options + payload, hosts)
@@ -150,7 +159,7 @@ def ip_in_ip(packet, hosts=NODES):
     return ip(IP_IN_IP_BY_VERSION[_get_ip_version(packet)], packet, hosts)
 
 
-def pktap(payload, link=ETHERNET, size=156):
+def pktap(payload, link=ETHERNET, size=_PKTAP_HEADER_BYTES):
     header = struct.pack("<III", size, _PKTAP_PACKET_RECORD, link)
     return header.ljust(size, b"\0") + payload
 
@@ -186,46 +195,46 @@ def tcp(source, target, sequence, acknowledgement, flags, data=b""):
     return ip(TCP, header + data, (source.host, target.host))
 
 
+@dataclass
+class _Peer:
+    """One end of a TCP connection."""
+
+    address: Address
+    next_sequence: int
+
+    def send(self, receiver, flags, data=b""):
+        """Return a packet to the receiver, and advance the sequence number past it."""
+        acknowledgement = receiver.next_sequence if flags & ACK else 0
+        packet = tcp(self.address, receiver.address, self.next_sequence, acknowledgement, flags, data)
+        self.next_sequence += len(data)
+        if flags & (SYN | FIN):
+            self.next_sequence += 1
+        return packet
+
+
 def build_connection(
-    frames, client=CLIENT, server=SERVER, numbers=(0x31415926, 0x9E3779B9), segment_size=1400, syn_data=b""
+    frames, client=CLIENT, server=SERVER, numbers=(CLIENT_SEQUENCE, SERVER_SEQUENCE), segment_size=1400, syn_data=b""
 ):
     """Return the IP packets of a connection in which client and server send the frames in turn, and acknowledge each.
 
     ``numbers`` are the initial sequence numbers, and ``segment_size`` is the maximum payload of a packet.
     """
-    client_side = 0
-    server_side = 1
-    addresses = (client, server)
-    next_sequences = list(numbers)
-    packets = []
-
-    def send(side, flags, data=b""):
-        other_side = 1 - side
-        acknowledgement = next_sequences[other_side] if flags & ACK else 0
-        packet = tcp(
-            source=addresses[side],
-            target=addresses[other_side],
-            sequence=next_sequences[side],
-            acknowledgement=acknowledgement,
-            flags=flags,
-            data=data,
-        )
-        packets.append(packet)
-        next_sequences[side] += len(data)
-        if flags & (SYN | FIN):
-            next_sequences[side] += 1
-
-    send(client_side, SYN, syn_data)
-    send(server_side, SYN | ACK)
-    send(client_side, ACK)
-    for index, frame in enumerate(frames):
-        sender = index % 2
-        receiver = 1 - sender
-        for start in range(0, len(frame), segment_size):
-            send(sender, PSH | ACK, frame[start : start + segment_size])
-        send(receiver, ACK)
-    send(client_side, FIN | ACK)
-    send(server_side, FIN | ACK)
+    client_sequence, server_sequence = numbers
+    client_peer = _Peer(client, client_sequence)
+    server_peer = _Peer(server, server_sequence)
+    packets = [
+        client_peer.send(server_peer, SYN, syn_data),
+        server_peer.send(client_peer, SYN | ACK),
+        client_peer.send(server_peer, ACK),
+    ]
+    sender, receiver = client_peer, server_peer
+    for frame in frames:
+        segments = [frame[start : start + segment_size] for start in range(0, len(frame), segment_size)]
+        packets += [sender.send(receiver, PSH | ACK, segment) for segment in segments]
+        packets.append(receiver.send(sender, ACK))
+        sender, receiver = receiver, sender
+    packets.append(client_peer.send(server_peer, FIN | ACK))
+    packets.append(server_peer.send(client_peer, FIN | ACK))
     return packets
 
 
@@ -236,7 +245,10 @@ def interleave(*routes):
 
 def number_packets(packets, link=RAW):
     """Number and timestamp the packets, as the capture reader returns them."""
-    return [Packet(number, number / 1000, link, data, len(data)) for number, data in enumerate(packets, 1)]
+    return [
+        Packet(number, time=number / 1000, link=link, data=data, size=len(data))
+        for number, data in enumerate(packets, start=1)
+    ]
 
 
 def pcap(packets, link=RAW):

@@ -1,4 +1,7 @@
-"""Tests reading bytes from hex dumps and from the literals that programs print (K4)."""
+"""Tests reading bytes from hex dumps and from the literals that programs print (K4 in docs/requirements.md).
+
+The files in ``DUMPS`` are named after tools. Each shows the frame ``REQUEST``, and packet dumps also ``RESPONSE``.
+"""
 
 from __future__ import annotations
 
@@ -68,11 +71,18 @@ def test_hex_escapes_lists_and_base64_are_read(text: str) -> None:
     assert read_dump(text) == [REQUEST]
 
 
-def test_folded_rows_repeat_the_previous_row() -> None:
+@pytest.mark.parametrize(
+    ("ending", "fold_end_offset", "trailing_bytes"),
+    [
+        pytest.param("00000050  ff  |.|\n00000051\n", 0x50, b"\xff", id="up to the next row"),
+        pytest.param("00000032\n", 0x32, b"", id="up to the final offset"),
+    ],
+)
+def test_asterisk_repeats_the_previous_row(ending: str, fold_end_offset: int, trailing_bytes: bytes) -> None:
     dump = "00000000  00 00 00 2e 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n"
     dump += "00000010  00 00 00 00 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n*\n"
-    assert read_dump(f"{dump}00000050  ff  |.|\n00000051\n") == [b"\0\0\0\x2e" + bytes(76) + b"\xff"]
-    assert read_dump(f"{dump}00000032\n") == [b"\0\0\0\x2e" + bytes(46)]
+    expected = b"\0\0\0\x2e".ljust(fold_end_offset, b"\0") + trailing_bytes
+    assert read_dump(dump + ending) == [expected]
 
 
 def test_text_column_is_ignored_even_if_it_looks_like_hex() -> None:

@@ -1,4 +1,4 @@
-"""Tests the one-line summary of a request and its response (K4)."""
+"""Tests how ``ExchangeFormatter`` presents a request and its response (K4 in docs/requirements.md)."""
 
 from __future__ import annotations
 
@@ -47,6 +47,8 @@ RECORD_VERSION = 0
 ENVELOPE_VERSION = 0
 ALTER_CONFIGS_VERSION = 2
 FETCH_VERSION = 17
+PASSWORD = "hunter2"
+"""The value of a sensitive config, which must be hidden (C8 in docs/requirements.md)."""
 
 
 def format_exchanges(*exchanges: tuple[Message, Message, int]) -> list[str]:
@@ -96,6 +98,7 @@ def build_fetch_exchange(topic_id: uuid.UUID, offset: int, records: bytes) -> tu
             ),
         ),
     ],
+    ids=["success", "known error by name", "unknown error by code", "long lists are cut after three items"],
 )
 def test_line_summarizes_request_and_result(
     request_body: Message, response_body: Message, version: int, line: str
@@ -133,22 +136,39 @@ def test_envelope_is_summarized_by_its_contents() -> None:
     assert lines == ["Envelope: UnregisterController 0: controller_id 9990 → CONTROLLER_ID_NOT_REGISTERED"]
 
 
-def test_c8_secrets_are_hidden_in_lines_and_json() -> None:
-    config = AlterableConfig(name="ssl.key.password", value="hunter2")
-    request_body = AlterConfigsRequest(
-        resources=[AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=[config])]
-    )
-    assert "hunter2" not in format_exchanges((request_body, AlterConfigsResponse(), ALTER_CONFIGS_VERSION))[0]
-    frame = encode_request(request_body, ALTER_CONFIGS_VERSION, correlation_id=1)
+def build_password_request():
+    config = AlterableConfig(name="ssl.key.password", value=PASSWORD)
+    resource = AlterConfigsResource(resource_type=ConfigResourceType.BROKER, resource_name="1", configs=[config])
+    return AlterConfigsRequest(resources=[resource])
+
+
+def build_password_exchange():
+    frame = encode_request(build_password_request(), ALTER_CONFIGS_VERSION, correlation_id=1)
     ((_, exchange),) = read_capture(BUNDLED, build_packets([frame])).exchanges
+    return exchange
+
+
+def test_line_hides_secrets() -> None:
+    (line,) = format_exchanges((build_password_request(), AlterConfigsResponse(), ALTER_CONFIGS_VERSION))
+    assert PASSWORD not in line
+
+
+def test_json_hides_and_counts_secrets() -> None:
     formatter = ExchangeFormatter(BUNDLED)
-    assert "hunter2" not in str(formatter.to_json(exchange))
+    assert PASSWORD not in str(formatter.to_json(build_password_exchange()))
     assert formatter.hidden == 1
-    assert "hunter2" in str(ExchangeFormatter(BUNDLED, show_secrets=True).to_json(exchange))
+
+
+def test_json_shows_secrets_on_request() -> None:
+    formatter = ExchangeFormatter(BUNDLED, show_secrets=True)
+    assert PASSWORD in str(formatter.to_json(build_password_exchange()))
 
 
 def read_broker_start():
-    """Return the exchanges of a real broker's start. The capture ends within the last response."""
+    """Return the 27 recorded exchanges in which real broker 1 starts, and gets broker epoch 43.
+
+    The recording ends 109 bytes before the end of the last response.
+    """
     return [exchange for _, exchange in read_input(BUNDLED, [load_capture("broker-start.pcap")]).exchanges]
 
 

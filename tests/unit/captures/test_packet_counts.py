@@ -1,4 +1,8 @@
-"""Tests that a note counts all skipped packets and bytes that may have contained a request."""
+"""Tests which packets and bytes the capture reader skips, and that a note counts those that may hide a request.
+
+``FRAMES`` is a valid conversation, and ``PAIRS`` its exchanges. ``PLAIN`` is a TCP packet of another protocol, and
+``PROBE`` an ApiVersions request in a version that no release has.
+"""
 
 import struct
 
@@ -27,7 +31,7 @@ from tests.unit.captures.conversations import (
     build_conversation,
     list_frame_pairs,
 )
-from tests.unit.captures.routes import FRAMES, PAIRS, read_ip_packets
+from tests.unit.captures.routes import FRAMES, NO_RESPONSE, PAIRS, read_ip_packets
 from tests.unit.captures.skipped_packets import ORDINARY, PLAIN, PROBE, SKIPPED
 
 
@@ -36,7 +40,7 @@ def assert_notes_beside_kafka(others, *, notes):
     packets = number_packets(build_connection(FRAMES))
     packets += [
         Packet(number, time=1.0, link=link, data=data, size=len(data))
-        for number, (link, data) in enumerate(others, 100)
+        for number, (link, data) in enumerate(others, start=len(packets) + 1)
     ]
     capture = read_capture(BUNDLED, packets)
     assert list_frame_pairs(capture) == PAIRS
@@ -49,13 +53,14 @@ def test_skipped_packets_are_counted(link, data, reason):
     assert_notes_beside_kafka([(link, data)] * 2, notes=[f"skipped 2 packets: {reason}"])
 
 
-def test_flow_without_a_number_has_the_note_of_its_capture():
-    (unlisted,) = reassemble(map(segment_of, number_packets([PLAIN])))
+def test_flow_without_exchanges_reports_the_same_note_as_the_capture():
+    """Only connections with exchanges are numbered."""
+    (connection,) = reassemble(map(segment_of, number_packets([PLAIN])))
     (note,) = read_ip_packets([PLAIN]).notes
-    assert Flow(BUNDLED, unlisted).notes(None, is_whole=True) == [note]
+    assert Flow(BUNDLED, connection).notes(number=None, is_whole=True) == [note]
 
 
-def test_ordinary_packets_get_no_note():
+def test_packets_that_cannot_hide_a_request_get_no_note():
     assert_notes_beside_kafka(ORDINARY, notes=[])
 
 
@@ -74,7 +79,7 @@ def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys)
     assert capsys.readouterr().err == "kafkaproto: skipped 1 packet: encrypted tunnel (ESP)\n"
 
 
-def test_segment_of_returns_none_for_another_protocol():
+def test_udp_and_icmp_packets_yield_no_tcp_segment():
     udp_packet, icmp_packet = number_packets([udp(port=53, payload=b""), ip(ICMP, bytes(8))])
     assert segment_of(udp_packet) is None
     assert segment_of(icmp_packet) is None
@@ -92,7 +97,7 @@ def test_unknown_pcapng_blocks_are_counted():
     assert capture.notes == ["skipped 1 packet: unsupported pcapng block type (0x00000bad)"]
 
 
-def test_padding_of_a_truncated_simple_packet_is_not_data():
+def test_padding_of_a_truncated_simple_packet_is_skipped():
     original_length = struct.pack("<I", 9)
     block = build_block(SIMPLE_PACKET_BLOCK, original_length + b"ab\0\0", order="<")
     (packet,) = read_packets(start_pcapng(snapshot_length=2) + block)
@@ -105,7 +110,11 @@ def test_pasted_blocks_that_are_not_packets_are_counted():
     assert capture.notes == ["skipped 1 packet: not recognized as a complete TCP packet"]
 
 
-@pytest.mark.parametrize("junk", [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"])
+@pytest.mark.parametrize(
+    "junk",
+    [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"],
+    ids=["complete frame", "truncated frame", "truncated length prefix"],
+)
 def test_unrecognized_bytes_are_counted(junk):
     note = f"{len(junk)} bytes belong to no recognizable request or response"
     assert read_ip_packets(build_connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
@@ -126,8 +135,9 @@ def test_plausible_header_after_an_unrecognized_frame_is_not_a_request():
 
 
 def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):
+    """The reader parses one window of packets at a time. Here the junk fills several, and the handshake is missing."""
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    capture = read_ip_packets(
-        build_connection([b"\xff" * 1000, b"", *build_conversation(20)], segment_size=30)[FIRST_REQUEST:]
-    )
+    junk = b"\xff" * 1000
+    packets = build_connection([junk, NO_RESPONSE, *build_conversation(exchange_count=20)], segment_size=30)
+    capture = read_ip_packets(packets[FIRST_REQUEST:])
     assert "connection 1: 1000 bytes belong to no recognizable request or response" in capture.notes

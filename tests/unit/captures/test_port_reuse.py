@@ -1,4 +1,8 @@
-"""Connections that have the same addresses are listed separately."""
+"""Tests when a second handshake between the same addresses starts a new connection.
+
+``FRAMES`` is a conversation, and ``PAIRS`` its exchanges. ``FIRST_REQUEST``, ``FIRST_RESPONSE`` and ``FIRST_FIN`` are
+indexes into the packets of a connection. A capture has one dialogue per connection.
+"""
 
 import io
 
@@ -21,17 +25,24 @@ from tests.unit.captures.conversations import BUNDLED, list_frame_pairs
 from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read_ip_packets
 
 
+def build_reset_connection(frames, numbers):
+    """Build a connection that ends with the server's RST instead of two FINs."""
+    packets = build_connection(frames, numbers=numbers)
+    reset = tcp(SERVER, CLIENT, sequence=0, acknowledgement=0, flags=RST | ACK)
+    return [*packets[:FIRST_FIN], reset]
+
+
 @pytest.mark.parametrize(
     ("initial_sequences", "later_sequences"),
     [((0, 0), (0, 0)), ((0x31415926, 0x9E3779B9), (0x50000000, 0x70000000))],
     ids=["equal small numbers", "other large numbers"],
 )
-@pytest.mark.parametrize("is_reset", [False, True])
+@pytest.mark.parametrize("build_first", [build_connection, build_reset_connection], ids=["FIN", "RST"])
 @pytest.mark.parametrize("skipped_count", [0, 1], ids=["with the client's SYN", "without"])
-def test_handshake_after_the_end_starts_a_new_connection(skipped_count, is_reset, initial_sequences, later_sequences):
-    packets = build_connection(FRAMES, numbers=initial_sequences)
-    if is_reset:
-        packets[FIRST_FIN:] = [tcp(SERVER, CLIENT, sequence=0, acknowledgement=0, flags=RST | ACK)]
+def test_handshake_after_the_end_starts_a_new_connection(
+    skipped_count, build_first, initial_sequences, later_sequences
+):
+    packets = build_first(FRAMES, numbers=initial_sequences)
     later = build_connection(FRAMES, numbers=later_sequences)
     capture = read_ip_packets(packets + later[skipped_count:])
     assert list_frame_pairs(capture) == PAIRS * 2
@@ -39,7 +50,8 @@ def test_handshake_after_the_end_starts_a_new_connection(skipped_count, is_reset
     assert capture.notes == []
 
 
-def test_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
+def test_end_of_a_connection_may_follow_the_next_handshake():
+    """Earlier releases of the ``tap`` command could save packets in this order, with sequence numbers from 0."""
     packets = build_connection(FRAMES, numbers=(0, 0))
     handshake = packets[:FIRST_REQUEST]
     traffic = packets[FIRST_REQUEST:FIRST_FIN]
@@ -52,7 +64,8 @@ def test_earlier_tap_may_have_saved_the_end_after_the_next_handshake():
 
 def test_delayed_copy_of_the_handshake_starts_no_connection():
     packets = build_connection(FRAMES)
-    capture = read_ip_packets(packets[:FIRST_RESPONSE] + packets[:2] + packets[FIRST_RESPONSE:])
+    syn, syn_ack, *_ = packets
+    capture = read_ip_packets([*packets[:FIRST_RESPONSE], syn, syn_ack, *packets[FIRST_RESPONSE:]])
     assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
     assert capture.notes == []
@@ -81,12 +94,12 @@ def test_repeated_handshake_and_request_after_the_end_are_retransmissions(repeat
 
 
 def test_connection_whose_first_syn_was_refused_is_listed_once_across_nat():
-    def retry(client):
+    def build_retried_connection(client):
         packets = build_connection(FRAMES, client)
         reset = tcp(SERVER, client, sequence=0, acknowledgement=0, flags=RST | ACK)
         return [packets[0], reset, *packets]
 
-    capture = read_ip_packets(interleave(retry(CLIENT), retry(MASQUERADED)))
+    capture = read_ip_packets(interleave(build_retried_connection(CLIENT), build_retried_connection(MASQUERADED)))
     assert list_frame_pairs(capture) == PAIRS
     assert len(capture.dialogues) == 1
 
@@ -112,4 +125,5 @@ def test_saved_connection_gets_another_port_only_while_its_own_is_in_use():
     capture = read_input(BUNDLED, [file.getvalue()])
     assert list_frame_pairs(capture) == PAIRS[:1] * 4
     assert capture.notes == []
+    # The writer substitutes the lowest free port.
     assert [dialogue.client.port for dialogue in capture.dialogues] == [CLIENT.port, 1, 2, CLIENT.port]

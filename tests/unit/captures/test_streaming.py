@@ -1,4 +1,8 @@
-"""A capture that is read in windows gives the same result as one that is read at once."""
+"""Tests that a streamed capture gives the same result as one that is read at once.
+
+The reader parses one window of ``WINDOW_BYTES`` at a time. To keep the output in order, a request that awaits its
+response holds back later exchanges, up to a backlog of ``BACKLOG_BYTES``. The tests shrink both limits.
+"""
 
 import random
 
@@ -15,12 +19,8 @@ from tests.unit.captures.conversations import BUNDLED, build_conversation, build
 UNLIMITED = 2**30
 
 
-def list_exchanges(*captures):
-    return [
-        (exchange.number, exchange.request, exchange.answer)
-        for capture in captures
-        for _, exchange in capture.exchanges
-    ]
+def list_exchanges(capture):
+    return [(exchange.number, exchange.request, exchange.answer) for _, exchange in capture.exchanges]
 
 
 def stream_exchanges(monkeypatch, packets, *, backlog_bytes):
@@ -56,13 +56,17 @@ def test_packets_reordered_across_windows_are_reassembled(monkeypatch):
     sent = build_packets(frames, segment_size=9)
     segments = sent[FIRST_REQUEST:]
     retransmissions = segments[::7]
-    sent[FIRST_REQUEST:] = sorted(segments + retransmissions, key=lambda packet: packet.number + rng.randrange(10))
-    result = read_capture(BUNDLED, (packet._replace(number=number) for number, packet in enumerate(sent, 1)))
-    assert list_frame_pairs(result) == pair_frames(frames), SEED
+    # Each packet is delayed by up to nine positions.
+    delayed = sorted(segments + retransmissions, key=lambda packet: packet.number + rng.randrange(10))
+    handshake = sent[:FIRST_REQUEST]
+    captured = (packet._replace(number=number) for number, packet in enumerate(handshake + delayed, start=1))
+    assert list_frame_pairs(read_capture(BUNDLED, captured)) == pair_frames(frames), SEED
 
 
-def test_output_starts_before_the_end(monkeypatch):
+def test_output_starts_within_the_first_quarter_of_the_frames(monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
-    sent = iter(build_packets(build_conversation(100)))
-    assert next(stream_capture(BUNDLED, sent)).exchanges
-    assert len(list(sent)) > 150
+    frames = build_conversation(exchange_count=100)
+    unread_packets = iter(build_packets(frames))  # one packet per frame
+    first_part = next(stream_capture(BUNDLED, unread_packets))
+    assert first_part.exchanges
+    assert len(list(unread_packets)) > 0.75 * len(frames)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 import threading
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -42,7 +43,7 @@ CONTROLLER_APIS = {
 BROKER_APIS = {ApiKey.METADATA: (0, 13), **CONTROLLER_APIS}
 LENGTH_PREFIX_BYTES = 4
 
-# The endpoint types of DescribeCluster.
+# The endpoint type with which DescribeCluster lists brokers.
 BROKER_ENDPOINTS = 1
 
 
@@ -56,6 +57,8 @@ class RawResponse:
 
 CLOSE = RawResponse(b"")
 SILENCE = RawResponse(b"", then_close=False)
+HANG = None
+"""An endpoint of a ``Network`` that neither accepts nor refuses a connection."""
 
 ScriptedResponse = Message | RawResponse
 Handler = Callable[[Request], ScriptedResponse]
@@ -110,6 +113,10 @@ class ScriptedNode:
         if handler is not None:
             return handler(request), request.api_version
         assert isinstance(request.body, ApiVersionsRequest), f"no response for {request}"
+        return self._negotiate_versions(request)
+
+    def _negotiate_versions(self, request: Request) -> tuple[ApiVersionsResponse, int]:
+        """Return the response to ApiVersions and the version to encode it in."""
         lowest, highest = self.apis[ApiKey.API_VERSIONS]
         if lowest <= request.api_version <= highest:
             return ApiVersionsResponse(api_keys=build_api_keys(self.apis)), request.api_version
@@ -164,7 +171,7 @@ def build_unregister_broker_response(code: int = ErrorCode.NONE, message: str | 
 
 
 class Network:
-    """An in-memory network. An address leads to a node, an ``OSError`` to raise, or ``None``, which hangs."""
+    """An in-memory network. An address leads to a node, an ``OSError`` to raise, or ``HANG``."""
 
     def __init__(self, nursery: trio.Nursery, endpoints: Mapping[Address, ScriptedNode | OSError | None]) -> None:
         self._nursery = nursery
@@ -176,7 +183,7 @@ class Network:
         endpoint = self.endpoints.get(address, OSError(errno.ECONNREFUSED, "refused"))
         if isinstance(endpoint, OSError):
             raise endpoint
-        if endpoint is None:
+        if endpoint is HANG:
             await trio.sleep_forever()
             raise AssertionError("unreachable")
         client_stream, node_stream = trio.testing.memory_stream_pair()
@@ -187,26 +194,26 @@ class Network:
 @contextmanager
 def serve_over_tcp(*nodes: ScriptedNode) -> Iterator[list[Address]]:
     """Serve the nodes on ports of 127.0.0.1 in a thread, and yield their addresses."""
-    ready = threading.Event()
     addresses: list[Address] = []
-    running: list[tuple[trio.lowlevel.TrioToken, trio.CancelScope]] = []
+    stop_function: Future[Callable[[], None]] = Future()
 
     async def serve_all() -> None:
         async with trio.open_nursery() as nursery:
             for node in nodes:
                 (listener,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
-                addresses.append(Address("127.0.0.1", listener.socket.getsockname()[1]))
+                host, port = listener.socket.getsockname()
+                addresses.append(Address(host, port))
                 nursery.start_soon(partial(trio.serve_listeners, node.serve, [listener]))
-            running.append((trio.lowlevel.current_trio_token(), nursery.cancel_scope))
-            ready.set()
+            token = trio.lowlevel.current_trio_token()
+            stop_function.set_result(partial(token.run_sync_soon, nursery.cancel_scope.cancel))
             await trio.sleep_forever()
 
     thread = threading.Thread(target=trio.run, args=(serve_all,))
     thread.start()
+    # The result is set once all nodes are listening.
+    stop = stop_function.result(timeout=30)
     try:
-        assert ready.wait(timeout=30)
         yield addresses
     finally:
-        token, scope = running[0]
-        token.run_sync_soon(scope.cancel)
+        stop()
         thread.join()

@@ -7,6 +7,7 @@ import trio
 from kafkaproto.client import Address, AdminClient, ClientConfig, ConfigSource, ErrorCode, PasswordCredentials
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.discovery import Discovery
+from kafkaproto.constants import BROKER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterResponse,
     DescribeConfigsResponse,
@@ -25,8 +26,9 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.messages.describe_quorum_response import Listener, ReplicaState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.records.entries import metadata_batch
-from tests.unit.client.scripted import BROKER_ENDPOINTS, CLOSE, CLUSTER_ID, Network, ScriptedNode
+from tests.unit.client.scripted import CLOSE, CLUSTER_ID, Network, ScriptedNode
 
+# The ids and advertised addresses of the nodes. The third controller is another follower.
 LEADER_ID = 1
 FOLLOWER_ID = 2
 THIRD_ID = 3
@@ -36,16 +38,20 @@ FOLLOWER = Address("follower.invalid", 9093)
 THIRD = Address("third.invalid", 9093)
 BROKER_ADDRESS = Address("broker.invalid", 9092)
 FORWARD = Address("forward.invalid", 19093)
+"""A port-forward: an address that no node advertises, and that leads nowhere until a test calls ``add_node``."""
 UNREACHABLE = Address("unreachable.invalid", 9093)
 WILDCARD = Address("0.0.0.0", 9094)
 
 EPOCH = 5
+"""The leader epoch."""
 _RECORD_VERSION = 0
 NOW_MS = 10_000_000
+"""The time of each voter's last fetch."""
 NO_DEADLINE = float("inf")
 ALL_VERSIONS = (0, 99)
 DENIED = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 LOGIN = PasswordCredentials("alice", "wonderland", "PLAIN")
+"""Credentials that make a client use SASL. The nodes accept any."""
 
 
 def build_batch(offset, *records):
@@ -60,7 +66,10 @@ def build_fetch_response(leader_id=LEADER_ID, **partition_fields):
 
 
 class ScriptedCluster(Network):
-    """The nodes describe the state in this object's attributes, unless a test scripts other responses."""
+    """A network of scripted nodes that form one cluster.
+
+    The nodes' responses reflect this object's attributes, which a test may change, unless ``script`` replaces them.
+    """
 
     def __init__(self, nursery):
         super().__init__(nursery, endpoints={})

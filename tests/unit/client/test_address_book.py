@@ -1,4 +1,8 @@
-"""Tests which addresses a client tries, and the notes that it adds to their errors."""
+"""Tests which addresses a client tries, and the notes that it adds to their errors.
+
+Seeds are the addresses at which the client asks about the cluster, in order. ``FORWARD`` is a port-forward, which no
+node advertises, and ``WILDCARD`` has the host 0.0.0.0.
+"""
 
 import pytest
 
@@ -17,6 +21,8 @@ from kafkaproto.client.quorum import NO_DIRECTORY
 from kafkaproto.protocol.addresses import AddressMap
 from tests.unit.client.scripted_cluster import EPOCH, FOLLOWER, FOLLOWER_ID, FORWARD, LEADER, LEADER_ID, WILDCARD
 
+UNKNOWN_LEADER_ID = -1
+
 
 def make_book(*bootstrap, role=CONTROLLER, connect_to=()):
     return AddressBook(bootstrap, role, AddressMap.parse(connect_to))
@@ -32,7 +38,7 @@ def build_quorum(*listeners):
 
 
 def test_leader_is_initially_unknown():
-    assert make_book(FORWARD).leader_id == -1
+    assert make_book(FORWARD).leader_id == UNKNOWN_LEADER_ID
 
 
 def test_wildcard_is_dialable_only_if_listed_or_mapped():
@@ -70,7 +76,9 @@ def test_voters_replace_the_bootstrap_addresses_with_the_leader_first():
     assert book.seeds == [LEADER, FOLLOWER]
 
 
-@pytest.mark.parametrize(("address", "owner"), [(LEADER, "the leader, controller 1"), (FOLLOWER, "controller 2")])
+@pytest.mark.parametrize(
+    ("address", "owner"), [(LEADER, f"the leader, controller {LEADER_ID}"), (FOLLOWER, f"controller {FOLLOWER_ID}")]
+)
 def test_note_on_an_unreachable_address_names_its_owner_and_a_remedy(address, owner):
     book = make_book(FORWARD)
     book.start_from_voters({FOLLOWER_ID: [FOLLOWER], LEADER_ID: [LEADER]}, LEADER_ID)

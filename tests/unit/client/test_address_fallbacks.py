@@ -1,4 +1,9 @@
-"""Tests where the client looks for a node after its seeds or the node's advertised address have failed."""
+"""Tests where the client looks for a node after its seeds or the node's advertised address have failed.
+
+Seeds are the addresses at which the client asks about the cluster: the bootstrap addresses and the known voters.
+``cluster`` is a ``ScriptedCluster`` with voters at ``LEADER``, ``FOLLOWER`` and ``THIRD``, and one broker. No node
+listens at ``FORWARD`` or ``UNREACHABLE``.
+"""
 
 import pytest
 
@@ -27,7 +32,7 @@ from tests.unit.client.scripted_cluster import (
 )
 
 
-async def stop_leader(cluster, discovery):
+async def stop_leader_and_disconnect(cluster, discovery):
     del cluster.endpoints[LEADER]
     await discovery.aclose()
 
@@ -37,10 +42,11 @@ async def assert_unreachable(discovery):
         await discovery.connect_to_any(NO_DEADLINE)
 
 
-async def test_registered_controller_is_the_last_resort_in_the_second_failed_round(cluster):
+async def test_registered_controller_is_the_last_resort_after_all_seeds_have_failed_twice(cluster):
+    """A single failure may be no more than a dropped connection."""
     discovery = cluster.make_discovery(LEADER)
     await discovery.describe(NO_DEADLINE)
-    await stop_leader(cluster, discovery)
+    await stop_leader_and_disconnect(cluster, discovery)
 
     await assert_unreachable(discovery)
     connection = await discovery.connect_to_any(NO_DEADLINE)
@@ -48,10 +54,11 @@ async def test_registered_controller_is_the_last_resort_in_the_second_failed_rou
 
 
 async def test_secured_client_never_tries_registered_controllers(cluster):
+    """A registration may be stale, so its address must not receive credentials."""
     cluster.script(LEADER, ApiKey.DESCRIBE_QUORUM, DescribeQuorumResponse(error_code=DENIED))
     discovery = cluster.make_discovery(LEADER, login=LOGIN)
     await discovery.describe(NO_DEADLINE)
-    await stop_leader(cluster, discovery)
+    await stop_leader_and_disconnect(cluster, discovery)
 
     await assert_unreachable(discovery)
     await assert_unreachable(discovery)
@@ -62,7 +69,7 @@ async def test_registered_controllers_are_not_tried_once_the_voters_are_known(cl
     cluster.voters = [voter for voter in cluster.voters if voter.replica_id == LEADER_ID]
     observer = cluster.make_client(LEADER, client_class=MetadataObserver)
     await observer.describe_metadata_quorum()
-    await stop_leader(cluster, observer.discovery)
+    await stop_leader_and_disconnect(cluster, observer.discovery)
 
     await assert_unreachable(observer.discovery)
     await assert_unreachable(observer.discovery)
@@ -83,18 +90,20 @@ async def test_last_resort_skips_the_controller_that_is_being_unregistered(clust
 @pytest.mark.parametrize(
     ("bootstrap", "login", "seeds"),
     [
-        ([LEADER], LOGIN, [LEADER, FOLLOWER, THIRD]),
-        ([LEADER], None, [LEADER]),
-        ([LEADER, FOLLOWER], LOGIN, [LEADER, FOLLOWER]),
+        pytest.param([LEADER], LOGIN, [LEADER, FOLLOWER, THIRD], id="secured with one seed"),
+        pytest.param([LEADER], None, [LEADER], id="not secured"),
+        pytest.param([LEADER, FOLLOWER], LOGIN, [LEADER, FOLLOWER], id="secured with two seeds"),
     ],
 )
 async def test_only_a_secured_client_with_one_seed_asks_for_the_voters(cluster, bootstrap, login, seeds):
+    """Such a client has no other way to follow a failover."""
     discovery = cluster.make_discovery(*bootstrap, login=login)
     await discovery.describe(NO_DEADLINE)
     assert discovery.book.seeds == seeds
 
 
 async def test_demoted_bootstrap_address_goes_first_while_the_cluster_id_is_unknown(cluster):
+    """Without a cluster id, an advertised address may be impossible to verify."""
     discovery = cluster.make_discovery(FOLLOWER)
     discovery.book.record_leader(LEADER_ID, LEADER)
     discovery.book.demote(FOLLOWER)
@@ -110,12 +119,12 @@ async def test_error_of_the_bootstrap_address_is_reported_when_all_seeds_fail(cl
 
 
 async def test_node_without_an_address_is_reported(cluster):
-    with pytest.raises(NotReadyError, match="no address is known for controller 2"):
+    with pytest.raises(NotReadyError, match=f"no address is known for controller {FOLLOWER_ID}"):
         await cluster.make_discovery(LEADER).connect_to_node(CONTROLLER, FOLLOWER_ID, [], NO_DEADLINE)
 
 
 async def test_broker_at_the_address_of_a_controller_is_the_wrong_node(cluster):
-    with pytest.raises(WrongNodeError, match="the advertised address of controller 2"):
+    with pytest.raises(WrongNodeError, match=f"the advertised address of controller {FOLLOWER_ID}"):
         await cluster.make_discovery(LEADER).connect_to_node(CONTROLLER, FOLLOWER_ID, [BROKER_ADDRESS], NO_DEADLINE)
 
 
@@ -130,7 +139,11 @@ async def test_substitute_for_a_wildcard_must_confirm_the_node_id(cluster):
         await cluster.make_discovery(LEADER).connect_to_node(CONTROLLER, FOLLOWER_ID, [WILDCARD], NO_DEADLINE)
 
 
-@pytest.mark.parametrize(("role", "host"), [(CONTROLLER, FORWARD.host), (BROKER, LEADER.host)])
+@pytest.mark.parametrize(
+    ("role", "host"),
+    [(CONTROLLER, FORWARD.host), (BROKER, LEADER.host)],
+    ids=["host of the voter list", "bootstrap host"],
+)
 async def test_voter_list_supplies_the_host_of_a_wildcard_only_for_a_controller(cluster, role, host):
     cluster.settings[STATIC_VOTERS] = f"{FOLLOWER_ID}@{FORWARD}"
     address = Address(host, WILDCARD.port)

@@ -1,19 +1,12 @@
-"""Every public call exports its types, accepts its short forms, and names an argument of an invalid type."""
+"""Tests that the client's errors name the invalid argument, and never blame a harmless one."""
 
-import dataclasses
 import inspect
 import re
-from typing import get_args, get_type_hints
 
 import pytest
 
-import kafkaproto
-from kafkaproto import client, messages
+from kafkaproto import messages
 from kafkaproto.client import (
-    AclBinding,
-    AclOperation,
-    AclResourceType,
-    Address,
     AdminClient,
     ClientConfig,
     ConfigError,
@@ -21,49 +14,18 @@ from kafkaproto.client import (
     NewTopic,
     Resource,
     blocking,
-    decommission,
 )
 from kafkaproto.client import asyncio as for_asyncio
-from kafkaproto.constants import ConfigSource
-from kafkaproto.uuids import uuid_to_text
-from mockcontroller import running, running_cluster
+from mockcontroller import running
 
 CALLS = {name: call for name, call in inspect.getmembers(AdminClient, inspect.isfunction) if not name.startswith("_")}
 UNREACHABLE_ADDRESS = "127.0.0.1:1"
 
 
-def read_topic_overrides(admin, topic):
-    entries = admin.describe_configs(topic)
-    return {entry.name: entry.value for entry in entries if entry.source == ConfigSource.DYNAMIC_TOPIC_CONFIG}
-
-
-def collect_project_types(annotation, types):
-    """Add kafkaproto's classes in an annotation to ``types``, including those of dataclass fields."""
-    # The parameter types of a Callable come as a list.
-    parts = annotation if isinstance(annotation, list) else get_args(annotation)
-    for part in parts:
-        collect_project_types(part, types)
-    is_own = isinstance(annotation, type) and annotation.__module__.startswith("kafkaproto")
-    if not is_own or annotation in types:
-        return
-    types.add(annotation)
-    if dataclasses.is_dataclass(annotation):
-        collect_project_types(list(get_type_hints(annotation).values()), types)
-
-
-def test_dir_and_all_list_the_lazy_exports():
-    assert set(client.__all__) <= set(dir(client))
-    assert set(kafkaproto.__all__) == set(kafkaproto._HOME)
-
-
-def test_every_type_in_a_signature_is_exported():
-    types = set()
-    for call in (AdminClient.__init__, *CALLS.values()):
-        collect_project_types(list(get_type_hints(call).values()), types)
-    assert {NewTopic, client.Synonym, client.Replica} <= types
-    exported = {getattr(client, name) for name in client.__all__}
-    codec_types = {kafkaproto.Message, kafkaproto.SchemaSet, messages.RegisterControllerRecord}
-    assert types - exported == codec_types
+@pytest.fixture(scope="module")
+def mock():
+    with running(topic="a") as mock:
+        yield mock
 
 
 # list_topics is excluded because it takes no topics.
@@ -82,18 +44,21 @@ async def test_topic_and_acl_calls_reject_an_invalid_type_before_connecting(name
                 await call(**arguments)
 
 
-@pytest.fixture(scope="module")
-def mock():
-    with running(topic="a") as mock:
-        yield mock
-
-
-@pytest.mark.parametrize("variant", [AdminClient, blocking.AdminClient, for_asyncio.AdminClient])
-def test_constructor_names_the_argument_that_makes_it_fail(variant):
+@pytest.mark.parametrize("client_class", [AdminClient, blocking.AdminClient, for_asyncio.AdminClient])
+def test_constructor_names_the_argument_that_makes_it_fail(client_class):
     with pytest.raises(TypeError, match=r"^bootstrap_servers\[0\]: expected str or Address, got int$"):
-        variant(bootstrap_servers=[9092])
+        client_class(bootstrap_servers=[9092])
     with pytest.raises(TypeError, match=r"^config\['retries'\]: expected .+, got None$"):
-        variant(bootstrap_servers=UNREACHABLE_ADDRESS, config={"retries": None})
+        client_class(bootstrap_servers=UNREACHABLE_ADDRESS, config={"retries": None})
+
+
+def test_constructor_requires_exactly_one_valid_bootstrap_argument() -> None:
+    with pytest.raises(ConfigError, match="either controllers or servers"):
+        AdminClient()
+    with pytest.raises(ConfigError, match="either controllers or servers"):
+        AdminClient(bootstrap_controllers="a:1", bootstrap_servers="a:1")
+    with pytest.raises(ConfigError, match=r"bootstrap\.servers: 'nonsense' has no port"):
+        AdminClient(bootstrap_servers="nonsense")
 
 
 @pytest.mark.parametrize(
@@ -121,6 +86,8 @@ def test_config_names_the_setting_that_makes_it_fail(name):
 
 
 async def test_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
+    """The float timeout contradicts its annotation, but does not cause the error."""
+
     def fail(_):
         raise AttributeError("of the callback")
 
@@ -143,7 +110,7 @@ async def test_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
         (
             "alter_configs",
             ["a", {"k": b"secret"}],
-            "changes['k']: expected str or int or float or bool or None, got by",
+            "changes['k']: expected str or int or float or bool or None, got bytes",
         ),
         ("update_features", [{"metadata.version": "4.4"}], "updates['metadata.version']: expected int, got str"),
         ("describe_configs", [None], "resource: expected Resource or str, got None"),
@@ -161,81 +128,6 @@ def test_type_error_reports_the_argument_path_and_the_types(mock, name, argument
         getattr(admin, name)(*arguments)
 
 
-@pytest.fixture(scope="module")
-def broker_mock():
-    options = {"authorizer": "standard", "super_users": "User:ANONYMOUS", "metadata_version": "4.3"}
-    with running(broker_listen="127.0.0.1:0", topic=["configured", "obsolete"], **options) as mock:
-        yield mock
-
-
-@pytest.fixture
-def admin(broker_mock):
-    """A client built from short forms: a single address, and a mapping as its config."""
-    address = Address.parse(broker_mock.bootstrap_server)
-    with blocking.AdminClient(bootstrap_servers=address, config={"request.timeout.ms": 20_000}) as admin:
-        yield admin
-
-
-def test_new_topic_may_be_a_name(admin):
-    assert admin.create_topics("orders") == {"orders": None}
-
-
-def test_config_changes_may_be_a_mapping(admin):
-    admin.alter_configs("configured", {"retention.ms": 5, "preallocate": True, "segment.ms": 9})
-    admin.alter_configs("configured", {"segment.ms": None})
-    assert read_topic_overrides(admin, "configured") == {"retention.ms": "5", "preallocate": "true"}
-
-
-def test_feature_updates_may_be_a_mapping(admin):
-    assert admin.update_features({"metadata.version": 33}) == {"metadata.version": None}
-    assert admin.describe_features().finalized_features["metadata.version"] == 33
-
-
-def test_node_may_be_an_id(admin):
-    (node,) = admin.describe_cluster().nodes
-    assert admin.api_versions(node.id) == admin.api_versions(node)
-
-
-def test_quota_filter_may_be_a_single_entity_type(admin):
-    admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1024})
-    assert [quota.entity for quota in admin.describe_client_quotas({}, any_name="user")] == [{"user": "alice"}]
-
-
-def test_acls_may_be_a_single_binding_with_enum_names(admin):
-    admin.create_acls(AclBinding("topic", "orders", "User:alice", "READ"))
-    assert admin.describe_acls() == [AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)]
-
-
-def test_generator_argument_survives_a_retry(broker_mock, admin):
-    broker_mock.fault("DeleteTopics", drop="before")
-    assert admin.delete_topics(name for name in ["obsolete"]) == {"obsolete": None}
-
-
-def test_whole_float_is_sent_as_an_integer():
-    with (
-        running(broker_listen="127.0.0.1:0") as mock,
-        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config={"request.timeout.ms": 2e4}) as admin,
-    ):
-        assert admin.create_topics(NewTopic("a", configs={"retention.ms": 6e4})) == {"a": None}
-        admin.alter_configs("a", {"segment.ms": 7e4, "min.cleanable.dirty.ratio": 0.25})
-        overrides = read_topic_overrides(admin, "a")
-    assert overrides == {"retention.ms": "60000", "segment.ms": "70000", "min.cleanable.dirty.ratio": "0.25"}
-
-
-def test_directory_id_may_be_text():
-    with (
-        running_cluster(nodes="1=4.4,2=4.4,3=4.4", quorum="dynamic") as mock,
-        blocking.AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
-    ):
-        voter = admin.describe_metadata_quorum().voters[-1]
-        admin.remove_raft_voter(voter.replica_id, uuid_to_text(voter.directory_id))
-        assert len(admin.describe_metadata_quorum().voters) == 2
-
-
-def test_mapping_of_settings_accepts_property_names():
-    assert ClientConfig.from_mapping({"request.timeout.ms": 5}).request_timeout_ms == 5
-
-
 def test_mapping_of_settings_rejects_unknown_names():
     with pytest.raises(ConfigError, match="request_timeout_ms: unknown setting"):
         AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config={"request_timeout_ms": 5})
@@ -251,30 +143,20 @@ def test_name_of_a_broker_must_be_an_id():
 
 def test_error_in_a_callback_is_not_blamed_on_an_argument():
     """``client_id`` and ``dry_run`` contradict their annotations here, but do not cause the error."""
+
+    def fail(line):
+        raise AttributeError("no attribute 'missing'")
+
     config = ClientConfig(client_id=None)
     with (
         running(register="9990=4.0") as mock,
         blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin,
         pytest.raises(AttributeError, match="no attribute 'missing'"),
     ):
-        admin.decommission_controller(9990, reregister=True, dry_run=1, on_progress=lambda line: None.missing)
+        admin.decommission_controller(9990, reregister=True, dry_run=1, on_progress=fail)
 
 
 async def test_topic_call_names_an_invalid_argument_of_the_constructor():
     with pytest.raises(TypeError, match="config: expected ClientConfig"):
         async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config="client.properties") as admin:
             await admin.create_topics("orders")
-
-
-def test_reregistering_works_with_a_subclass_of_the_config(monkeypatch):
-    class OwnConfig(ClientConfig):
-        pass
-
-    monkeypatch.setattr(decommission, "SILENCE_S", 0)
-    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
-    with (
-        running(register="9990=4.0") as mock,
-        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=OwnConfig()) as admin,
-    ):
-        admin.decommission_controller(9990, reregister=True)
-        assert 9990 not in mock.registrations

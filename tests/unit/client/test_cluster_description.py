@@ -1,4 +1,7 @@
-"""Tests how one node is asked for its cluster, on old releases and while it starts."""
+"""Tests how the client requests the cluster description from a node that is old or still starting.
+
+``cluster`` is a ``ScriptedCluster``, with controllers at ``LEADER`` and ``FOLLOWER``, and one broker.
+"""
 
 import pytest
 
@@ -10,7 +13,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import build_api_keys
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, DENIED, FOLLOWER, FOLLOWER_ID, LEADER, NO_DEADLINE
 
+# The finalized features epoch of a node before and after it has loaded the metadata.
 NOT_LOADED = -1
+LOADED = 0
 
 
 async def test_version_1_can_describe_controllers(cluster):
@@ -19,7 +24,7 @@ async def test_version_1_can_describe_controllers(cluster):
     assert description.node(FOLLOWER_ID).address == FOLLOWER
 
 
-async def test_broker_without_describe_cluster_is_asked_with_metadata(cluster):
+async def test_fallback_to_metadata_requests_no_topics_and_reports_its_error(cluster):
     del cluster.endpoints[BROKER_ADDRESS].apis[ApiKey.DESCRIBE_CLUSTER]
     cluster.script(BROKER_ADDRESS, ApiKey.METADATA, MetadataResponse(error_code=DENIED))
     with pytest.raises(AdminError, match=DENIED.name):
@@ -29,7 +34,7 @@ async def test_broker_without_describe_cluster_is_asked_with_metadata(cluster):
     ]
 
 
-async def test_retriable_error_is_not_taken_for_a_rejection(cluster):
+async def test_try_description_raises_a_retriable_error(cluster):
     cluster.script(LEADER, ApiKey.DESCRIBE_CLUSTER, DescribeClusterResponse(error_code=ErrorCode.REQUEST_TIMED_OUT))
     connection = await cluster.open_connection(LEADER)
     with pytest.raises(AdminError, match="REQUEST_TIMED_OUT"):
@@ -38,7 +43,11 @@ async def test_retriable_error_is_not_taken_for_a_rejection(cluster):
 
 @pytest.mark.parametrize(
     ("address", "features_epoch", "error_class"),
-    [(LEADER, NOT_LOADED, NotReadyError), (LEADER, 0, AdminError), (BROKER_ADDRESS, NOT_LOADED, AdminError)],
+    [
+        pytest.param(LEADER, NOT_LOADED, NotReadyError, id="starting controller"),
+        pytest.param(LEADER, LOADED, AdminError, id="started controller"),
+        pytest.param(BROKER_ADDRESS, NOT_LOADED, AdminError, id="starting broker"),
+    ],
 )
 async def test_rejection_is_temporary_only_at_a_controller_without_metadata(
     cluster, address, features_epoch, error_class

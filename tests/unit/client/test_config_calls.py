@@ -1,4 +1,7 @@
-"""Tests the calls about configs: their invalid responses, and the redaction of secret values."""
+"""Tests what the client's config calls report: no secret values, and an error for an incomplete response.
+
+``cluster`` is a ``ScriptedCluster`` whose active controller is at ``LEADER``.
+"""
 
 import pytest
 
@@ -19,19 +22,20 @@ def test_repr_hides_only_secret_values(name, value, shown):
 
 
 def test_redaction_hides_overlapping_secrets_and_keeps_other_values():
+    """Unknown configs, such as those of a plugin, are treated as secret."""
     changes = list_changes({"plugin.key": "open", "plugin.phrase": "open sesame", "retention.ms": 1000})
     topic = Resource(ConfigResourceType.TOPIC, "orders")
     assert redact_values("invalid: open sesame, 1000", topic, changes) == f"invalid: {HIDDEN}, 1000"
 
 
-async def test_oldest_supported_description_must_have_the_resource(cluster):
+async def test_describe_configs_v1_response_without_the_resource_is_a_protocol_error(cluster):
     cluster.endpoints[LEADER].apis[ApiKey.DESCRIBE_CONFIGS] = (0, 1)
     cluster.script(LEADER, ApiKey.DESCRIBE_CONFIGS, DescribeConfigsResponse())
     with pytest.raises(ProtocolError, match="no result for the resource"):
         await cluster.make_client(LEADER).describe_configs("orders")
 
 
-async def test_response_to_a_change_must_have_the_resource(cluster):
+async def test_alter_configs_response_without_the_resource_is_a_protocol_error(cluster):
     cluster.script(LEADER, ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsResponse())
     with pytest.raises(ProtocolError, match="no result for the resource"):
         await cluster.make_client(LEADER).alter_configs("orders", {"retention.ms": 1000})

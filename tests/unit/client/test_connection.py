@@ -27,6 +27,7 @@ from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
     ListTransactionsRequest,
+    ListTransactionsResponse,
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
@@ -40,6 +41,7 @@ from tests.unit.client.scripted import (
     LENGTH_PREFIX_BYTES,
     SCHEMAS,
     SILENCE,
+    Handler,
     RawResponse,
     ScriptedNode,
     build_cluster_response,
@@ -47,6 +49,10 @@ from tests.unit.client.scripted import (
 )
 
 ADDRESS = Address("controller", 9093)
+LATEST_VERSION = 5
+"""The highest version of ApiVersions in the bundled schemas."""
+DEFAULT_REQUEST_TIMEOUT_S = 30
+TLS_ALERT = bytes.fromhex("15030300020250")
 
 Opener = Callable[..., Awaitable[Connection]]
 
@@ -65,6 +71,11 @@ def add_length_prefix(payload: bytes) -> bytes:
     return len(payload).to_bytes(LENGTH_PREFIX_BYTES, "big") + payload
 
 
+def build_length_prefix(length: int) -> RawResponse:
+    """Build a response that ends after its length prefix, and leaves the connection open."""
+    return RawResponse(length.to_bytes(LENGTH_PREFIX_BYTES, signed=True), then_close=False)
+
+
 def encode_response(message: Message, version: int, correlation_id: int) -> bytes:
     return SCHEMAS.encode_response(message, version, correlation_id=correlation_id)
 
@@ -75,7 +86,7 @@ async def test_handshake_sends_api_versions_in_the_latest_version(connect: Opene
     versions = await connection.handshake()
     (request,) = node.received
     assert request.api_key == ApiKey.API_VERSIONS
-    assert request.api_version == 5
+    assert request.api_version == LATEST_VERSION
     assert request.correlation_id == 0
     assert request.client_id == "kafkaproto-admin"
     body = request.body
@@ -85,15 +96,13 @@ async def test_handshake_sends_api_versions_in_the_latest_version(connect: Opene
     assert {key: (api.min, api.max) for key, api in versions.apis.items()} == CONTROLLER_APIS
 
 
-@pytest.mark.parametrize(("node_range", "sent_versions"), [((0, 4), [5, 4]), ((0, 3), [5, 3]), ((0, 0), [5, 0])])
-async def test_handshake_retries_in_the_highest_version_of_an_older_node(
-    connect: Opener, node_range: tuple[int, int], sent_versions: list[int]
-) -> None:
+@pytest.mark.parametrize("node_version", [4, 3, 0])
+async def test_handshake_retries_in_the_highest_version_of_an_older_node(connect: Opener, node_version: int) -> None:
     """KIP-511: UNSUPPORTED_VERSION is encoded in version 0, with the range of ApiVersions alone."""
-    node = ScriptedNode(apis={**CONTROLLER_APIS, ApiKey.API_VERSIONS: node_range})
+    node = ScriptedNode(apis={**CONTROLLER_APIS, ApiKey.API_VERSIONS: (0, node_version)})
     connection = await connect(node)
     versions = await connection.handshake()
-    assert [request.api_version for request in node.received] == sent_versions
+    assert [request.api_version for request in node.received] == [LATEST_VERSION, node_version]
     assert [request.correlation_id for request in node.received] == [0, 1]
     assert node.connections == 1
     assert versions.apis[ApiKey.UNREGISTER_CONTROLLER].max == 0
@@ -101,7 +110,7 @@ async def test_handshake_retries_in_the_highest_version_of_an_older_node(
 
 async def test_handshake_falls_back_to_version_0_if_the_node_reports_no_range(connect: Opener) -> None:
     def respond(request: Request) -> Message | RawResponse:
-        if request.api_version:
+        if request.api_version > 0:
             rejection = ApiVersionsResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
             frame = encode_response(rejection, version=0, correlation_id=request.correlation_id)
             return RawResponse(frame, then_close=False)
@@ -110,7 +119,7 @@ async def test_handshake_falls_back_to_version_0_if_the_node_reports_no_range(co
     node = ScriptedNode(handlers={ApiKey.API_VERSIONS: respond})
     connection = await connect(node)
     await connection.handshake()
-    assert [request.api_version for request in node.received] == [5, 0]
+    assert [request.api_version for request in node.received] == [LATEST_VERSION, 0]
 
 
 async def test_handshake_fails_without_a_common_version(connect: Opener) -> None:
@@ -135,7 +144,7 @@ async def test_handshake_error_closes_the_connection(connect: Opener) -> None:
 async def test_request_goes_in_the_highest_common_version(connect: Opener) -> None:
     node = ScriptedNode(
         apis={**CONTROLLER_APIS, ApiKey.DESCRIBE_CLUSTER: (0, 1)},
-        handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(3000)},
+        handlers={ApiKey.DESCRIBE_CLUSTER: build_cluster_response(active_id=3000)},
     )
     connection = await connect(node)
     await connection.handshake()
@@ -148,26 +157,34 @@ async def test_request_goes_in_the_highest_common_version(connect: Opener) -> No
 
 @pytest.mark.parametrize(
     ("apis", "reason"),
-    [({}, "does not list API key 66"), ({ApiKey.LIST_TRANSACTIONS: (7, 9)}, "7 to 9, this client 0-2")],
+    [
+        pytest.param({}, f"does not list API key {ApiKey.LIST_TRANSACTIONS:d}", id="API not listed"),
+        pytest.param({ApiKey.LIST_TRANSACTIONS: (7, 9)}, "7 to 9, this client 0-2", id="no common version"),
+    ],
 )
 async def test_unsupported_request_is_not_sent(connect: Opener, apis: dict[int, tuple[int, int]], reason: str) -> None:
     node = ScriptedNode(apis={**CONTROLLER_APIS, **apis})
     connection = await connect(node)
     await connection.handshake()
     with pytest.raises(UnsupportedByServerError, match=reason) as caught:
-        await connection.request(ListTransactionsRequest(), DescribeClusterResponse)
+        await connection.request(ListTransactionsRequest(), ListTransactionsResponse)
     assert caught.value.api == "ListTransactions"
     assert node.keys() == []
     assert not connection.closed
 
 
 async def test_unregister_controller_has_the_expected_bytes(connect: Opener) -> None:
-    """D14: header 2 with the client id, then the id, then no tags."""
+    """The wire format is that of KIP-1312 (D14 in docs/requirements.md)."""
     node = ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response()})
     connection = await connect(node, ClientConfig(client_id="op"))
     await connection.handshake()
     await connection.request(UnregisterControllerRequest(controller_id=9990), UnregisterControllerResponse)
-    assert node.frames[-1].hex(" ", -2) == "0000 0012 005e 0000 0000 0001 0002 6f70 0000 0027 0600"
+    assert node.frames[-1] == bytes.fromhex(
+        "00000012"  # length
+        "005e 0000 00000001"  # API key, version, correlation id
+        "0002 6f70 00"  # client id, no tagged fields
+        "00002706 00"  # controller id, no tagged fields
+    )
 
 
 async def test_response_may_arrive_byte_by_byte(nursery: trio.Nursery) -> None:
@@ -200,6 +217,7 @@ def respond_with_other_id(request: Request) -> RawResponse:
 
 
 def respond_truncated(request: Request) -> RawResponse:
+    """Send 16 of the 17 bytes of a response, and close the connection."""
     frame = encode_response(build_unregister_controller_response(), version=0, correlation_id=request.correlation_id)
     return RawResponse(frame[:-1])
 
@@ -216,26 +234,36 @@ def respond_with_garbage(request: Request) -> RawResponse:
 @pytest.mark.parametrize(
     ("response", "error_class", "text"),
     [
-        (respond_with_other_id, ProtocolError, "correlation id 2 instead of 1"),
-        (respond_with_garbage, ProtocolError, "UnregisterController version 0: "),
-        (respond_truncated, ConnectionLostError, "closed the connection after 16 bytes of a response"),
-        (CLOSE, ConnectionLostError, "closed the connection before a response"),
-        (RawResponse(b"\0\0", then_close=True), ConnectionLostError, "after 2 bytes"),
-        (RawResponse(b"HTTP/1.1 400 Bad Request\r\n", then_close=False), ProtocolError, "speaks HTTP"),
-        (
-            RawResponse(bytes.fromhex("15030300020250"), then_close=False),
+        pytest.param(respond_with_other_id, ProtocolError, "correlation id 2 instead of 1", id="other correlation id"),
+        pytest.param(respond_with_garbage, ProtocolError, "UnregisterController version 0: ", id="undecodable body"),
+        pytest.param(
+            respond_truncated,
+            ConnectionLostError,
+            "closed the connection after 16 bytes of a response",
+            id="truncated body",
+        ),
+        pytest.param(CLOSE, ConnectionLostError, "closed the connection before a response", id="no response"),
+        pytest.param(
+            RawResponse(b"\0\0", then_close=True), ConnectionLostError, "after 2 bytes", id="truncated length"
+        ),
+        pytest.param(
+            RawResponse(b"HTTP/1.1 400 Bad Request\r\n", then_close=False), ProtocolError, "speaks HTTP", id="HTTP"
+        ),
+        pytest.param(
+            RawResponse(TLS_ALERT, then_close=False),
             AuthenticationError,
             "speaks TLS; security.protocol must be",
+            id="TLS",
         ),
-        (RawResponse(bytes.fromhex("7fffffff"), then_close=False), ProtocolError, "a response of 2147483647 bytes"),
-        (RawResponse(bytes.fromhex("ffffffff"), then_close=False), ProtocolError, "a response of -1 bytes"),
-        (RawResponse(bytes.fromhex("00000003"), then_close=False), ProtocolError, "a response of 3 bytes"),
+        pytest.param(build_length_prefix(2**31 - 1), ProtocolError, "a response of 2147483647 bytes", id="too long"),
+        pytest.param(build_length_prefix(-1), ProtocolError, "a response of -1 bytes", id="negative length"),
+        pytest.param(build_length_prefix(3), ProtocolError, "a response of 3 bytes", id="shorter than a header"),
     ],
 )
 async def test_invalid_response_closes_the_connection(
-    connect: Opener, response: object, error_class: type[ClientError], text: str
+    connect: Opener, response: RawResponse | Handler, error_class: type[ClientError], text: str
 ) -> None:
-    node = ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: response})  # type: ignore[dict-item]
+    node = ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: response})
     connection = await connect(node)
     await connection.handshake()
     with pytest.raises(error_class, match=text) as caught:
@@ -259,7 +287,7 @@ async def test_trailing_bytes_of_a_response_are_ignored(connect: Opener) -> None
 
 async def test_oversized_response_is_rejected_by_its_length_prefix(connect: Opener) -> None:
     config = ClientConfig(max_frame_bytes=64)
-    oversized_prefix = RawResponse((config.max_frame_bytes + 1).to_bytes(LENGTH_PREFIX_BYTES), then_close=False)
+    oversized_prefix = build_length_prefix(config.max_frame_bytes + 1)
     connection = await connect(ScriptedNode(handlers={ApiKey.UNREGISTER_CONTROLLER: oversized_prefix}), config)
     await connection.handshake()
     with pytest.raises(ProtocolError, match="expected 4 to 64"):
@@ -272,7 +300,7 @@ async def test_request_timeout_closes_the_connection(connect: Opener, autojump_c
     start = trio.current_time()
     with pytest.raises(ConnectionLostError, match="timed out"):
         await connection.request(UnregisterControllerRequest(controller_id=1), UnregisterControllerResponse)
-    assert trio.current_time() - start == 30
+    assert trio.current_time() - start == DEFAULT_REQUEST_TIMEOUT_S
     assert connection.closed
 
 

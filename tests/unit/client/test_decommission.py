@@ -1,4 +1,8 @@
-"""``decommission-controller --reregister`` against the mock, with its waits shortened."""
+"""Tests ``decommission-controller --reregister`` against the mock, with its waits shortened.
+
+The command replaces a stale registration by one that supports every feature level. A "vanilla" mock behaves like Apache
+Kafka, and a "patched" one like the fork that can decommission a controller with UnregisterController.
+"""
 
 import pytest
 
@@ -12,53 +16,57 @@ from kafkaproto.tools.kafka import kafka_cluster, kafka_features
 from mockcontroller import running, running_cluster
 from tests.unit.tools.in_process import run
 
-VANILLA_OPTIONS = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "register": ["9990=4.0"]}
-THREE_NODES = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
-
-
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
+STALE_ID = 9990
+VANILLA_OPTIONS = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "register": [f"{STALE_ID}=4.0"]}
+"""A cluster whose upgrade is blocked by the registration of a stopped 4.0 controller."""
+THREE_NODES = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
+MAX_FEATURE_LEVEL = 2**15 - 1
+GUARDS = ("not the active controller", "registered", "not a voter", "not in controller.quorum.voters", "not fetching")
+WRITE_API_BY_CLUSTER = {
+    ("4.2", "vanilla"): "ControllerRegistration",
+    ("4.4", "vanilla"): "ControllerRegistration",
+    ("4.2", "patched"): "UnregisterController",
+}
 
-def reregister(mock, target=9990, *arguments):
+
+def running_blocked_cluster(release, behaviour):
+    return running(**VANILLA_OPTIONS | {"release": release, "behaviour": behaviour})
+
+
+def reregister(mock, *arguments):
     return run(
-        kafka_cluster.main, "decommission-controller", "-C", mock.bootstrap, "-i", target, "--reregister", *arguments
+        kafka_cluster.main, "decommission-controller", "-C", mock.bootstrap, "-i", STALE_ID, "--reregister", *arguments
     )
 
 
-def check_dry_run_only_reports(mock):
-    record_count = len(mock.records)
-    code, out, _ = reregister(mock, 9990, "--dry-run")
+@pytest.mark.parametrize(("release", "behaviour"), list(WRITE_API_BY_CLUSTER))
+def test_dry_run_reports_the_guards_and_ranges_without_writing(release, behaviour):
+    with running_blocked_cluster(release, behaviour) as mock:
+        record_count = len(mock.records)
+        code, out, _ = reregister(mock, "--dry-run")
+        assert len(mock.records) == record_count
     assert code == 0
-    assert out.count("  ok: ") == 5
-    assert "metadata.version: 1-32767" in out
-    assert len(mock.records) == record_count
+    assert out.count("  ok: ") == len(GUARDS)
+    assert f"metadata.version: 1-{MAX_FEATURE_LEVEL}" in out
 
 
-def check_only_first_run_writes(mock, api):
-    record_count = len(mock.records)
-    assert f"Written with {api}" in reregister(mock).out
-    assert "Nothing to write" in reregister(mock).out
-    assert len(mock.records) == record_count + 1
-
-
-@pytest.mark.parametrize(
-    ("release", "behaviour", "api"),
-    [
-        ("4.2", "vanilla", "ControllerRegistration"),
-        ("4.4", "vanilla", "ControllerRegistration"),
-        ("4.2", "patched", "UnregisterController"),
-    ],
-)
-def test_reregistering_unblocks_the_upgrade_and_writes_one_record(release, behaviour, api):
-    with running(**VANILLA_OPTIONS | {"release": release, "behaviour": behaviour}) as mock:
-        check_dry_run_only_reports(mock)
-        check_only_first_run_writes(mock, api)
+@pytest.mark.parametrize(("release", "behaviour"), list(WRITE_API_BY_CLUSTER))
+def test_reregistering_twice_writes_one_record_that_unblocks_the_upgrade(release, behaviour):
+    with running_blocked_cluster(release, behaviour) as mock:
+        record_count = len(mock.records)
+        first_run = reregister(mock)
+        second_run = reregister(mock)
+        assert f"Written with {WRITE_API_BY_CLUSTER[release, behaviour]}" in first_run.out
+        assert "Nothing to write" in second_run.out
+        assert len(mock.records) == record_count + 1
 
         upgrade = ("--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", release)
         assert run(kafka_features.main, *upgrade).code == 0
 
 
-def test_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
+def test_decommissioned_registration_gains_a_missing_feature_and_keeps_its_other_fields():
     request = ControllerRegistrationRequest(
         controller_id=7,
         zk_migration_ready=True,
@@ -78,29 +86,50 @@ def test_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
     assert new.incarnation_id != old.incarnation_id
     maxima = {feature.name: feature.max_supported_version for feature in new.features}
     assert maxima["vendor.version"] == 1
-    assert maxima["share.version"] == 32767
+    assert maxima["share.version"] == MAX_FEATURE_LEVEL
 
 
 @pytest.mark.parametrize(
     ("target", "options", "reason"),
     [
-        (1, {}, "is the active controller"),
-        (8, {}, "is not registered"),
-        (2, {}, "is a voter; first remove it with"),
-        (2, {"quorum": "static"}, "is a voter; first remove it from"),
-        (9990, {"fault": ["DescribeConfigs node=2 error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
-        (9990, {"nodes": f"{THREE_NODES}/static-voters=3+9990"}, "controller.quorum.voters of controller 3"),
-        (3, {"voters": [1, 2]}, "is fetching"),
-        (3, {"voters": [1, 2], "broker_listen": "127.0.0.1:0"}, "is fetching"),
-        (9990, {"fault": ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
-        (9990, {"fault": ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"]}, "cannot check the voters"),
+        pytest.param(1, {}, "is the active controller", id="leader"),
+        pytest.param(8, {}, "is not registered", id="unknown id"),
+        pytest.param(2, {}, "is a voter; first remove it with", id="dynamic voter"),
+        pytest.param(2, {"quorum": "static"}, "is a voter; first remove it from", id="static voter"),
+        pytest.param(
+            STALE_ID,
+            {"fault": ["DescribeConfigs node=2 error=CLUSTER_AUTHORIZATION_FAILED"]},
+            "without DESCRIBE_CONFIGS",
+            id="voter list of a follower is denied",
+        ),
+        pytest.param(
+            STALE_ID,
+            {"nodes": f"{THREE_NODES}/static-voters=3+{STALE_ID}"},
+            "controller.quorum.voters of controller 3",
+            id="in the voter list of a follower",
+        ),
+        pytest.param(3, {"voters": [1, 2]}, "is fetching", id="running observer"),
+        pytest.param(3, {"voters": [1, 2], "broker_listen": "127.0.0.1:0"}, "is fetching", id="running combined node"),
+        pytest.param(
+            STALE_ID,
+            {"fault": ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED"]},
+            "without DESCRIBE_CONFIGS",
+            id="first voter list is denied",
+        ),
+        pytest.param(
+            STALE_ID,
+            {"fault": ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"]},
+            "cannot check the voters",
+            id="quorum description is denied",
+        ),
     ],
 )
 @pytest.mark.parametrize("assume_stopped", [False, True])
 def test_guard_rejects_and_nothing_is_written(target, options, reason, assume_stopped):
-    """Node 1 leads nodes 2 and 3, and 9990 is a stale registration. ``options`` change that cluster."""
+    """Node 1 leads a dynamic quorum with nodes 2 and 3. ``options`` change that cluster."""
+    default_options = {"nodes": THREE_NODES, "register": [f"{STALE_ID}=4.2"]}
     with (
-        running_cluster(**{"nodes": THREE_NODES, "register": ["9990=4.2"], **options}) as mock,
+        running_cluster(**default_options | options) as mock,
         AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
     ):
         before = dict(mock.registrations)
@@ -130,4 +159,4 @@ def test_failed_read_back_is_an_unknown_outcome():
         # The first three fetches find the leader, and read the log before and after the checks.
         mock.fault("Fetch", skip=3, error="CLUSTER_AUTHORIZATION_FAILED")
         with pytest.raises(OutcomeUnknownError, match="read the registration back"):
-            admin.decommission_controller(9990, reregister=True)
+            admin.decommission_controller(STALE_ID, reregister=True)

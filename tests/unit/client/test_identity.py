@@ -1,4 +1,11 @@
-"""Tests how a client verifies that its connections lead to one cluster."""
+"""Tests how a client verifies that its connections lead to one cluster.
+
+Unless a cluster id is expected, the first bootstrap node that responds defines the cluster, and is called the origin.
+The client requests the origin's cluster id only when it uses a second address.
+
+``cluster`` is a ``ScriptedCluster`` with the id ``CLUSTER_ID``, and controllers at ``LEADER`` and ``FOLLOWER``. No node
+listens at ``FORWARD`` until a test adds one. ``make_discovery`` takes the bootstrap addresses.
+"""
 
 import pytest
 
@@ -25,6 +32,7 @@ from tests.unit.client.scripted_cluster import (
 
 
 def hide_cluster_id(cluster, *addresses):
+    """Make the nodes deny DescribeCluster. They still reject a Fetch that carries another cluster's id."""
     for address in addresses:
         cluster.script(address, ApiKey.DESCRIBE_CLUSTER, DescribeClusterResponse(error_code=DENIED))
 
