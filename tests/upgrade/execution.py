@@ -28,6 +28,7 @@ class Executor:
     def __init__(self, cluster, observer):
         self._cluster = cluster
         self.observer = observer
+        self._reassigned_topics = set()
 
     def execute_plan(self, report):
         """Execute each step, and check that only the announced outages occur."""
@@ -85,10 +86,24 @@ class Executor:
         self._start(down)
         for restart in running:
             node = self._cluster.nodes[restart["nodeId"]]
-            outages = [outage for outage in step["outages"] if outage["nodeId"] == node.node_id]
+            outages = self._list_expected_outages(step, node.node_id)
             self._run_ok_to_stop(restart["okToStop"], outages, step)
             self._stop(node, outages)
             self._start([restart])
+
+    def _list_expected_outages(self, step, node_id):
+        """Return the outages that the step announces for a node, given where the reassigned replicas went.
+
+        The operator chooses among the targets of a reassignment, so a plan announces the outage for each of them.
+        """
+        placed_elsewhere = {topic for topic in self._reassigned_topics if node_id not in self.observer.replicas[topic]}
+        outages = []
+        for outage in step["outages"]:
+            topics = [topic for topic in outage["topics"] if topic not in placed_elsewhere]
+            still_applies = outage["kind"] == "quorum" or bool(topics)
+            if outage["nodeId"] == node_id and still_applies:
+                outages.append(outage | {"topics": topics})
+        return outages
 
     def _run_ok_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
@@ -140,6 +155,7 @@ class Executor:
     def _reassign(self, step):
         cluster = self._cluster
         reassignment = step["reassignment"]
+        self._reassigned_topics.update(reassignment["topics"])
         current_replicas = self.observer.replicas
         targets = {topic: _replace_replicas(current_replicas[topic], reassignment) for topic in reassignment["topics"]}
         topics = [
